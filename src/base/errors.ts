@@ -24,3 +24,7 @@ export class RingletError extends Error {
 /** Returns the message of an error, or any other thrown value as a string. */
 export const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
+
+/** Returns true for a RingletError with this code. */
+export const hasCode = (error: unknown, code: string): error is RingletError =>
+  error instanceof RingletError && error.code === code;

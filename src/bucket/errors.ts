@@ -3,9 +3,6 @@ import { RingletError } from "../base/errors.ts";
 import { shellWord } from "../base/shell-word.ts";
 import { isImport, LOG, type RecordHeader } from "./format.ts";
 
-export const hasCode = (error: unknown, code: string): error is RingletError =>
-  error instanceof RingletError && error.code === code;
-
 /** Formats a time of the log. The milliseconds matter, because they separate transactions. */
 export const timeText = (time: number): string => new Date(time).toISOString();
 

@@ -1,8 +1,8 @@
 // Describes a bucket from its listings, and from a few objects for each gap.
+import { hasCode } from "../base/errors.ts";
 import { startRecordBytes } from "./append.ts";
 import type { Bucket } from "./bucket.ts";
 import { findMissingPart } from "./collect.ts";
-import { hasCode } from "./errors.ts";
 import {
   decodeRecord,
   LOG,

@@ -1,12 +1,11 @@
 // Tests that a store enforces conditional writes, on which the rule of one writer depends. Some
 // stores accept the condition and ignore it.
 
-import { RingletError } from "../base/errors.ts";
+import { hasCode, RingletError } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import { listOf } from "../base/list-of.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import { unlessAborted } from "../base/unless-aborted.ts";
-import { hasCode } from "./errors.ts";
 import type { ObjectStore } from "./object-store.ts";
 
 /** The prefix of the probe's short-lived objects. They are not part of the data. */

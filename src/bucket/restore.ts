@@ -1,11 +1,10 @@
 // Loads the data of a bucket as it was at a time, and writes a table into a new prefix.
-import { RingletError } from "../base/errors.ts";
+import { hasCode, RingletError } from "../base/errors.ts";
 import { appendRecord, nextHeader, startHeader } from "./append.ts";
 import type { LoadedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
 import {
   damaged,
-  hasCode,
   notEmpty,
   openGap,
   overtakenRestore,

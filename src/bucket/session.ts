@@ -1,8 +1,9 @@
 // Requests to a bucket that are counted, repeated after failures, and cancelled together.
+import { hasCode } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { Bucket } from "./bucket.ts";
-import { damaged, hasCode, stopped } from "./errors.ts";
+import { damaged, stopped } from "./errors.ts";
 import { slotOf } from "./format.ts";
 import type { ListedObject, RequestOptions } from "./object-store.ts";
 

@@ -1,6 +1,6 @@
 // Makes a process the writer of a log, once the previous writer has released it or has gone silent.
+import { hasCode } from "../base/errors.ts";
 import { appendRecord, putAsk, startHeader } from "./append.ts";
-import { hasCode } from "./errors.ts";
 import { ASK, type RecordHeader } from "./format.ts";
 import { lastSlotAfter } from "./head.ts";
 import { type Instant, instantOf, NO_ASK, TAKEOVER_MS } from "./lease.ts";

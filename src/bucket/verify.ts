@@ -1,9 +1,9 @@
 // Checks that every time in the restorable periods can be restored, by loading each snapshot and
 // replaying the log on it up to the next one.
-import type { RingletError } from "../base/errors.ts";
+import { hasCode, type RingletError } from "../base/errors.ts";
 import type { LoadedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
-import { damaged, hasCode } from "./errors.ts";
+import { damaged } from "./errors.ts";
 import { recordName } from "./format.ts";
 import { listManifests, readManifest } from "./head.ts";
 import { type BucketReport, inspect, type Period } from "./inspect.ts";

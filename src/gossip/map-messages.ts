@@ -8,7 +8,9 @@
  *   entry     0 u64 version   8 u64 value   16 u8 1 if deleted   17 u8 writer length
  *            18 u16 key length   20 writer, UTF-8   then key, UTF-8
  */
+
 import { RingletError } from "../base/errors.ts";
+import { view } from "../link/frame.ts";
 import { MAX_MAP_KEY_BYTES, type MapEntry } from "./map-entry.ts";
 
 /**
@@ -37,26 +39,26 @@ export function encodeDigest(digest: bigint): Uint8Array {
 
 export function encodeDigestAnswer(digest: bigint): Uint8Array {
   const body = new Uint8Array(DIGEST_BYTES);
-  viewOf(body).setBigUint64(0, digest, true);
+  view(body).setBigUint64(0, digest, true);
   return body;
 }
 
 /** Throws BAD_REQUEST if the body has the wrong length. */
 export function decodeDigestAnswer(body: Uint8Array): bigint {
   if (body.length !== DIGEST_BYTES) throw bad(`the digest of a map has ${body.length} bytes`);
-  return viewOf(body).getBigUint64(0, true);
+  return view(body).getBigUint64(0, true);
 }
 
 export function encodeEntry({ key, value, version, writer, isDeleted }: MapEntry): Uint8Array {
   const keyBytes = ENCODER.encode(key);
   const writerBytes = ENCODER.encode(writer);
   const bytes = new Uint8Array(HEAD_BYTES + writerBytes.length + keyBytes.length);
-  const view = viewOf(bytes);
-  view.setBigUint64(0, version, true);
-  view.setBigUint64(8, value, true);
+  const data = view(bytes);
+  data.setBigUint64(0, version, true);
+  data.setBigUint64(8, value, true);
   bytes[16] = isDeleted ? FLAG_DELETED : 0;
   bytes[17] = writerBytes.length;
-  view.setUint16(18, keyBytes.length, true);
+  data.setUint16(18, keyBytes.length, true);
   bytes.set(writerBytes, HEAD_BYTES);
   bytes.set(keyBytes, HEAD_BYTES + writerBytes.length);
   return bytes;
@@ -112,11 +114,11 @@ export function decodeMapMessage(body: Uint8Array): MapMessage {
 /** Decodes the entry at the start of `bytes`, appends it to `entries` and returns its length. */
 function decodeEntry(bytes: Uint8Array, entries: MapEntry[]): number {
   if (bytes.length < HEAD_BYTES) throw bad("an entry of the map is truncated");
-  const view = viewOf(bytes);
+  const data = view(bytes);
   const keyAt = HEAD_BYTES + bytes[17]!;
-  const keyBytes = view.getUint16(18, true);
+  const keyBytes = data.getUint16(18, true);
   const end = keyAt + keyBytes;
-  const version = view.getBigUint64(0, true);
+  const version = data.getBigUint64(0, true);
   if (end > bytes.length) throw bad("an entry of the map is truncated");
   if (keyBytes > MAX_MAP_KEY_BYTES) throw bad(`a key of the map has ${keyBytes} bytes`);
   if (version === 0n) throw bad("an entry of the map has the version 0");
@@ -124,7 +126,7 @@ function decodeEntry(bytes: Uint8Array, entries: MapEntry[]): number {
   entries.push({
     key: decodeString(bytes.subarray(keyAt, end)),
     writer: decodeString(bytes.subarray(HEAD_BYTES, keyAt)),
-    value: isDeleted ? 0n : view.getBigUint64(8, true),
+    value: isDeleted ? 0n : data.getBigUint64(8, true),
     version,
     isDeleted,
   });
@@ -137,10 +139,6 @@ function decodeString(bytes: Uint8Array): string {
   } catch {
     throw bad("a string in a map entry is not valid UTF-8");
   }
-}
-
-function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
 }
 
 const bad = (reason: string) => new RingletError("BAD_REQUEST", reason);

@@ -4,8 +4,9 @@
 import { existsSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
+import { hasCode } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
-import { hasCode, timeText } from "../../bucket/errors.ts";
+import { timeText } from "../../bucket/errors.ts";
 import { readHead } from "../../bucket/head.ts";
 import { type LoadResult, loadAt, requireUnused, writeRestored } from "../../bucket/restore.ts";
 import { functionsIn } from "../../bucket/table/server-values.ts";

@@ -97,7 +97,7 @@ export function ownersTable(ring: RingDescription, now: number, paint: Paint): s
   const needed = neededMembers(ring);
   const rows = ring.members.map((member) => [
     nameOf(member, ring),
-    oneLine(ring.autopilot!.machines?.[member.index] ?? "-"),
+    singleSpaced(ring.autopilot!.machines?.[member.index] ?? "-"),
     needed.includes(member) ? member.state : member.handover!,
     age(now - member.since),
     member.life ?? "-",
@@ -182,8 +182,8 @@ function negotiatedText(members: readonly MemberDescription[]): string {
 
 /** Shortens application-defined text to a single line of limited length. */
 const shown = (text: string): string =>
-  text.length > MOST_SHOWN ? `${oneLine(text.slice(0, MOST_SHOWN))}…` : oneLine(text);
-const oneLine = (text: string): string => text.replace(/[\s\p{C}]+/gu, " ");
+  text.length > MOST_SHOWN ? `${singleSpaced(text.slice(0, MOST_SHOWN))}…` : singleSpaced(text);
+const singleSpaced = (text: string): string => text.replace(/[\s\p{C}]+/gu, " ");
 const MOST_SHOWN = 60;
 
 /**

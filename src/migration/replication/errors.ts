@@ -16,7 +16,7 @@ export class UnsafeCutover extends Error {}
 export class UnknownOutcome extends Error {}
 
 /** Returns a server's text as a part of a one-line message. */
-export const oneLine = (text: string): string =>
+export const shortClause = (text: string): string =>
   text
     .slice(0, 400)
     .replace(/\p{Cc}/gu, " ")
@@ -26,7 +26,7 @@ export const oneLine = (text: string): string =>
 export function reasonOf(error: unknown): string {
   if (!(error instanceof RdbError)) return messageOf(error);
   // The message of a refused command says that nothing was written, which holds only for imports.
-  if (typeof error.cause === "string") return `the target says: ${oneLine(error.cause)}`;
+  if (typeof error.cause === "string") return `the target says: ${shortClause(error.cause)}`;
   const reason = error.message.replace(/,? and save (it )?again/, "");
   return `the source's snapshot cannot be loaded: ${reason}`;
 }

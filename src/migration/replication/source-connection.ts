@@ -5,7 +5,7 @@ import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { clearTimeout, setTimeout } from "../../runtime/node/real-time.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
-import { oneLine, SourceError } from "./errors.ts";
+import { SourceError, shortClause } from "./errors.ts";
 
 export interface Source {
   /** The address, for messages. It never contains credentials. */
@@ -49,7 +49,7 @@ export class SourceConnection implements StreamHandler {
     silenceMs = SILENCE_MS,
   ): Promise<SourceConnection> {
     const stream = await source.dial().catch((cause: Error) => {
-      const text = `the source at ${source.at} cannot be reached: ${oneLine(cause.message)}`;
+      const text = `the source at ${source.at} cannot be reached: ${shortClause(cause.message)}`;
       throw new SourceError("MIGRATION_SOURCE_LOST", text, { cause });
     });
     const connection = new SourceConnection(source, stream, codec, silenceMs);
@@ -161,7 +161,7 @@ export class SourceConnection implements StreamHandler {
   #refused(name: string, reply: string): SourceError {
     return new SourceError(
       "MIGRATION_SOURCE_REFUSED",
-      `the source at ${this.#source.at} refused ${name}: ${oneLine(reply.slice(1))}${replicationAdvice(name, reply)}`,
+      `the source at ${this.#source.at} refused ${name}: ${shortClause(reply.slice(1))}${replicationAdvice(name, reply)}`,
     );
   }
 
@@ -187,7 +187,7 @@ export class SourceConnection implements StreamHandler {
 
   closed(cause?: Error): void {
     if (this.#failure !== undefined) return;
-    const why = cause === undefined ? "" : ` (${oneLine(cause.message)})`;
+    const why = cause === undefined ? "" : ` (${shortClause(cause.message)})`;
     const text = `the connection to the source at ${this.#source.at} was lost${why}`;
     this.#failure = new SourceError("MIGRATION_SOURCE_LOST", text, { cause });
     this.#stream.destroy();

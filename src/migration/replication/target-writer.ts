@@ -10,7 +10,7 @@ import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { shown } from "../aof/replay.ts";
 import type { Client } from "../rdb/node-connection.ts";
-import { MigrationError, oneLine, UnknownOutcome } from "./errors.ts";
+import { MigrationError, shortClause, UnknownOutcome } from "./errors.ts";
 
 /** Matches errors that isPermanent() lets a client retry, but that a new copy would not fix. */
 const LASTING = /^(OOM|MISCONF) |^ERR Dynomite: .*(different owners|hash tag)/;
@@ -81,7 +81,7 @@ export class TargetWriter {
 
   #fail(error: RingletError, original: Command): void {
     if (this.#failure !== undefined) return;
-    const reason = oneLine(error.message.replace(/, with args beginning with.*/s, ""));
+    const reason = shortClause(error.message.replace(/, with args beginning with.*/s, ""));
     this.#failure = isTemporary(error)
       ? new UnknownOutcome(`the outcome of ${shown(original)} is unknown: ${reason}`)
       : new MigrationError(

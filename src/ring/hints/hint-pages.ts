@@ -15,7 +15,9 @@
  *
  * Keys are big-endian so that they sort in this order. Values are little-endian, like frames.
  */
+
 import { crc32 } from "../../base/crc32.ts";
+import { view } from "../../link/frame.ts";
 import { AREA } from "../../store/persistence.ts";
 
 /** The header that precedes the frames of a page. */
@@ -83,7 +85,7 @@ export function putHintHead(page: Uint8Array, { hints, writtenAt, oldest }: Hint
 
 /** Computes the checksum of a page and its key, and writes it into the page's header. */
 export function sealHints(key: Uint8Array, page: Uint8Array): void {
-  viewOf(page).setUint32(SUM_AT, sumOf(key, page), true);
+  view(page).setUint32(SUM_AT, sumOf(key, page), true);
 }
 
 /**
@@ -92,7 +94,7 @@ export function sealHints(key: Uint8Array, page: Uint8Array): void {
  */
 export function areSound(key: Uint8Array, page: Uint8Array): boolean {
   if (page.length < HINT_HEAD_BYTES) return false;
-  const sum = viewOf(page).getUint32(SUM_AT, true);
+  const sum = view(page).getUint32(SUM_AT, true);
   return sum === 0 || sum === sumOf(key, page);
 }
 
@@ -103,9 +105,6 @@ function sumOf(key: Uint8Array, page: Uint8Array): number {
   const head = crc32(page.subarray(0, SUM_AT), crc32(key));
   return crc32(page.subarray(SUM_AT + 4), head) || 1;
 }
-
-const viewOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
-  new DataView(buffer, byteOffset, length);
 
 /** Reads the header of a page. Returns undefined if the header is invalid. */
 export function readHintHead(page: Uint8Array): HintPageHead | undefined {

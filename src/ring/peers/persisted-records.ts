@@ -9,6 +9,7 @@ import { messageOf } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { MemberTable } from "../../gossip/member-table.ts";
+import { view } from "../../link/frame.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
 
 export interface PersistedRecordsParts {
@@ -40,9 +41,7 @@ export class PersistedRecords {
     const all = async (area: number) =>
       await persistence.scan(Uint8Array.of(area), Uint8Array.of(area + 1));
     const sums = await all(AREA.memberSums);
-    const sumOf = new Map(
-      sums.map(({ key, value }) => [latin1(key, 1), viewOf(value).getUint32(0)]),
-    );
+    const sumOf = new Map(sums.map(({ key, value }) => [latin1(key, 1), view(value).getUint32(0)]));
     for (const { key, value } of await all(AREA.members)) {
       const sum = sumOf.get(latin1(key, 1));
       if (sum === undefined || sum === crc32(value, crc32(key))) table.merge(value, now());
@@ -99,13 +98,10 @@ export class PersistedRecords {
     const held = this.#parts.table.held(id);
     if (held === undefined) return [key, sumKey].map((gone) => ({ kind: "delete", key: gone }));
     const sum = new Uint8Array(4);
-    viewOf(sum).setUint32(0, crc32(held.bytes, crc32(key)));
+    view(sum).setUint32(0, crc32(held.bytes, crc32(key)));
     return [
       { kind: "put", key, value: held.bytes },
       { kind: "put", key: sumKey, value: sum },
     ];
   }
 }
-
-const viewOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
-  new DataView(buffer, byteOffset, length);

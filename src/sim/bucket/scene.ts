@@ -1,6 +1,5 @@
 // What the runs with homes and with backups share: the bucket, the faults and the restores.
-import { messageOf } from "../../base/errors.ts";
-import { hasCode } from "../../bucket/errors.ts";
+import { hasCode, messageOf } from "../../base/errors.ts";
 import { START_BYTES } from "../../bucket/format.ts";
 import { inspectBucket } from "../../bucket/inspect.ts";
 import { loadAt } from "../../bucket/restore.ts";

@@ -9,6 +9,7 @@ import { NO_CONSUMER } from "../../commands/stream/groups.ts";
 import { formatId, laterOf, numbered, ZERO_ID } from "../../commands/stream/ids.ts";
 import { FIRST_EPOCH, progressOf, unionOf } from "../../commands/stream/progress.ts";
 import { factsPartOf, sumOfFacts } from "../../commands/stream/stream-value.ts";
+import { view } from "../../link/frame.ts";
 import { readItems } from "../../rdb/stream-items.ts";
 import type { GroupData, PendingOfGroup, StreamData } from "./stream-commands.ts";
 
@@ -21,9 +22,6 @@ interface Element {
   readonly name: string;
   readonly value: Uint8Array;
 }
-
-const viewOf = (bytes: Uint8Array): DataView =>
-  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Decodes a stream. `items` holds alternating names and values, in stored order. */
 export function streamOfElements(items: readonly Uint8Array[]): StreamData {
@@ -57,10 +55,10 @@ function groupOf(
   owned: ReadonlyMap<string, readonly Element[]>,
   entries: readonly Element[],
 ): GroupData {
-  const number = viewOf(value).getUint32(0, true);
+  const number = view(value).getUint32(0, true);
   const ofType = (type: string) => owned.get(type + numbered(number)) ?? [];
   const { start, lastId, entriesRead, ranges } = unionOf(
-    { number, lastId: latin1(value, 4, ID_BYTES), entriesRead: viewOf(value).getFloat64(20, true) },
+    { number, lastId: latin1(value, 4, ID_BYTES), entriesRead: view(value).getFloat64(20, true) },
     latin1(value, 28) || FIRST_EPOCH,
     ofType(PROGRESS).map((element) => progressOf(element.value)),
   );
@@ -87,8 +85,8 @@ function pendingOf({ name, value }: Element): PendingOfGroup {
   return {
     id: formatId(name.slice(PREFIX_BYTES)),
     consumer: value.subarray(12),
-    deliveredMs: viewOf(value).getFloat64(0, true),
-    deliveries: viewOf(value).getUint32(8, true),
+    deliveredMs: view(value).getFloat64(0, true),
+    deliveries: view(value).getUint32(8, true),
   };
 }
 
@@ -96,5 +94,5 @@ function pendingOf({ name, value }: Element): PendingOfGroup {
 function writerOf(value: Uint8Array): number {
   const last = readItems(value).at(-1);
   const end = last === undefined ? 1 : last.byteOffset + last.length - value.byteOffset;
-  return value.length - end === ORIGIN_BYTES ? viewOf(value).getUint32(end, true) : 0;
+  return value.length - end === ORIGIN_BYTES ? view(value).getUint32(end, true) : 0;
 }

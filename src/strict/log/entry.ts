@@ -24,6 +24,7 @@ import { RingletError } from "../../base/errors.ts";
 import { setU32, u32At } from "../../base/little-endian.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../../base/log-version.ts";
 import type { ReadsFrom } from "../../engine/client.ts";
+import { view } from "../../link/frame.ts";
 import type { ReadableKeys } from "../../store/search/index-reader.ts";
 import { MOST_ENDS } from "../machine/reply-marks.ts";
 import { OwnedSlots } from "../shards/owned-slots.ts";
@@ -230,11 +231,11 @@ export class BatchWriter {
 
 /** Writes the session and the sequence numbers into a batch before it is sent. */
 export function placeBatch(batch: Uint8Array, { session, since, number, floor }: BatchPlace): void {
-  const view = viewOf(batch);
-  view.setBigUint64(HEAD_BYTES, session, true);
-  view.setFloat64(HEAD_BYTES + 8, since, true);
-  view.setFloat64(HEAD_BYTES + 16, number, true);
-  view.setFloat64(HEAD_BYTES + 24, floor, true);
+  const data = view(batch);
+  data.setBigUint64(HEAD_BYTES, session, true);
+  data.setFloat64(HEAD_BYTES + 8, since, true);
+  data.setFloat64(HEAD_BYTES + 16, number, true);
+  data.setFloat64(HEAD_BYTES + 24, floor, true);
 }
 
 /** Turns a batch into a log entry by adding the leader's time and state digest. */
@@ -293,9 +294,9 @@ export function encodeBegin(time: number, secret: Uint8Array, shard?: ShardBegin
 export function decodeEntry(entry: Uint8Array): StrictEntry {
   const kind = KINDS[entry[0] ?? KINDS.length];
   if (entry.length < HEAD_BYTES || kind === undefined || kind === "outcomes") throw badEntry();
-  const view = viewOf(entry);
-  const time = view.getFloat64(1, true);
-  const of = { index: view.getFloat64(9, true), digest: view.getUint32(17, true) };
+  const data = view(entry);
+  const time = data.getFloat64(1, true);
+  const of = { index: data.getFloat64(9, true), digest: data.getUint32(17, true) };
   switch (kind) {
     case "begin": {
       const secret = entry.slice(HEAD_BYTES, BEGIN_BYTES);
@@ -308,13 +309,13 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
       return { kind, time, of };
     case "version":
       if (entry.length < HEAD_BYTES + 4) throw badEntry();
-      return { kind, time, of, version: knownLogVersion(view.getUint32(HEAD_BYTES, true)) };
+      return { kind, time, of, version: knownLogVersion(data.getUint32(HEAD_BYTES, true)) };
     case "split":
       return { kind, time, of, step: entry.subarray(HEAD_BYTES) };
     case "spread":
     case "batch":
     case "batch2":
-      return { kind: "batch", time, of, batch: decodeBatch(entry, view, kind === "spread") };
+      return { kind: "batch", time, of, batch: decodeBatch(entry, data, kind === "spread") };
   }
 }
 
@@ -330,15 +331,15 @@ export function hasScripts(entry: Uint8Array): boolean {
   return false;
 }
 
-function decodeBatch(entry: Uint8Array, view: DataView, isSpread: boolean): Batch {
+function decodeBatch(entry: Uint8Array, data: DataView, isSpread: boolean): Batch {
   if (entry.length < START) throw badEntry();
   return {
     routedBy: () => (isSpread ? undefined : routeOf(entry)),
-    session: view.getBigUint64(HEAD_BYTES, true),
-    since: view.getFloat64(HEAD_BYTES + 8, true),
-    number: view.getFloat64(HEAD_BYTES + 16, true),
-    floor: view.getFloat64(HEAD_BYTES + 24, true),
-    proposals: (as) => (isSpread ? spreadProposals(entry, view, as) : proposalsOf(entry, view, as)),
+    session: data.getBigUint64(HEAD_BYTES, true),
+    since: data.getFloat64(HEAD_BYTES + 8, true),
+    number: data.getFloat64(HEAD_BYTES + 16, true),
+    floor: data.getFloat64(HEAD_BYTES + 24, true),
+    proposals: (as) => (isSpread ? spreadProposals(entry, data, as) : proposalsOf(entry, data, as)),
   };
 }
 
@@ -348,9 +349,9 @@ function routeOf(entry: Uint8Array): number | undefined {
   return entry[heads] === FLAG.route ? u32At(entry, START) : undefined;
 }
 
-function proposalsOf(entry: Uint8Array, view: DataView, as: ProposalsAs): readonly Proposal[] {
+function proposalsOf(entry: Uint8Array, data: DataView, as: ProposalsAs): readonly Proposal[] {
   const end = entry.length - COUNT_BYTES;
-  const heads = end - view.getUint32(end, true) * PROPOSAL_HEAD_BYTES;
+  const heads = end - data.getUint32(end, true) * PROPOSAL_HEAD_BYTES;
   if (heads < START) throw badEntry();
   const proposals: Proposal[] = [];
   const hasRoute = entry[heads] === FLAG.route;
@@ -358,7 +359,7 @@ function proposalsOf(entry: Uint8Array, view: DataView, as: ProposalsAs): readon
   for (let at = hasRoute ? heads + PROPOSAL_HEAD_BYTES : heads; at < end; ) {
     const flags = entry[at]!;
     const database = entry[at + 1]!;
-    let to = from + view.getUint32(at + 2, true);
+    let to = from + data.getUint32(at + 2, true);
     at += PROPOSAL_HEAD_BYTES;
     const mayJoin = as !== "each" && (flags & (FLAG.transaction | FLAG.read)) === 0;
     let ends: number[] | undefined;
@@ -367,7 +368,7 @@ function proposalsOf(entry: Uint8Array, view: DataView, as: ProposalsAs): readon
         ends ??= [to - from];
         if (ends.length === MOST_ENDS) break;
       }
-      to += view.getUint32(at + 2, true);
+      to += data.getUint32(at + 2, true);
       ends?.push(to - from);
       at += PROPOSAL_HEAD_BYTES;
     }
@@ -381,11 +382,11 @@ function proposalsOf(entry: Uint8Array, view: DataView, as: ProposalsAs): readon
   return proposals;
 }
 
-function spreadProposals(entry: Uint8Array, view: DataView, as: ProposalsAs): readonly Proposal[] {
+function spreadProposals(entry: Uint8Array, data: DataView, as: ProposalsAs): readonly Proposal[] {
   const proposals: Proposal[] = [];
   for (let at = START; at < entry.length; ) {
     const start = at + PROPOSAL_HEAD_BYTES;
-    const end = start + (start > entry.length ? 0 : view.getUint32(at + 2, true));
+    const end = start + (start > entry.length ? 0 : data.getUint32(at + 2, true));
     if (end > entry.length) throw badEntry();
     const proposal = proposalAt(entry[at]!, entry[at + 1]!, entry.subarray(start, end));
     if (as !== "writes" || !proposal.isRead) proposals.push(proposal);
@@ -418,11 +419,11 @@ function writeHead(
   time: number,
   { index, digest }: StateDigest,
 ): void {
-  const view = viewOf(entry);
-  view.setUint8(0, KINDS.indexOf(kind));
-  view.setFloat64(1, time, true);
-  view.setFloat64(9, index, true);
-  view.setUint32(17, digest, true);
+  const data = view(entry);
+  data.setUint8(0, KINDS.indexOf(kind));
+  data.setFloat64(1, time, true);
+  data.setFloat64(9, index, true);
+  data.setUint32(17, digest, true);
 }
 
 const flagsOf = (proposal: Proposal): number =>
@@ -433,9 +434,6 @@ const flagsOf = (proposal: Proposal): number =>
   (proposal.isEviction === true ? FLAG.eviction : 0) |
   (proposal.isFull === true ? FLAG.full : 0) |
   (proposal.runsLua === true ? FLAG.lua : 0);
-
-const viewOf = (bytes: Uint8Array): DataView =>
-  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 const badEntry = (): RingletError =>
   new RingletError(

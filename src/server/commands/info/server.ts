@@ -3,7 +3,7 @@
 import { REDIS_VERSION } from "../../../engine/versions.ts";
 import type { Section } from "./section.ts";
 
-const oneLine = (path = ""): string => path.replace(/[\r\n]/g, " ");
+const withoutLineBreaks = (path = ""): string => path.replace(/[\r\n]/g, " ");
 
 export const server: Section = {
   title: "Server",
@@ -39,8 +39,8 @@ export const server: Section = {
       ["hz", 10],
       ["configured_hz", 10],
       ["lru_clock", Math.floor(runtime.now() / 1000) & 0xffffff],
-      ["executable", oneLine(facts.executable)],
-      ["config_file", oneLine(host.state.confFile?.path)],
+      ["executable", withoutLineBreaks(facts.executable)],
+      ["config_file", withoutLineBreaks(host.state.confFile?.path)],
       ["io_threads_active", 0],
     ];
   },

@@ -7,10 +7,10 @@
  */
 
 import { type InstanceLinks, sendMessage } from "../../../../autopilot/instance-links.ts";
-import { messageOf } from "../../../../base/errors.ts";
+import { hasCode, messageOf } from "../../../../base/errors.ts";
 import { type HostPort, parseHostPort } from "../../../../base/host-port.ts";
 import type { Logger } from "../../../../base/logger.ts";
-import { hasCode, stopped } from "../../../../bucket/errors.ts";
+import { stopped } from "../../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../../bucket/format.ts";
 import { readHead } from "../../../../bucket/head.ts";
 import { FAILURES_TO_WARN } from "../../../../bucket/session.ts";

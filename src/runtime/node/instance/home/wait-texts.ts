@@ -20,7 +20,9 @@ export function unreachableText(
   obstacle: string,
   isAlive: boolean,
 ): string {
-  const writer = oneLine(address === undefined ? description : `${description} at ${address}`);
+  const writer = withoutControls(
+    address === undefined ? description : `${description} at ${address}`,
+  );
   if (!isAlive) {
     return `it cannot use ${writer}, the last writer of ${url} (${obstacle}). It takes over unless that writer answers through the bucket within ${TAKEOVER_MS / 1000} s`;
   }
@@ -32,6 +34,6 @@ export function unreachableText(
 }
 
 export const wrongSecretText = (url: string, { writer }: RecordHeader): string =>
-  `its secret differs from that of ${oneLine(writer.description)}, the last owner of ${url}, so it never takes over. Give all instances the same secret (RINGLET_CLUSTER_SECRET for ringlet serve). To change the secret, stop all instances, run \`ringlet serve --bucket ${shellWord(url)}\` without a secret until it is ready, stop it, and start the instances with the new secret`;
+  `its secret differs from that of ${withoutControls(writer.description)}, the last owner of ${url}, so it never takes over. Give all instances the same secret (RINGLET_CLUSTER_SECRET for ringlet serve). To change the secret, stop all instances, run \`ringlet serve --bucket ${shellWord(url)}\` without a secret until it is ready, stop it, and start the instances with the new secret`;
 
-const oneLine = (text: string): string => text.replace(/\p{Cc}+/gu, " ");
+const withoutControls = (text: string): string => text.replace(/\p{Cc}+/gu, " ");
