@@ -2,6 +2,7 @@
 // input, and the replies that they would have suppressed are removed from the output.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { u32At } from "../../base/little-endian.ts";
 import { concat, joined } from "../../codec/concat.ts";
 import { ReplyCounter } from "../../codec/reply-counter.ts";
 
@@ -32,6 +33,7 @@ export class SkippedReplies {
    */
   static of(bytes: Uint8Array, isPlain: (name: string) => boolean): SkippedReplies | undefined {
     const requests = new RequestWalker(bytes);
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const discards: boolean[] = [];
     let input: Uint8Array | undefined;
     let length = 0;
@@ -40,7 +42,7 @@ export class SkippedReplies {
     let done = 0;
     let count = 0;
     for (let at = 0; discards.length - count < MAX_GAP; ) {
-      const start = at === 0 ? 0 : at + skipLengthAt(bytes, at);
+      const start = at === 0 ? 0 : at + skipLengthAt(bytes, view, at);
       const end = requests.endOf(start);
       if (end < 0 || !requests.isNamed(isPlain)) break;
       const isSkipped = at === 0 || start !== at;
@@ -180,14 +182,39 @@ class RequestWalker {
   }
 }
 
-/** Returns the length of the request at `at` if it is CLIENT REPLY SKIP, and otherwise 0. */
-function skipLengthAt(bytes: Uint8Array, at: number): number {
-  const skip = bytes[at] === STAR ? SKIP : INLINE_SKIP;
-  const { length } = skip;
-  if (at + length > bytes.length) return 0;
-  for (let index = 0; index < length; index++) {
-    const wanted = skip[index]!;
-    if ((bytes[at + index]! | (wanted >= LETTER_A ? CASE_BIT : 0)) !== wanted) return 0;
+/** Recognizes a request in any letter case. It compares four bytes at a time. */
+class RequestPattern {
+  readonly length: number;
+  /** For each word: its offset, its value, and the case bits of its letters. */
+  readonly #words: Int32Array;
+
+  constructor(lowerCase: Uint8Array) {
+    const { length } = lowerCase;
+    const caseBits = lowerCase.map((byte) => (byte >= LETTER_A ? CASE_BIT : 0));
+    const words: number[] = [];
+    for (let at = 0; at < length; at += 4) {
+      const offset = Math.min(at, length - 4);
+      words.push(offset, u32At(lowerCase, offset), u32At(caseBits, offset));
+    }
+    this.length = length;
+    this.#words = Int32Array.from(words);
   }
-  return length;
+
+  /** The view must have `length` bytes from `at` on. */
+  isAt(view: DataView, at: number): boolean {
+    const words = this.#words;
+    for (let index = 0; index < words.length; index += 3) {
+      const found = view.getInt32(at + words[index]!, true);
+      if ((found | words[index + 2]!) !== words[index + 1]) return false;
+    }
+    return true;
+  }
+}
+
+const [SKIP_PATTERN, INLINE_PATTERN] = [new RequestPattern(SKIP), new RequestPattern(INLINE_SKIP)];
+
+/** Returns the length of the request at `at` if it is CLIENT REPLY SKIP, and otherwise 0. */
+function skipLengthAt(bytes: Uint8Array, view: DataView, at: number): number {
+  const skip = bytes[at] === STAR ? SKIP_PATTERN : INLINE_PATTERN;
+  return at + skip.length <= bytes.length && skip.isAt(view, at) ? skip.length : 0;
 }
