@@ -13,7 +13,7 @@ import { isNull, repliesEnd } from "../../engine/encoded-replies.ts";
 import { writeQueued } from "../../engine/kernel-driver.ts";
 import type { WatchedKey } from "../../engine/transaction.ts";
 import { replyTooLong } from "../../store/reply.ts";
-import { encodeTransaction } from "../log/transaction.ts";
+import type { TransactionEncoder } from "../log/transaction.ts";
 
 export const MULTI = fromLatin1("*1\r\n$5\r\nmulti\r\n");
 export const EXEC = fromLatin1("*1\r\n$4\r\nexec\r\n");
@@ -62,7 +62,7 @@ export class FramedRun {
   }
 
   /** Encodes a transaction after WATCH for the log. */
-  encodeWatched(database: number): Uint8Array {
+  encodeWatched(database: number, encoder: TransactionEncoder): Uint8Array {
     const { body, watched } = this;
     const commands = [];
     for (let at = 0; at < body.length; ) {
@@ -70,7 +70,7 @@ export class FramedRun {
       commands.push({ database, request: body.subarray(at, end) });
       at = end;
     }
-    return encodeTransaction({ watched: watched!, commands });
+    return encoder.transaction({ watched: watched!, commands });
   }
 
   /** Writes the replies of a transaction after WATCH. `replies` is undefined if a key has changed. */

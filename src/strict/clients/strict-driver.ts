@@ -12,6 +12,7 @@ import type { Client, RequestDriver, SessionClient } from "../../engine/client.t
 import type { FeedOutcome, KernelDriver, LaterReply } from "../../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
+import { TransactionEncoder } from "../log/transaction.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
 import { FramedRun, type Unit } from "./framed-run.ts";
 import { MAX_UNLIMITED_COMMANDS, PipelineWindow } from "./pipeline-window.ts";
@@ -88,12 +89,13 @@ export const proposalOf = (
   isRead: boolean,
   readsClock = false,
   runsLua?: boolean,
+  isTransaction = false,
 ): Proposal => ({
   database,
   protocol,
   noTouch,
   isRead,
-  isTransaction: false,
+  isTransaction,
   readsClock,
   runsLua,
   reads,
@@ -122,6 +124,7 @@ export class StrictDriver implements RequestDriver {
   };
   readonly #windows = new WeakMap<SessionClient, PipelineWindow>();
   readonly #copies = new Copies();
+  readonly #encoder = new TransactionEncoder();
   #requests = 0;
 
   /**
@@ -292,11 +295,9 @@ export class StrictDriver implements RequestDriver {
     for (const { kind, commands } of run.units) {
       this.#requests += kind === "transaction" ? commands + 2 : commands;
     }
-    const proposal = isWatched
-      ? {
-          ...proposalOf(session, run.encodeWatched(session.database), false, false, runsLua),
-          isTransaction: true,
-        }
+    const watched = isWatched && run.encodeWatched(session.database, this.#encoder);
+    const proposal = watched
+      ? proposalOf(session, this.#copies.of(watched), false, false, runsLua, true)
       : proposalOf(session, run.body, this.#isRead(session), readsClock, runsLua);
     const isAnswered = this.#framed!.serve(client, run, proposal, share, track?.());
     return { end: run.inputEnd, isAnswered };

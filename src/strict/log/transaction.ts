@@ -19,7 +19,6 @@
  */
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import { listOf } from "../../base/list-of.ts";
 import type { NumberedWrite } from "../../engine/client.ts";
 import type { WatchedKey } from "../../engine/transaction.ts";
 import type { DeviceStep } from "../../store/changes/devices.ts";
@@ -42,18 +41,36 @@ export interface StrictTransaction {
   readonly permissions?: string | undefined;
 }
 
-export function encodeTransaction({
-  watched = [],
-  commands = [],
-  watch = [],
-  release = [],
-  once,
-  resume,
-  waiter,
-  device,
-  permissions,
-}: Partial<StrictTransaction>): Uint8Array {
-  const writer = new FieldWriter().u32(watched.length);
+/** The largest buffer that a TransactionEncoder retains. */
+const MAX_RETAINED_BYTES = 64 * 1024;
+
+/** Encodes into a reused buffer, because allocating one costs more than filling it. */
+export class TransactionEncoder {
+  #writer = new FieldWriter();
+
+  /** The result is valid until the next call of either method. */
+  transaction(transaction: Partial<StrictTransaction>): Uint8Array {
+    return this.#retain(encodeTransaction(transaction, this.#writer.clear()));
+  }
+
+  /** See encodeReplies(). The result is valid until the next call of either method. */
+  replies(replies: readonly Uint8Array[] | undefined): Uint8Array {
+    return this.#retain(encodeReplies(replies, this.#writer.clear()));
+  }
+
+  #retain(bytes: Uint8Array): Uint8Array {
+    if (bytes.length > MAX_RETAINED_BYTES) this.#writer = new FieldWriter();
+    return bytes;
+  }
+}
+
+export function encodeTransaction(
+  transaction: Partial<StrictTransaction>,
+  writer = new FieldWriter(),
+): Uint8Array {
+  const { watched = [], commands = [], watch = [], release = [] } = transaction;
+  const { once, resume, waiter, device, permissions } = transaction;
+  writer.u32(watched.length);
   for (const { database, key, version } of watched) writer.u8(database).bytes(key).text(version);
   writer.u32(commands.length);
   for (const { database, request } of commands) writer.u8(database).bytes(request);
@@ -72,15 +89,27 @@ export function encodeTransaction({
 
 export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
   const reader = new FieldReader(bytes);
-  const several = <T>(read: () => T): T[] => listOf(reader.u32(), read);
-  const placed = () => ({ database: reader.u8(), key: reader.bytes() });
-  const watched = several(() => ({ ...placed(), version: reader.text() }));
-  const commands = several(() => ({ database: reader.u8(), request: reader.bytes() }));
-  const watch = several(placed);
-  const release = several(placed);
+  const watched: WatchedKey[] = [];
+  for (let left = reader.u32(); left > 0; left--) {
+    watched.push({ database: reader.u8(), key: reader.bytes(), version: reader.text() });
+  }
+  const commands = [];
+  for (let left = reader.u32(); left > 0; left--) {
+    commands.push({ database: reader.u8(), request: reader.bytes() });
+  }
+  const watch = readKeys(reader);
+  const release = readKeys(reader);
   const { once, resume, waiter, device } = readExtra(reader);
   const permissions = reader.isAtEnd ? undefined : reader.text();
   return { watched, commands, watch, release, once, resume, waiter, device, permissions };
+}
+
+function readKeys(reader: FieldReader): PlacedKey[] {
+  const keys: PlacedKey[] = [];
+  for (let left = reader.u32(); left > 0; left--) {
+    keys.push({ database: reader.u8(), key: reader.bytes() });
+  }
+  return keys;
 }
 
 function readExtra(reader: FieldReader): Partial<StrictTransaction> {
@@ -122,9 +151,11 @@ const readDeviceStep = (reader: FieldReader): DeviceStep => ({
 });
 
 /** Encodes the result of a transaction. Undefined means that a watched key has changed. */
-export function encodeReplies(replies: readonly Uint8Array[] | undefined): Uint8Array {
-  if (replies === undefined) return Uint8Array.of(0);
-  return new FieldWriter().u8(1).list(replies).done();
+export function encodeReplies(
+  replies: readonly Uint8Array[] | undefined,
+  writer = new FieldWriter(),
+): Uint8Array {
+  return (replies === undefined ? writer.u8(0) : writer.u8(1).list(replies)).done();
 }
 
 export function decodeReplies(bytes: Uint8Array): readonly Uint8Array[] | undefined {

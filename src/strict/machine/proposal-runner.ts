@@ -20,7 +20,11 @@ import type { Slicer } from "../../store/slices/slicer.ts";
 import type { LongWork, Steps } from "../../store/slices/steps.ts";
 import type { WaitRequest } from "../../store/waits/wait-request.ts";
 import type { Proposal } from "../log/entry.ts";
-import { decodeTransaction, encodeReplies, type StrictTransaction } from "../log/transaction.ts";
+import {
+  decodeTransaction,
+  type StrictTransaction,
+  TransactionEncoder,
+} from "../log/transaction.ts";
 import { LUA_COMMANDS } from "../scripts/lua-commands.ts";
 import type { Pause, RunSteps, ScriptRun } from "../scripts/script-run.ts";
 import type { EntryScripts } from "../scripts/script-writes.ts";
@@ -69,6 +73,7 @@ export class ProposalRunner {
   readonly #log: Logger;
   readonly #driver: KernelDriver;
   readonly #client;
+  readonly #encoder = new TransactionEncoder();
   readonly watches: Watches;
   readonly numbered = new NumberedWrites();
   /** Called for each attempt of a blocking command. */
@@ -228,18 +233,18 @@ export class ProposalRunner {
       ? devices.begin(device)
       : once && this.numbered.replyTo(once.series, once.number);
     if (resume !== undefined || before !== undefined) {
-      take(encodeReplies([before ?? this.#resume(resume!)]));
+      take(this.#encoder.replies([before ?? this.#resume(resume!)]));
       return;
     }
     const hasChanged = watched.some((one) => this.versionOf(one) !== one.version);
     for (const key of release) this.watches.end(key);
     if (watch.length !== 0) {
       for (const key of watch) this.watches.begin(key);
-      take(encodeReplies(watch.map((key) => TEXT.encode(this.versionOf(key)))));
+      take(this.#encoder.replies(watch.map((key) => TEXT.encode(this.versionOf(key)))));
       return;
     }
     if (hasChanged) {
-      take(encodeReplies(undefined));
+      take(this.#encoder.replies(undefined));
       return;
     }
     // Nobody needs the replies of another member's client, unless they are remembered.
@@ -261,7 +266,7 @@ export class ProposalRunner {
       devices.finish(device, replies);
       replies.unshift(TEXT.encode(`*${replies.length}\r\n`));
     }
-    take(encodeReplies(replies));
+    take(this.#encoder.replies(replies));
   }
 
   #resume({ name, fresh }: NonNullable<StrictTransaction["resume"]>): Uint8Array {
