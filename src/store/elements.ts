@@ -215,7 +215,8 @@ const memberAt: Decoder<Member> = ({ bytes, data }, name, value, end) => [
   end === value ? 1 : data.getFloat64(value, true),
 ];
 
-function decodeAll<Item>(
+/** Decodes `count` elements that the kernel has written at an address. */
+export function decodeAll<Item>(
   memory: Views,
   from: number,
   count: number,

@@ -515,13 +515,12 @@ export class EmbeddedStore implements Table {
    * OutOfMemory.
    */
   reserveScratch(length: number): number {
+    if (this.#scratch !== 0 && length <= this.#scratchPages * PAGE_BYTES) return this.#scratch;
     const pages = Math.max(1, Math.ceil(length / PAGE_BYTES));
-    if (pages > this.#scratchPages) {
-      if (this.#scratch !== 0) this.kernel.freePages(this.#scratch, this.#scratchPages);
-      this.#scratch = this.kernel.takePages(pages, 1) >>> 0;
-      this.#scratchPages = this.#scratch === 0 ? 0 : pages;
-      if (this.#scratch === 0) throw this.outOfMemory();
-    }
+    if (this.#scratch !== 0) this.kernel.freePages(this.#scratch, this.#scratchPages);
+    this.#scratch = this.kernel.takePages(pages, 1) >>> 0;
+    this.#scratchPages = this.#scratch === 0 ? 0 : pages;
+    if (this.#scratch === 0) throw this.outOfMemory();
     return this.#scratch;
   }
 

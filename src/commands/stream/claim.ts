@@ -20,53 +20,33 @@ export interface ClaimOptions {
 }
 
 /**
- * Transfers entries to a consumer, which the caller must save. Returns the claimed IDs, and the
- * pending IDs that were dropped because their entries have been deleted.
+ * Transfers an entry to a consumer, which the caller must save. `held` is its pending entry, if any.
+ * Returns "gone" if that was dropped because the entry has been deleted.
  */
 export function claim(
   stream: StreamValue,
   group: Group,
   consumer: Consumer,
-  ids: readonly StreamId[],
-  options: ClaimOptions,
-): { readonly claimed: StreamId[]; readonly gone: StreamId[] } {
-  const claimed: StreamId[] = [];
-  const gone: StreamId[] = [];
-  for (const id of ids) {
-    const held = group.findPending(id);
-    if (!stream.has(id)) {
-      if (held !== undefined) {
-        group.settle([held], consumer);
-        gone.push(id);
-      }
-      continue;
-    }
-    if (held === undefined && !options.force) continue;
-    if (
-      held !== undefined &&
-      options.leastIdle !== 0 &&
-      options.now - held.deliveredMs < options.leastIdle
-    )
-      continue;
-    take(group, consumer, id, held, options);
-    claimed.push(id);
-  }
-  return { claimed, gone };
-}
-
-function take(
-  group: Group,
-  consumer: Consumer,
   id: StreamId,
   held: PendingEntry | undefined,
   options: ClaimOptions,
-): void {
+): "claimed" | "gone" | "skipped" {
+  if (!stream.has(id)) {
+    if (held === undefined) return "skipped";
+    group.settle([held], consumer);
+    return "gone";
+  }
+  const { now, leastIdle, force } = options;
+  const isSkipped =
+    held === undefined ? !force : leastIdle !== 0 && now - held.deliveredMs < leastIdle;
+  if (isSkipped) return "skipped";
   const before = held?.deliveries ?? 1;
   const deliveries = options.deliveries ?? (options.justId ? before : before + 1);
   if (held !== undefined) group.countOut([held], consumer);
   consumer.pending++;
-  consumer.activeMs = options.now;
+  consumer.activeMs = now;
   group.savePending({ id, deliveredMs: options.deliveredMs, deliveries, consumer: consumer.name });
+  return "claimed";
 }
 
 /** Replies with entries of the stream at argument 1, or only with their IDs. */

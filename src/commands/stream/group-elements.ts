@@ -50,6 +50,12 @@ export function ranksOf(
   return { first, count: Math.max(0, stream.rank(ownedName(type, number + 1)) - first) };
 }
 
+/** Returns the ranks of the groups' own elements. */
+export function ranksOfGroups(stream: StreamValue): ReturnType<typeof ranksOf> {
+  const first = stream.rank(groupName(""));
+  return { first, count: stream.rank(ownedName(CONSUMERS, 0)) - first };
+}
+
 /** Removes the consumers, pending entries and progress of the group with a number. */
 export function removeOwned(stream: StreamValue, number: number): void {
   for (const type of OWNED) {

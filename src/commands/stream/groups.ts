@@ -12,6 +12,7 @@ import {
   ownedName,
   PENDING,
   ranksOf,
+  ranksOfGroups,
   removeOwned,
 } from "./group-elements.ts";
 import { newGroupNumber, removeOrphans } from "./group-numbers.ts";
@@ -78,9 +79,9 @@ export class Group {
   /** Creates a group that does not exist. */
   static create(stream: StreamValue, name: string, lastId: StreamId, entriesRead: number): void {
     if (!stream.isReplicated) {
-      const { facts } = stream;
-      new Group(stream, name, facts.nextGroup, lastId, entriesRead).save();
-      stream.setFacts({ ...facts, nextGroup: facts.nextGroup + 1 });
+      const { lastId: streamLastId, maxDeletedId, added, nextGroup } = stream.facts;
+      new Group(stream, name, nextGroup, lastId, entriesRead).save();
+      stream.setFacts({ lastId: streamLastId, maxDeletedId, added, nextGroup: nextGroup + 1 });
       return;
     }
     const used = Group.#numbers(stream);
@@ -92,9 +93,19 @@ export class Group {
     Group.find(stream, name)!.#progress!.save();
   }
 
+  /** Removes a group with its consumers and pending entries. Returns false if it does not exist. */
+  static destroy(stream: StreamValue, name: string): boolean {
+    const number = stream.find(groupName(name), groupNumberAt);
+    if (number === undefined) return false;
+    removeOwned(stream, number);
+    stream.remove(groupName(name));
+    if (stream.isReplicated) removeOrphans(stream, Group.#numbers(stream));
+    return true;
+  }
+
   static #numbers(stream: StreamValue): Set<number> {
-    const first = stream.rank(GROUPS);
-    return new Set(stream.readAs(first, stream.rank(CONSUMERS) - first, groupNumberAt));
+    const { first, count } = ranksOfGroups(stream);
+    return new Set(stream.readAs(first, count, groupNumberAt));
   }
 
   static exists(stream: StreamValue, name: string): boolean {
@@ -107,10 +118,8 @@ export class Group {
   }
 
   static all(stream: StreamValue): Group[] {
-    const first = stream.rank(GROUPS);
-    return stream
-      .readAs(first, stream.rank(CONSUMERS) - first, groupAt)
-      .map((stored) => Group.#of(stream, stored));
+    const { first, count } = ranksOfGroups(stream);
+    return stream.readAs(first, count, groupAt).map((stored) => Group.#of(stream, stored));
   }
 
   static #of(stream: StreamValue, stored: StoredGroup): Group {
@@ -218,14 +227,6 @@ export class Group {
     });
   }
 
-  /** Removes the group with its consumers and pending entries. */
-  destroy(): void {
-    const stream = this.#stream;
-    removeOwned(stream, this.number);
-    stream.remove(groupName(this.name));
-    if (stream.isReplicated) removeOrphans(stream, Group.#numbers(stream));
-  }
-
   #range(kind: string): { readonly first: number; readonly count: number } {
     return ranksOf(this.#stream, kind, this.number);
   }
@@ -257,6 +258,11 @@ export class Group {
       if (consumer !== undefined) consumer.pending++;
     }
     return [...all.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
+  }
+
+  /** The length of `consumers`. */
+  get consumerCount(): number {
+    return this.#isShared ? this.consumers.length : this.#range(CONSUMERS).count;
   }
 
   /** Like findConsumer(), but also finds a consumer of which only pending entries are left. */
@@ -418,9 +424,8 @@ export interface Extent extends StreamFacts {
 }
 
 export function extentOf(stream: StreamValue): Extent {
-  const { lastId, maxDeletedId, added, nextGroup } = stream.facts;
-  const { length, size } = stream;
-  const firstId = length === 0 ? ZERO_ID : stream.idAt(size - length);
+  const { lastId, maxDeletedId, added, nextGroup, length } = stream.facts;
+  const firstId = length === 0 ? ZERO_ID : stream.idAt(stream.size - length);
   return { lastId, maxDeletedId, added, nextGroup, length, firstId };
 }
 

@@ -8,7 +8,7 @@ import { CommandError } from "../../store/command.ts";
 export type StreamId = string;
 
 /** The lowest and the highest ID. */
-export const ZERO_ID: StreamId = idOfWords(0, 0, 0, 0);
+export const ZERO_ID: StreamId = String.fromCharCode(...new Uint8Array(16));
 export const LAST_ID: StreamId = idOfWords(-1, -1, -1, -1);
 /** The lowest ID that an entry can have. */
 export const FIRST_ID: StreamId = idOfWords(0, 0, 0, 1);
@@ -16,25 +16,49 @@ export const FIRST_ID: StreamId = idOfWords(0, 0, 0, 1);
 const MAX_NUMBER = 2n ** 64n - 1n;
 const WORD = 2 ** 32;
 const LONGEST = 41;
+/** A number with up to this many digits is exact. */
+const EXACT_DIGITS = 15;
 const ID = /^ *(\d{1,20})(?:- *(\d{1,20}))?$/;
 
 /**
  * Parses "ms-sequence", or "ms" with the sequence number `missing`. Returns undefined if invalid.
  */
 export function parseId(text: string, missing = 0n): StreamId | undefined {
+  const plain = parsePlainId(text);
+  if (plain !== undefined) return plain;
   const match = ID.exec(text);
   if (match === null) return undefined;
   const ms = Number(match[1]);
   const sequence = Number(match[2] ?? missing);
-  if (Number.isSafeInteger(ms) && Number.isSafeInteger(sequence)) {
-    return idOfWords((ms / WORD) | 0, ms | 0, (sequence / WORD) | 0, sequence | 0);
-  }
+  if (Number.isSafeInteger(ms) && Number.isSafeInteger(sequence)) return idOfParts(ms, sequence);
   const [high, low] = [BigInt(match[1]!), BigInt(match[2] ?? missing)];
   return high > MAX_NUMBER || low > MAX_NUMBER ? undefined : halfOf(high) + halfOf(low);
 }
 
+/** Parses the usual form of an ID: two exact numbers without spaces. Returns undefined otherwise. */
+function parsePlainId(text: string): StreamId | undefined {
+  let ms = -1;
+  let number = 0;
+  let digits = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code >= 0x30 && code <= 0x39 && ++digits <= EXACT_DIGITS) {
+      number = number * 10 + (code - 0x30);
+      continue;
+    }
+    if (code !== 0x2d || digits === 0 || ms !== -1) return undefined;
+    ms = number;
+    number = digits = 0;
+  }
+  return ms === -1 || digits === 0 ? undefined : idOfParts(ms, number);
+}
+
+const idOfParts = (ms: number, sequence: number): StreamId =>
+  idOfWords((ms / WORD) | 0, ms | 0, (sequence / WORD) | 0, sequence | 0);
+
 /** Builds an ID from four 32-bit words, highest first. One call is far faster than concatenation. */
 export function idOfWords(a: number, b: number, c: number, d: number): StreamId {
+  if ((a | b | c | d) === 0) return ZERO_ID;
   // biome-ignore format: one line for each word
   return String.fromCharCode(
     a >>> 24, (a >>> 16) & 0xff, (a >>> 8) & 0xff, a & 0xff,
@@ -103,11 +127,15 @@ export function readId(args: ArgumentReader, index: number, missing = 0n): Strea
 export const isIdAt = (args: ArgumentReader, index: number, missing = 0n): StreamId | undefined =>
   args.size(index) > LONGEST ? undefined : parseId(args.text(index), missing);
 
+/** Returns an argument of one character, such as "$" or ">", and "" for any other argument. */
+export const signAt = (args: ArgumentReader, index: number): string =>
+  args.size(index) === 1 ? args.text(index) : "";
+
 /** Like readId(), but also accepts "-" for the lowest ID and "+" for the highest. */
 export function readAnyId(args: ArgumentReader, index: number, missing = 0n): StreamId {
-  const word = args.word(index);
-  if (word === "-") return ZERO_ID;
-  return word === "+" ? LAST_ID : readId(args, index, missing);
+  const sign = signAt(args, index);
+  if (sign === "-") return ZERO_ID;
+  return sign === "+" ? LAST_ID : readId(args, index, missing);
 }
 
 /** Parses the start of a range, and returns its first ID. The prefix "(" excludes the given ID. */

@@ -44,6 +44,11 @@ export function replyEntry(
   return true;
 }
 
+/** Writes the entry with a rank, which must exist. */
+export function replyEntryAt(call: Call, key: number, rank: number): void {
+  openToRead(call, key).encodeEntries(call.reply, rank, 1);
+}
+
 /** Collects the reply of XREAD or XREADGROUP until the number of streams is known. */
 export class StreamsReply {
   readonly #call: Call;

@@ -5,12 +5,12 @@
 import { writeLatin1 } from "../../base/latin1.ts";
 import { type Call, wrongType } from "../../store/command.ts";
 import type { Key } from "../../store/database.ts";
-import { type Decoder, nameAt, OpenElements, type Views } from "../../store/elements.ts";
+import { type Decoder, decodeAll, nameAt, OpenElements, type Views } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import type { Reply } from "../../store/reply.ts";
 import { TELL, tellSome } from "../../store/slices/held-elements.ts";
-import { FIRST_ID, idAt, idOf, idOfWords, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
+import { idAt, idOf, idOfWords, laterOf, numberIn, type StreamId, ZERO_ID } from "./ids.ts";
 
 /** The metadata of a stream. */
 export interface StreamFacts {
@@ -20,6 +20,14 @@ export interface StreamFacts {
   readonly added: number;
   /** The number for the next group, outside a ring. */
   readonly nextGroup: number;
+}
+
+/** The metadata of a stream, with the properties of its entries from which it is derived. */
+interface CurrentFacts extends StreamFacts {
+  /** The number of entries. */
+  readonly length: number;
+  /** The ID of the last entry, or 0-0 if there are no entries. */
+  readonly topId: StreamId;
 }
 
 /** One element of metadata: that of the stream, or the share of one member of a ring. */
@@ -51,10 +59,14 @@ const PREFIX_BYTES = 21;
 const FACT_BYTES = 48;
 /** The minimum size of the store's scratch area. */
 const SCRATCH_BYTES = 65536;
+/** The highest count that the kernel accepts. */
+const MAX_COUNT = 2 ** 32 - 1;
 /** Elements up to this size are read in the scratch area, after the name that is looked up. */
 const SMALL_BYTES = 4096;
 /** The names of the metadata and its shares sort before this name. */
 const FACTS_END: ElementName = { type: `${ZERO_ID}\x01`, number: undefined, rest: "" };
+/** The names of all elements other than entries sort before this name. */
+const ENTRIES_START: ElementName = { type: `${ZERO_ID}\xff`, number: undefined, rest: "" };
 const NO_FACTS = { lastId: ZERO_ID, maxDeletedId: ZERO_ID, removed: 0, nextGroup: 0 };
 /** A writer's low bits are the index of its member. */
 export const memberOf = (writer: number): number => writer & 0x3ff;
@@ -186,7 +198,7 @@ export class StreamValue {
 
   /** The number of entries. */
   get length(): number {
-    return this.size - this.rank(FIRST_ID);
+    return this.size - this.rank(ENTRIES_START);
   }
 
   /** Returns the number of elements before a name. */
@@ -197,7 +209,7 @@ export class StreamValue {
 
   /** Returns the rank of the first entry above an ID, or the size if there is none. */
   rankAfter(id: StreamId): number {
-    if (id === ZERO_ID) return this.rank(FIRST_ID);
+    if (id === ZERO_ID) return this.rank(ENTRIES_START);
     // The lowest name after an ID is that ID followed by a zero byte.
     const { pointer, length } = this.#place(id, 1);
     this.#store.memory.bytes[pointer + length] = 0;
@@ -242,12 +254,14 @@ export class StreamValue {
   /** Decodes up to `count` elements, starting at a rank. */
   readAs<Item>(rank: number, count: number, decode: Decoder<Item>): Item[] {
     if (count <= 0) return [];
-    if (count > 1) {
-      const elements = this.#elements;
-      return elements.readAs(rank, Math.min(count, elements.size - rank), decode);
-    }
-    const item = this.#readOne(rank, decode);
-    return item === undefined ? [] : [item];
+    const { memory, types } = this.#store;
+    const area = this.#store.reserveScratch(SCRATCH_BYTES);
+    const done = types.collectionRead(rank, Math.min(count, MAX_COUNT), area, SCRATCH_BYTES, 0);
+    const items = decodeAll(memory, area, done, decode);
+    if (done === count || types.collectionNeeds() === 0) return items;
+    const elements = this.#elements;
+    const left = Math.min(count, elements.size - rank) - done;
+    return items.concat(elements.readAs(rank + done, left, decode));
   }
 
   #readOne<Item>(rank: number, decode: Decoder<Item>): Item | undefined {
@@ -339,13 +353,16 @@ export class StreamValue {
     return this.#readOne(this.size - 1, leadingId) ?? ZERO_ID;
   }
 
-  get facts(): StreamFacts {
+  get facts(): CurrentFacts {
     const { lastId, maxDeletedId, removed, nextGroup } = sumOfFacts(this.#parts);
+    const { length, topId } = this;
     return {
-      lastId: laterOf(this.topId, lastId),
+      lastId: laterOf(topId, lastId),
       maxDeletedId,
-      added: removed + this.length,
+      added: removed + length,
       nextGroup,
+      length,
+      topId,
     };
   }
 
@@ -378,7 +395,8 @@ export class StreamValue {
     this.write(name, FACT_BYTES, ({ data }, at) => {
       writeStoredId(data, at, lastId);
       writeStoredId(data, at + 16, maxDeletedId);
-      data.setBigInt64(at + 32, BigInt(removed), true);
+      data.setInt32(at + 32, removed, true);
+      data.setInt32(at + 36, Math.floor(removed / 2 ** 32), true);
       data.setUint32(at + 40, nextGroup, true);
       data.setUint32(at + 44, 0);
     });
@@ -421,9 +439,7 @@ export function sumOfFacts(parts: readonly FactsPart[]): FactsPart {
   return { ...all, removed: Math.max(0, all.removed) };
 }
 
-/** The metadata stores each half of an ID in little-endian order, so byte i is at i ^ 7. */
-const REVERSED_HALVES = 7;
-
+/** The metadata stores each half of an ID in little-endian order. */
 function storedIdAt(data: DataView, at: number): StreamId {
   return idOfWords(
     data.getInt32(at + 4, true),
@@ -434,5 +450,8 @@ function storedIdAt(data: DataView, at: number): StreamId {
 }
 
 function writeStoredId(data: DataView, at: number, id: StreamId): void {
-  for (let i = 0; i < 16; i++) data.setUint8(at + (i ^ REVERSED_HALVES), id.charCodeAt(i));
+  const isZero = id === ZERO_ID;
+  for (let i = 0; i < ID_BYTES; i += 4) {
+    data.setUint32(at + (i ^ 4), isZero ? 0 : numberIn(id, i), true);
+  }
 }

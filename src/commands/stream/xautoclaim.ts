@@ -61,14 +61,15 @@ function run(call: Call): void {
   const options = { now, leastIdle, force: false, justId, deliveredMs: now, deliveries: undefined };
   let attempts = count * ATTEMPTS;
   let next: StreamId = ZERO_ID;
-  for (const { id } of group.pendingFrom(start)) {
+  for (const held of group.pendingFrom(start)) {
+    const { id } = held;
     if (attempts-- === 0 || claimed.length + gone.length === count) {
       next = id;
       break;
     }
-    const taken = claim(stream, group, consumer, [id], options);
-    claimed.push(...taken.claimed);
-    gone.push(...taken.gone);
+    const result = claim(stream, group, consumer, id, held, options);
+    if (result === "claimed") claimed.push(id);
+    else if (result === "gone") gone.push(id);
   }
   group.saveConsumer(consumer);
   stream.changed();

@@ -30,10 +30,11 @@ function run(call: Call): void {
   const { args, store } = call;
   const open = () => {
     const stream = StreamValue.at(call, 1);
-    if (stream === undefined || !Group.exists(stream, args.text(2))) throw noGroup(args);
+    if (stream === undefined) throw noGroup(args);
     return stream;
   };
-  open();
+  const name = args.text(2);
+  if (!Group.exists(open(), name)) throw noGroup(args);
   const leastIdle = Math.max(0, Number(readInteger(args, 4, invalid("min-idle-time argument"))));
   const ids: StreamId[] = [];
   let next = 5;
@@ -71,10 +72,12 @@ function run(call: Call): void {
   if (options.deliveredMs < 0 || options.deliveredMs > now) options.deliveredMs = now;
   open().makeRoom(ids.length * (PENDING_BYTES + args.size(3)) + 4096);
   const stream = open();
-  const group = Group.find(stream, args.text(2))!;
+  const group = Group.find(stream, name)!;
   if (lastId > group.lastId) group.moveTo(lastId, group.entriesRead);
   const consumer = group.consumerAt(args.text(3), now);
-  const claimed = claim(stream, group, consumer, ids, options).claimed;
+  const claimed = ids.filter(
+    (id) => claim(stream, group, consumer, id, group.findPending(id), options) === "claimed",
+  );
   group.saveConsumer(consumer);
   stream.changed();
   replyClaimed(call, claimed, options.justId);

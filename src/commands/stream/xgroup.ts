@@ -5,7 +5,7 @@ import { type Call, CommandError } from "../../store/command.ts";
 import { readInteger } from "../parse.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 import { Group } from "./groups.ts";
-import { readAnyId, readId, type StreamId, ZERO_ID } from "./ids.ts";
+import { readAnyId, readId, type StreamId, signAt, ZERO_ID } from "./ids.ts";
 import { noGroupOf } from "./no-group.ts";
 import { StreamValue } from "./stream-value.ts";
 
@@ -19,9 +19,9 @@ const create: Subcommand = {
     const { makes, entriesRead } = readOptions(call, true);
     const found = StreamValue.at(call, 2);
     if (found === undefined && !makes) throw noKey();
-    const id = args.word(4) === "$" ? (found?.facts.lastId ?? ZERO_ID) : readId(args, 4);
+    const id = signAt(args, 4) === "$" ? (found?.facts.lastId ?? ZERO_ID) : readId(args, 4);
     const name = args.text(3);
-    if (found !== undefined && Group.find(found, name) !== undefined) {
+    if (found !== undefined && Group.exists(found, name)) {
       throw new CommandError("BUSYGROUP Consumer Group name already exists");
     }
     if (!call.store.makeRoom(args.size(2) + args.size(3) + 1024)) throw call.store.outOfMemory();
@@ -40,7 +40,7 @@ const setId: Subcommand = {
     const { args, reply } = call;
     const { entriesRead } = readOptions(call, false);
     const { stream, group } = groupAt(call);
-    const id: StreamId = args.word(4) === "$" ? stream.facts.lastId : readAnyId(args, 4);
+    const id: StreamId = signAt(args, 4) === "$" ? stream.facts.lastId : readAnyId(args, 4);
     group.moveTo(id, entriesRead);
     stream.changed();
     reply.ok();
@@ -53,14 +53,10 @@ const destroy: Subcommand = {
   help: ["Removes a group with its consumers and what is pending."],
   run(call) {
     const { args, reply } = call;
-    const stream = StreamValue.at(call, 2);
-    if (stream === undefined) throw noKey();
-    const group = Group.find(stream, args.text(3));
-    if (group !== undefined) {
-      group.destroy();
-      stream.changed();
-    }
-    reply.integer(group === undefined ? 0 : 1);
+    const stream = streamAt(call);
+    const isDestroyed = Group.destroy(stream, args.text(3));
+    if (isDestroyed) stream.changed();
+    reply.integer(isDestroyed ? 1 : 0);
   },
 };
 
@@ -71,12 +67,13 @@ const createConsumer: Subcommand = {
   help: ["Makes a consumer in a group."],
   run(call) {
     const { args, reply, store } = call;
-    groupAt(call);
+    if (!Group.exists(streamAt(call), args.text(3))) throw noGroupOf(args);
     if (!store.makeRoom(args.size(4) + 1024)) throw store.outOfMemory();
     const { stream, group } = groupAt(call);
-    const isNew = group.findConsumer(args.text(4)) === undefined;
+    const name = args.text(4);
+    const isNew = group.findConsumer(name) === undefined;
     if (isNew) {
-      group.saveConsumer(group.consumerAt(args.text(4), store.now));
+      group.saveConsumer({ name, seenMs: store.now, activeMs: -1, pending: 0 });
       stream.changed();
     }
     reply.integer(isNew ? 1 : 0);
@@ -120,9 +117,14 @@ function about(name: string, arity: number, since: string, summary: string) {
   } as const;
 }
 
-function groupAt(call: Call): { readonly stream: StreamValue; readonly group: Group } {
+function streamAt(call: Call): StreamValue {
   const stream = StreamValue.at(call, 2);
   if (stream === undefined) throw noKey();
+  return stream;
+}
+
+function groupAt(call: Call): { readonly stream: StreamValue; readonly group: Group } {
+  const stream = streamAt(call);
   const group = Group.find(stream, call.args.text(3));
   if (group === undefined) throw noGroupOf(call.args);
   return { stream, group };

@@ -3,10 +3,11 @@
 import { type Call, CommandError } from "../../store/command.ts";
 import { readInteger } from "../parse.ts";
 import { container, type Subcommand } from "../subcommands.ts";
+import { ranksOfGroups } from "./group-elements.ts";
 import { type Extent, extentOf, Group, type PendingEntry } from "./groups.ts";
 import { formatId, LAST_ID, ZERO_ID } from "./ids.ts";
 import { noGroupOf } from "./no-group.ts";
-import { replyEntriesAfter, replyEntry } from "./replies.ts";
+import { replyEntriesAfter, replyEntryAt } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 const consumers: Subcommand = {
@@ -45,7 +46,7 @@ const groups: Subcommand = {
       reply.map(6);
       reply.latin1("name");
       reply.latin1(group.name);
-      tellNumber(call, "consumers", group.consumers.length);
+      tellNumber(call, "consumers", group.consumerCount);
       tellNumber(call, "pending", group.pendingCount);
       tellProgress(call, group, group.position(extent));
     }
@@ -137,8 +138,8 @@ function tellStream(call: Call, count: number | undefined): void {
   const { length, added, firstId } = extent;
   const nodes =
     length === 0 ? 0 : Math.ceil((length + ((added - length) % NODE_ENTRIES)) / NODE_ENTRIES);
-  const all = Group.all(found);
-  const told = count === undefined ? [] : all.map((group) => detailsOf(group, extent, count));
+  const all = count === undefined ? [] : Group.all(found);
+  const told = all.map((group) => detailsOf(group, extent, count!));
   reply.map(count === undefined ? 10 : 9);
   tellNumber(call, "length", length);
   tellNumber(call, "radix-tree-keys", nodes);
@@ -148,13 +149,14 @@ function tellStream(call: Call, count: number | undefined): void {
   tellNumber(call, "entries-added", added);
   tellText(call, "recorded-first-entry-id", formatId(firstId));
   if (count === undefined) {
-    tellNumber(call, "groups", all.length);
+    const { size } = found;
+    tellNumber(call, "groups", ranksOfGroups(found).count);
     reply.latin1("first-entry");
     if (length === 0) reply.null();
-    else replyEntry(call, 2, firstId);
+    else replyEntryAt(call, 2, size - length);
     reply.latin1("last-entry");
     if (length === 0) reply.null();
-    else replyEntry(call, 2, found.topId);
+    else replyEntryAt(call, 2, size - 1);
     return;
   }
   reply.latin1("entries");

@@ -5,7 +5,16 @@ import { type Call, type Command, CommandError, NO_KEYS } from "../../store/comm
 import type { LongReply } from "../../store/slices/steps.ts";
 import { withWords } from "../kernel-words.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
-import { before, FIRST_ID, formatId, LAST_ID, readId, type StreamId, ZERO_ID } from "./ids.ts";
+import {
+  before,
+  FIRST_ID,
+  formatId,
+  LAST_ID,
+  readId,
+  type StreamId,
+  signAt,
+  ZERO_ID,
+} from "./ids.ts";
 import { FEW_ENTRIES, LongEntries } from "./long-entries.ts";
 import { readStreamOptions } from "./read-options.ts";
 import { replyEntriesAfter, StreamsReply } from "./replies.ts";
@@ -78,7 +87,7 @@ function runAgain(call: Call): (reply: LongReply) => void {
 /** Resolves an ID argument, such as "$" or "+", for the stream at a key. */
 function lastSeen(call: Call, key: number, index: number): StreamId {
   const stream = StreamValue.at(call, key);
-  const word = call.args.word(index);
+  const word = signAt(call.args, index);
   if (word === "$") return stream?.facts.lastId ?? ZERO_ID;
   if (word === "+") {
     // Use the ID just before the last one, so that the last entry is returned.

@@ -4,7 +4,7 @@
 import { type Call, type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { type Consumer, Group, PENDING_BYTES, type PendingEntry } from "./groups.ts";
-import { after, formatId, LAST_ID, readId, type StreamId } from "./ids.ts";
+import { after, formatId, LAST_ID, readId, type StreamId, signAt } from "./ids.ts";
 import { type ReadOptions, readStreamOptions } from "./read-options.ts";
 import { replyEntriesAfter, replyEntry, StreamsReply } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
@@ -58,7 +58,7 @@ function lastSeen(
       `NOGROUP No such key '${call.args.text(key)}' or consumer group '${group!.name}' in XREADGROUP with GROUP option`,
     );
   }
-  const word = call.args.word(index);
+  const word = signAt(call.args, index);
   if (word === ">") return undefined;
   if (word === "$" || word === "+") {
     throw new CommandError(

@@ -46,8 +46,8 @@ function setId(call: Call): void {
   if (stream === undefined) throw new CommandError("ERR no such key");
   const { facts } = stream;
   if (id < facts.maxDeletedId) throw smaller("current max_deleted_entry_id");
-  if (id < stream.topId) throw smaller("the target stream top item");
-  if (added !== undefined && added < stream.length) {
+  if (id < facts.topId) throw smaller("the target stream top item");
+  if (added !== undefined && added < facts.length) {
     throw new CommandError(
       "ERR The entries_added specified in XSETID is smaller than the target stream length",
     );

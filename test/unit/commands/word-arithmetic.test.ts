@@ -98,3 +98,12 @@ test("stream IDs are exact around the limits of words and doubles", () => {
     }
   }
 });
+
+test("a stream ID has one or two numbers, which may be padded", () => {
+  for (const text of ["7-1", "007-01", " 7- 1", `${"0".repeat(15)}7-1`, "7"]) {
+    expect(formatId(parseId(text, 1n)!), text).toBe("7-1");
+  }
+  for (const text of ["", "-", "7-", "-1", "7--1", "7-1-1", "7-1 ", "7.1", "7-x", "7:1"]) {
+    expect(parseId(text), text).toBeUndefined();
+  }
+});
