@@ -33,8 +33,8 @@ export function shortText(database: Database, entry: Entry, most: number): strin
 
 /** Stores argument `value` at the key in argument `key`, replacing a value of any type. */
 export function writeArgument(call: Call, key: number, value: number, expiry = 0): void {
-  const written = call.database.write(call.key(key), call.args.size(value), expiry);
-  written.set(call.args.view(value));
+  const { args, database } = call;
+  database.writeFrom(call.key(key), args.pointer(value), args.size(value), expiry);
 }
 
 /** Stores text with one character per byte at the key in argument `key`. */

@@ -66,12 +66,22 @@ export class Crc64 {
     return (BigInt(this.#high >>> 0) << 32n) | BigInt(this.#low >>> 0);
   }
 
-  add(bytes: Uint8Array): this {
+  /** The lower and the upper 32 bits of `value`, which need no bigint. */
+  get low(): number {
+    return this.#low >>> 0;
+  }
+
+  get high(): number {
+    return this.#high >>> 0;
+  }
+
+  /** Adds the bytes from the offset `from` up to `to`. */
+  add(bytes: Uint8Array, from = 0, to = bytes.length): this {
     const { lows, highs } = SUMS;
     let low = this.#low;
     let high = this.#high;
-    let at = 0;
-    for (const end = bytes.length - STEP + 1; at < end; at += STEP) {
+    let at = from;
+    for (const end = to - STEP + 1; at < end; at += STEP) {
       const one =
         low ^
         (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24));
@@ -97,7 +107,7 @@ export class Crc64 {
         highs[g]! ^
         highs[h]!;
     }
-    for (; at < bytes.length; at++) {
+    for (; at < to; at++) {
       const byte = (low ^ bytes[at]!) & 0xff;
       low = lows[byte]! ^ ((low >>> 8) | (high << 24));
       high = highs[byte]! ^ (high >>> 8);

@@ -1,6 +1,7 @@
 // The payload of DUMP and RESTORE: a value, followed by a footer with the u16 RDB version and the
 // u64 checksum of everything before it.
 
+import { u32At } from "../base/little-endian.ts";
 import { Crc64 } from "./crc64.ts";
 import type { RdbOutput } from "./rdb-output.ts";
 
@@ -18,7 +19,8 @@ export interface OpenPayload {
 /** Appends the footer to the value that starts at offset `from`, and returns the whole output. */
 export function sealPayload(output: RdbOutput, version: number, from = 0): Uint8Array<ArrayBuffer> {
   output.u16(version);
-  return output.u64(new Crc64().add(output.done().subarray(from)).value).done();
+  const { low, high } = new Crc64().add(output.done(), from);
+  return output.u32(low).u32(high).done();
 }
 
 /**
@@ -28,9 +30,9 @@ export function sealPayload(output: RdbOutput, version: number, from = 0): Uint8
 export function openPayload(payload: Uint8Array): OpenPayload | undefined {
   const end = payload.length - FOOT_BYTES;
   if (end < 0) return undefined;
-  const foot = new DataView(payload.buffer, payload.byteOffset + end, FOOT_BYTES);
-  const version = foot.getUint16(0, true);
-  const sum = new Crc64().add(payload.subarray(0, end + 2)).value;
-  if (version > NEWEST_VERSION || foot.getBigUint64(2, true) !== sum) return undefined;
+  const version = payload[end]! | (payload[end + 1]! << 8);
+  const { low, high } = new Crc64().add(payload, 0, end + 2);
+  const isIntact = u32At(payload, end + 2) === low && u32At(payload, end + 6) === high;
+  if (version > NEWEST_VERSION || !isIntact) return undefined;
   return { version, body: payload.subarray(0, end) };
 }

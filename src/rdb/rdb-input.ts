@@ -7,6 +7,7 @@
 //            0xc3, the compressed length, the original length, and LZF data
 
 import { fromLatin1 } from "../base/latin1.ts";
+import { u32At } from "../base/little-endian.ts";
 import { Crc64 } from "./crc64.ts";
 import { unpackLzf } from "./lzf.ts";
 import { broken, type RdbError } from "./rdb-error.ts";
@@ -115,11 +116,13 @@ export class RdbInput {
     if (first < 0x40) return this.take(first);
     switch (first) {
       case SPECIAL.text8:
-        return decimalBytes(this.view(1).getInt8(0));
-      case SPECIAL.text16:
-        return decimalBytes(this.view(2).getInt16(0, true));
+        return decimalBytes((this.u8() << 24) >> 24);
+      case SPECIAL.text16: {
+        const bytes = this.take(2);
+        return decimalBytes(((bytes[1]! << 24) >> 16) | bytes[0]!);
+      }
       case SPECIAL.text32:
-        return decimalBytes(this.view(4).getInt32(0, true));
+        return decimalBytes(u32At(this.take(4), 0) | 0);
       case SPECIAL.lzf: {
         const packed = this.length();
         const whole = this.length();

@@ -52,6 +52,12 @@ export class RdbOutput {
     return this;
   }
 
+  u32(value: number): this {
+    const at = this.#out.take(4);
+    this.#out.view.setUint32(at, value, true);
+    return this;
+  }
+
   u64(value: bigint): this {
     const at = this.#out.take(8);
     this.#out.view.setBigUint64(at, BigInt.asUintN(64, value), true);

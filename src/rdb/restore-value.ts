@@ -64,8 +64,10 @@ export function restoreValue(call: Call): void {
 }
 
 function readOptions(args: Arguments) {
-  let [replaces, isAbsolute] = [false, false];
-  let [idleSeconds, frequency] = [-1n, -1n];
+  let replaces = false;
+  let isAbsolute = false;
+  let idleSeconds = -1n;
+  let frequency = -1n;
   for (let at = 4; at < args.length; at++) {
     const word = args.word(at);
     const hasMore = at + 1 < args.length;
@@ -131,14 +133,15 @@ function prepareModule(call: Call, input: RdbInput, expiry: number): () => void 
 }
 
 function prepareString(call: Call, bytes: Uint8Array, expiry: number): () => void {
-  const { args, database, store } = call;
-  const key = args.bytes(1);
-  const decoded = RdbInput.of(bytes).string();
-  // A string that needed no decoding is still a view of linear memory.
-  const value = decoded.byteOffset === 0 ? decoded : decoded.slice();
+  const { database, store } = call;
+  const key = call.key(1);
+  const value = RdbInput.of(bytes).string();
+  const { byteOffset, length } = value;
   return () => {
-    if (!store.makeRoom(key.length + value.length)) throw store.outOfMemory();
-    database.set(store.place(key), value, expiry);
+    if (!store.makeRoom(key.length + length)) throw store.outOfMemory();
+    // A string that needed no decoding is a view of the argument, which may be invalid by now.
+    if (byteOffset === 0) database.set(key, value, expiry);
+    else database.writeFrom(key, byteOffset, length, expiry);
   };
 }
 

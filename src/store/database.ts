@@ -95,6 +95,12 @@ export class Database extends EntryReader {
     return this.value(entry);
   }
 
+  /** Like write(), but copies the value from the address `from` of linear memory. */
+  writeFrom(key: Key, from: number, length: number, expiry: number): void {
+    const entry = this.#write(key, length, 0, expiry, 0);
+    this.#store.memory.bytes.copyWithin(this.valuePointer(entry), from, from + length);
+  }
+
   /** Writes `bytes` as a string value. `bytes` must not be a view of linear memory. */
   set(key: Key, bytes: Uint8Array, expiry = 0): void {
     this.write(key, bytes.length, expiry).set(bytes);
