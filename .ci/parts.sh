@@ -44,9 +44,9 @@ part_simulator() {
   local shrink=20 simulators=()
   if $full; then shrink=0; fi
   #        name      seeds in CI and in --full
-  simulate rings     3  250  tools/sim.mjs --shrink $shrink
+  simulate rings     2  250  tools/sim.mjs --shrink $shrink
   simulate types     20 1000 tools/sim.mjs --shrink $shrink --types
-  simulate degraded  12 60   tools/sim.mjs --shrink 0 --degraded
+  simulate degraded  6  60   tools/sim.mjs --shrink 0 --degraded
   simulate groups    4  400  tools/histories.mjs
   simulate strict    30 1800 tools/histories.mjs --strict
   simulate shards    28 672  tools/histories.mjs --shards

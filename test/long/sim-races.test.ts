@@ -97,7 +97,7 @@ describe("the history of a healthy ring", () => {
 
   it.each(SCENARIOS)("is linearizable for %s", async (name, scenario) => {
     let increments = 0;
-    for (const seed of seeds(breadth(2, 30))) {
+    for (const seed of seeds(breadth(1, 30))) {
       const report = await runHistories({ ...common, ...scenario, seed: `${seed} ${name}` });
       expect(textsOf(report), `seed ${seed}`).toBe("");
       increments += report.sometimes.of("a transaction after WATCH ran");

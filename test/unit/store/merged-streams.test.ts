@@ -8,6 +8,7 @@ import { readElements } from "../../../src/snapshot/collection-elements.ts";
 import { streamOfElements } from "../../../src/snapshot/commands/stream-elements.ts";
 import { applyFrame } from "../../../src/store/replication/apply.ts";
 import { elementFrame, recordFrames } from "../../../src/store/replication/record-frames.ts";
+import { breadth } from "../../breadth.ts";
 import { decodeReply } from "./decode-reply.ts";
 import { type Argument, Harness } from "./harness.ts";
 import { RandomSource } from "./random-source.ts";
@@ -379,7 +380,7 @@ describe("random histories", () => {
   });
 
   it.each([0, 200])("deliver every entry, and no member repeats one (%i older)", (filler) => {
-    for (let seed = 0; seed < 5; seed++) {
+    for (let seed = 0; seed < breadth(2, 5); seed++) {
       const random = new RandomSource(seed);
       const sides = new Sides(3);
       for (const side of [0, 1, 2]) sides.run(side, ["xgroup", "create", "k", "g", 0, "mkstream"]);

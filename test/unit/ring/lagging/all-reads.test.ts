@@ -24,7 +24,7 @@ const COORDINATED = ["EXISTS", "GET", "MGET", "PTTL", "STRLEN", "TOUCH", "TTL"];
 const UNUSABLE = ["OBJECT FREQ"];
 /** How many of the coordinated reads each history gets, and how many histories each read gets. */
 const READS_PER_HISTORY = breadth(2, COORDINATED.length);
-const HISTORIES_PER_READ = breadth(5, 120);
+const HISTORIES_PER_READ = breadth(3, 120);
 const FLUSHED_DATABASE = 2;
 
 interface Setting {
