@@ -16,20 +16,20 @@ import { packagedFiles } from "./package/installed.ts";
  * as an import that pulls in a whole feature. Each release resets them to the size plus HEADROOM.
  */
 const BUDGETS = {
-  "codec.wasm": 10_500,
-  "kernel.wasm": 107_000,
-  "types.wasm": 62_200,
-  "the codec in a browser": 29_100,
-  "the codec in a Worker": 28_400,
-  "an edge node with collections": 65_600,
-  "a node in a Durable Object": 494_000,
-  "a node with search in a Durable Object": 568_000,
-  "a member in a Durable Object": 802_000,
+  "codec.wasm": 10_600,
+  "kernel.wasm": 111_000,
+  "types.wasm": 62_300,
+  "the codec in a browser": 29_300,
+  "the codec in a Worker": 28_500,
+  "an edge node with collections": 66_800,
+  "a node in a Durable Object": 519_000,
+  "a node with search in a Durable Object": 593_000,
+  "a member in a Durable Object": 836_000,
   "ringlet/offline": 197_000,
-  "ringlet/local with persistence": 339_000,
-  "the console": 51_800,
-  "startup code, in characters": 927_000,
-  "the package, in bytes on disk": 16_800_000,
+  "ringlet/local with persistence": 340_000,
+  "the console": 53_000,
+  "startup code, in characters": 935_000,
+  "the package, in bytes on disk": 16_900_000,
 };
 
 const HEADROOM = 0.05;
