@@ -4,13 +4,13 @@
  * cursors are valid only there. It prefers the Raft leader, to which any other owner would have to
  * forward its commands.
  */
-import { RingletError } from "../../base/errors.ts";
+import { hasCode, RingletError } from "../../base/errors.ts";
 import { addressKey, type HostPort } from "../../base/host-port.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { InstanceLinks } from "../instance-links.ts";
 import type { OwnerRanking } from "../owner-ranking.ts";
-import type { Channel } from "./channel.ts";
+import { Channel } from "./channel.ts";
 import { dialClient } from "./client-sessions.ts";
 import type { HostedClients } from "./hosted-clients.ts";
 import type { ChooseMove } from "./relay.ts";
@@ -29,6 +29,8 @@ const FOLLOW_MS = 2000;
 const MAX_ASK_MS = 500;
 /** How long a new connection waits for a former leader, in ms. */
 const FROZEN_MS = 500;
+/** How long the current owner may drop handshakes without accepting any connection, in ms. */
+const BUSY_MS = 500;
 
 export class OwnerRoute {
   readonly #runtime: Runtime;
@@ -40,6 +42,10 @@ export class OwnerRoute {
   #current: string | undefined;
   /** The owners that have refused a connection since the last successful one. */
   readonly #refusing = new Set<string>();
+  /** The monotonic time at which the current owner was chosen, or last accepted a connection. */
+  #acceptedAt = 0;
+  /** The monotonic time since which the current owner has only dropped handshakes. */
+  #droppingSince: number | undefined;
   #leader: string | undefined;
   /** The timer of the next or the running attempt to follow the leader. */
   #following: Timer | undefined;
@@ -63,6 +69,7 @@ export class OwnerRoute {
       if (hasAccepted) this.#accepted(owner);
       else this.#refusing.add(owner);
     };
+    const startedAt = this.#runtime.monotonic();
     try {
       const stream = await this.#unlessFrozen(
         owner,
@@ -71,9 +78,19 @@ export class OwnerRoute {
       this.#owners.set(stream, owner);
       return stream;
     } catch (error) {
-      onAnswer(false);
+      if (!hasCode(error, "LINK_DOWN") || !this.#mayBeBusy(owner, startedAt)) onAnswer(false);
       throw error;
     }
+  }
+
+  /**
+   * Records a failed handshake, and returns true if the same owner should be tried again. An owner
+   * drops handshakes when too many arrive at once, and moving all connections would overload the next.
+   */
+  #mayBeBusy(owner: string, dialedAt: number): boolean {
+    if (owner !== this.#current || this.#pilot.ranking.deposed.includes(owner)) return false;
+    this.#droppingSince ??= Math.max(dialedAt, this.#acceptedAt);
+    return this.#runtime.monotonic() - this.#droppingSince < BUSY_MS;
   }
 
   /** Rejects before the link's timeout if the owner is a former leader that does not respond. */
@@ -106,9 +123,16 @@ export class OwnerRoute {
   #accepted(owner: string): void {
     const next = this.#nextOwner();
     // The route may have changed while the channel was being opened.
-    if (this.#localClients || (next && addressKey(next) !== owner)) this.#moveStrays();
-    else if (owner === this.#current) this.#refusing.clear();
+    if (this.#localClients) this.#moveStrays();
+    else if (owner === this.#current) this.#forgetFailures();
+    else if (next && addressKey(next) !== owner) this.#moveStrays();
     else this.#switchTo(owner);
+  }
+
+  #forgetFailures(): void {
+    this.#refusing.clear();
+    this.#droppingSince = undefined;
+    this.#acceptedAt = this.#runtime.monotonic();
   }
 
   #rankingChanged(): void {
@@ -126,7 +150,7 @@ export class OwnerRoute {
 
   #switchTo(owner: string): void {
     this.#current = owner;
-    this.#refusing.clear();
+    this.#forgetFailures();
     this.#followLater();
     this.#moveStrays();
   }
@@ -153,13 +177,31 @@ export class OwnerRoute {
   /** Moves all connections to the leader, unless one of them is tied to the current owner. */
   async #follow(leader: string, lastTied: Channel | undefined): Promise<void> {
     const attempt = this.#following;
-    const startedAt = this.#runtime.monotonic();
     // A connection usually stays tied, so that one question is enough for most attempts.
-    const tied = (await lastTied?.isTied()) ? lastTied : await this.#findTied();
+    let tied = (await lastTied?.isTied()) ? lastTied : undefined;
+    let mayMove = false;
+    if (tied === undefined && (await this.#acceptsClients(leader))) {
+      const startedAt = this.#runtime.monotonic();
+      tied = await this.#findTied();
+      mayMove = tied === undefined && this.#runtime.monotonic() - startedAt <= MAX_ASK_MS;
+    }
     if (attempt !== this.#following) return;
-    const isRecent = this.#runtime.monotonic() - startedAt <= MAX_ASK_MS;
-    if (tied === undefined && isRecent) this.#switchTo(leader);
+    if (mayMove) this.#switchTo(leader);
     else this.#followLater(tied);
+  }
+
+  /** Opens a test channel, because an owner that still sends reports may fail new connections. */
+  async #acceptsClients(owner: string): Promise<boolean> {
+    const { links, ranking } = this.#pilot;
+    const address = ranking.owners.find((one) => addressKey(one) === owner);
+    const stream = address && (await dialClient(links, address).catch(() => undefined));
+    if (stream === undefined) return false;
+    const channel = new Channel(stream, { received() {}, closed() {} });
+    // A node that takes no clients closes the channel instead of answering.
+    await channel.isTied();
+    const hasAnswered = !channel.isClosed;
+    channel.close();
+    return hasAnswered;
   }
 
   async #findTied(): Promise<Channel | undefined> {

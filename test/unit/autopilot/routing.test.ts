@@ -5,7 +5,8 @@ import { HostedClients } from "../../../src/autopilot/forwarding/hosted-clients.
 import { InstanceClients } from "../../../src/autopilot/forwarding/instance-clients.ts";
 import { OwnerRoute } from "../../../src/autopilot/forwarding/owner-route.ts";
 import { SessionStream } from "../../../src/autopilot/forwarding/session-stream.ts";
-import type { Owner } from "../../../src/autopilot/parts.ts";
+import { MAX_INSTANCES, type Owner } from "../../../src/autopilot/parts.ts";
+import { RingletError } from "../../../src/base/errors.ts";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
@@ -118,6 +119,21 @@ async function finish<Result>(promise: Promise<Result>): Promise<Result> {
 
 const transferTo = (next: Application) =>
   finish(groupOf(next)!.manage("lead", nodeOf(groupOf(next)!.own.raft!.id)));
+
+/** Runs `before` ahead of each of the standby's dials for a client, to delay or fail the dial. */
+function interceptDials(before: (isToLeader: boolean) => Promise<void> | undefined) {
+  const { links } = standby.instance.pilot;
+  const dial = links.dial.bind(links);
+  const { host } = leader().instance;
+  return vi.spyOn(links, "dial").mockImplementation(async (address, purpose, opened) => {
+    if (purpose === "client") await before(address.host === host);
+    return dial(address, purpose, opened);
+  });
+}
+
+const dropped = () => Promise.reject(new RingletError("LINK_DOWN", "the handshake failed"));
+const delay = (ms: number) =>
+  new Promise<void>((resolve) => standby.instance.process.after(ms, resolve));
 
 /** Increments a counter during `action`, and checks that every call ran exactly once. */
 async function whileCounting({ client, instance }: Application, action: () => Promise<unknown>) {
@@ -260,6 +276,59 @@ it("all connections of a standby move to the same owner if theirs refuses a new 
   const other = standby.opened.at(-1);
   expect(other).not.toBe(leader().instance.host);
   expect(standby.opened.slice(3)).toEqual(Array(3).fill(other));
+});
+
+it("a standby leaves a leader that fails new connections, and returns only when it accepts them", async () => {
+  const { host } = leader().instance;
+  const dials = interceptDials((isToLeader) => (isToLeader ? dropped() : undefined));
+  const connection = standby.connect();
+  await advance(700);
+  expect(await connection.send("PING")).toBe("+PONG\r\n");
+  await advance(2 * FOLLOW_MS);
+  const other = standby.opened[1];
+  expect(other).not.toBe(host);
+  expect(standby.opened).toEqual([host, other, other]);
+
+  dials.mockRestore();
+  await advance(FOLLOW_MS);
+  expect(standby.opened.slice(3)).toEqual([host, host]);
+});
+
+it("a standby stays at an owner that drops handshakes because too many are in progress", async () => {
+  const { host, pilot } = leader().instance;
+  const pipes = Array.from({ length: 2 * MAX_INSTANCES }, () => memoryPipe(EMBEDDED_ADDRESS));
+  for (const [, theirs] of pipes) pilot.links.accept(theirs);
+  const connection = standby.connect();
+  expect(await connection.send("PING")).toBe("");
+  for (const [ours] of pipes) ours.destroy();
+  expect(await connection.send()).toBe("+PONG\r\n");
+  expect(standby.opened).toEqual([host, host]);
+});
+
+it("a standby stays at a busy owner that accepts a connection before the next owner does", async () => {
+  const { host } = leader().instance;
+  const slow = [delay(800)];
+  const dials = interceptDials((isToLeader) =>
+    isToLeader ? (slow.pop() ?? dropped()) : delay(500),
+  );
+  standby.connect();
+  standby.connect();
+  await advance(900);
+  dials.mockRestore();
+  await advance(500);
+  // Only the connection that was opened at the next owner has moved.
+  expect(standby.opened.map((one) => one === host)).toEqual([true, true, false, true]);
+});
+
+it("a standby dials a crashed owner only once", async () => {
+  const { host } = leader().instance;
+  const dials = vi.spyOn(standby.instance.pilot.links, "dial");
+  leader().instance.crash("process");
+  standby.connect();
+  await advance(100);
+  const toCrashed = dials.mock.calls.filter(([to, why]) => to.host === host && why === "client");
+  expect(toCrashed).toHaveLength(1);
+  expect(standby.opened.at(-1)).not.toBe(host);
 });
 
 it("a standby leaves a leader that was frozen, and opens new connections at its successor", async () => {
