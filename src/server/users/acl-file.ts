@@ -63,8 +63,13 @@ export function readUsers(text: string, name: string, context: RuleContext): Use
 
 /** Returns a sentence for an error whose cause the message does not show. */
 function hintFor(line: string, rules: readonly string[], { rule }: RuleError): string {
-  if (line.includes(NO_BREAK_SPACE)) return ". Replace the line's no-break spaces with spaces";
-  const at = rule === undefined || shown(rule) !== "..." ? -1 : rules.indexOf(rule);
+  // A no-break space is valid in a password, so passwords are never suspected.
+  const isShown = rule !== undefined && shown(rule) !== "...";
+  const suspects = isShown ? [rule] : line.split(/[ \t]+/).filter((word) => !/^[<>]/.test(word));
+  if (suspects.some((word) => word.includes(NO_BREAK_SPACE))) {
+    return ". Replace the line's no-break spaces with spaces";
+  }
+  const at = rule === undefined || isShown ? -1 : rules.indexOf(rule);
   if (at === -1) return "";
   return `. Check word ${at + 3} of the line. A password starts with >, and has no spaces`;
 }

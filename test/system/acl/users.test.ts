@@ -264,6 +264,12 @@ describe("a standalone node", () => {
     const { send } = connect(await startOne({ aclFile }));
     writeFileSync(aclFile, "user\u00a0bob\u00a0on");
     expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*no-break spaces/);
+    writeFileSync(aclFile, "user bob on +get\u00a0+set");
+    expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*no-break spaces/);
+    writeFileSync(aclFile, "user bob on >pass\u00a0word +nonsense");
+    expect(await send("ACL LOAD")).toMatch(/'\+nonsense': Unknown command[^.]*\. No user/);
+    writeFileSync(aclFile, "user bob on >pass\u00a0word nonsense");
+    expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*word 5 of the line/);
     writeFileSync(aclFile, "user bob on >two words");
     expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*'\.\.\.'.*word 5 of the line/);
     writeFileSync(aclFile, "user bob\nuser cy on +nonsense");
