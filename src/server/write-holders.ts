@@ -67,16 +67,22 @@ export class WriteHolders {
       return new ReplicaPoll(sets ?? [members], self, runtime, holds).begin(changed);
     }
     const written = ring.sets[session.writtenSet];
-    const sets = (written === undefined ? ring.sets : [written]).map(membersOf);
-    const holds: Holds = (member, waitLimitMs) => this.#holds(member, onDisk, 0, waitLimitMs);
-    return new ReplicaPoll(sets, self, runtime, holds).begin(changed);
+    const sets = written === undefined ? ring.sets : [written];
+    const owners = new Set(
+      sets.flatMap((set) => [...membersOf(set), ...(set.beside?.flat() ?? [])]),
+    );
+    const holds: Holds = (member, waitLimitMs) =>
+      this.#holds(member, onDisk, 0, waitLimitMs, owners);
+    return new ReplicaPoll(sets.map(membersOf), self, runtime, holds).begin(changed);
   }
 
+  /** `owners` are the members that may have been sent the write. Strict databases omit them. */
   async #holds(
     member: Member,
     onDisk: boolean,
     entry: number,
     waitLimitMs: number,
+    owners?: ReadonlySet<Member>,
   ): Promise<boolean> {
     const { ring } = this.#parts;
     if (!ring.isUp(member) || ring.dnode(member) !== undefined) return false;
@@ -85,7 +91,7 @@ export class WriteHolders {
       return false;
     }
     try {
-      if (isOfRing && !(await this.#passOn(member, waitLimitMs))) return false;
+      if (isOfRing && !(await this.#passOn(member, waitLimitMs, owners))) return false;
       if (isOfRing && !onDisk) {
         await ring.request(member, REQUEST_KIND.newestStamp, NOTHING, waitLimitMs);
         return true;
@@ -114,9 +120,13 @@ export class WriteHolders {
   /**
    * Waits until the write has been forwarded within a remote datacenter. Only one member there
    * receives the write, and that member forwards it before responding to a later request. Returns
-   * false if a member is still fetching omitted values, or has not answered in time.
+   * false if a member is still fetching omitted values, or if an owner has not answered in time.
    */
-  async #passOn({ datacenter }: Member, waitLimitMs: number): Promise<boolean> {
+  async #passOn(
+    { datacenter }: Member,
+    waitLimitMs: number,
+    owners: ReadonlySet<Member> | undefined,
+  ): Promise<boolean> {
     const { ring } = this.#parts;
     const { self, members } = ring.topology;
     if (datacenter === self.datacenter) return true;
@@ -124,9 +134,10 @@ export class WriteHolders {
     const answers = await Promise.allSettled(
       near.map((one) => this.#request(one, false, 0, waitLimitMs)),
     );
-    return answers.every((answer) =>
-      answer.status === "fulfilled" ? answer.value : answer.reason.code !== "DEADLINE",
-    );
+    return answers.every((answer, i) => {
+      if (answer.status === "fulfilled") return answer.value;
+      return answer.reason.code !== "DEADLINE" || !owners?.has(near[i]!);
+    });
   }
 
   /** Waits for the omitted values that are being fetched. Returns false on a failure or a timeout. */
