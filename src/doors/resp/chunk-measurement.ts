@@ -3,9 +3,12 @@
 import type { Runtime } from "../../base/runtime.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import { ReplyMeasurement } from "../../server/latency/reply-measurement.ts";
+import { ChunkRequests } from "./chunk-requests.ts";
 
 /** At most this much of a chunk is copied while its replies are awaited. */
 const MAX_COPY_BYTES = 16 * 1024;
+/** The limit for a chunk that starts with EVAL, whose keys follow the source. No run is longer. */
+const MAX_SCRIPT_COPY_BYTES = 64 * 1024;
 const MIN_COPY_BYTES = 256;
 const NO_PARTS: readonly Uint8Array[] = [];
 
@@ -43,7 +46,7 @@ export class ChunkMeasurement extends ReplyMeasurement {
 
   /** Copies the start of the input, because the socket's buffer is valid only during the feed. */
   keepInput(): void {
-    const length = Math.min(this.bytes, MAX_COPY_BYTES);
+    const length = this.bytes <= MAX_COPY_BYTES ? this.bytes : this.#bytesToKeep();
     if (this.#copy[0]!.length < length) {
       this.#copy[0] = new Uint8Array(Math.max(MIN_COPY_BYTES, 2 ** Math.ceil(Math.log2(length))));
     }
@@ -56,6 +59,16 @@ export class ChunkMeasurement extends ReplyMeasurement {
     this.readableBytes = length;
   }
 
+  /** Returns the length of the copy of a long chunk. */
+  #bytesToKeep(): number {
+    const name = new ChunkRequests(this.parts, MIN_COPY_BYTES).nameOf({
+      start: 0,
+      end: this.bytes,
+    });
+    const hasSource = name === "eval" || name === "eval_ro";
+    return Math.min(this.bytes, hasSource ? MAX_SCRIPT_COPY_BYTES : MAX_COPY_BYTES);
+  }
+
   /** Whether the replies were still awaited at the end of the feed. */
   get hasWaited(): boolean {
     return this.parts === this.#copy;
@@ -65,5 +78,6 @@ export class ChunkMeasurement extends ReplyMeasurement {
     this.#record(this);
     this.session = undefined;
     this.parts = NO_PARTS;
+    if (this.#copy[0]!.length > MAX_COPY_BYTES) this.#copy[0] = new Uint8Array(0);
   }
 }

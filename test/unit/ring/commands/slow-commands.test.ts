@@ -17,6 +17,14 @@ it("logs commands that wait for a quorum or for the executor", async () => {
   for (const entry of entries) expect(entry[2]).toBeGreaterThanOrEqual(16_000);
 });
 
+it("logs the keys of a script with a long source", async () => {
+  const { ask, replicasOf } = await startRing({ latencyMs: () => 8 });
+  const member = replicasOf("k")[1]!;
+  await ask(member, ["EVAL", "return 1".padEnd(40_000), "1", "k", "argument"]);
+  const [entries] = (await ask(member, ["SLOWLOG", "GET"])) as unknown as [string[][][]];
+  expect(entries.map((entry) => entry[3]!.slice(2))).toEqual([["1", "k", "argument"]]);
+});
+
 it("logs a transaction as EXEC, whether it arrives whole or in pieces", async () => {
   const { ask, connect, finish, replicasOf } = await startRing({ latencyMs: () => 8 });
   const member = replicasOf("k")[1]!;
