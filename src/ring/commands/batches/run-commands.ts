@@ -65,9 +65,8 @@ export function numberedCommands(table = commands, numbers = COMMAND_NUMBERS): r
   for (const [name, command] of commandsByName(table)) {
     const hasNumber = runsScripts(command) ? names.includes(name) : fitting.has(name);
     if (hasNumber || layoutOf(name, command) === undefined) continue;
-    throw new Error(
-      `the command ${name} needs a number below ${FIRST_SCRIPT} in src/base/command-numbers.ts`,
-    );
+    const range = runsScripts(command) ? `of at least ${FIRST_SCRIPT}` : `below ${FIRST_SCRIPT}`;
+    throw new Error(`the command ${name} needs a number ${range} in src/base/command-numbers.ts`);
   }
   return names;
 }

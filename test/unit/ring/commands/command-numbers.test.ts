@@ -36,6 +36,11 @@ it("fails for a command without a number, or with a number above 255", () => {
   expect(numberedCommands(table, { ...COMMAND_NUMBERS, 255: "added" })[255]).toBe("added");
 });
 
+it("asks for a number above 255 for a script command", () => {
+  const script = { ...commands.find(({ name }) => name === "eval")!, name: "added" };
+  expect(() => numberedCommands([...commands, script])).toThrow("a number of at least 256");
+});
+
 it("gives the shortcuts outside a ring numbers beyond those of a ring's kernel", () => {
   const rows = [...commands, ...sessionCommands];
   const shortcuts = (kernel: object) =>
