@@ -65,6 +65,7 @@ export class LuaRunner {
     allowsOom: false,
     isFull: false,
     hasWritten: false,
+    published: 0,
     monitors: undefined,
     logs: undefined,
     reads: undefined,
@@ -245,7 +246,7 @@ export class LuaRunner {
   #stopped(status: number): number {
     const { ofLog, host } = this.#parts;
     const raised = NOT_RAISED.includes(status) ? undefined : this.#raised;
-    this.#undoneText = host.undo?.end(raised);
+    this.#undoneText = host.undo?.end(raised, this.hasWritten);
     if (this.#undoneText !== undefined && raised === undefined) return UNDONE_STATUS;
     if (ofLog !== undefined && this.#lua!.scripts.takeUnrepeatable() !== 0) ofLog.unrepeatable?.();
     return status;

@@ -36,6 +36,8 @@ export interface ScriptRights extends ScriptConnection {
    */
   isFull: boolean;
   hasWritten: boolean;
+  /** The number of messages that all scripts so far have published. */
+  published: number;
   monitors: ScriptMonitors | undefined;
   logs: ScriptLogs | undefined;
   reads: ScriptReads | undefined;
@@ -247,6 +249,7 @@ export class NestedCommands {
     // These commands cannot be replayed from the recorded writes, which omit the database.
     if (known.reachesOthers || RANDOM_READS.has(fullName) || fullName === "select")
       this.#lua.scripts.spoilWrites();
+    if (fullName === "publish" || fullName === "spublish") rights.published++;
     command.counters.calls.total++;
     const { watch } = store;
     const { keyspace } = command;

@@ -65,14 +65,15 @@ export class ScriptUndo {
    * Ends a script. `raised` returns its error, if it has raised one. Returns the error reply if the
    * script has been undone.
    */
-  end(raised: (() => string) | undefined): string | undefined {
+  end(raised: (() => string) | undefined, hasWritten: boolean): string | undefined {
     if (!this.isOn) return undefined;
     const error = this.#refusals.size === 0 ? undefined : raised?.();
     if (error !== undefined && this.#refusals.has(error)) {
       return this.#end(true) ? errorOfUndoneScript(error) : undefined;
     }
     const limitBytes = this.#maxChangeBytes();
-    const bytes = this.#store.kernel.effectsAbove(limitBytes);
+    // The open change may contain the writes of earlier commands in a batch or a transaction.
+    const bytes = hasWritten ? this.#store.kernel.effectsAbove(limitBytes) : 0;
     if (!this.#end(bytes !== 0)) return undefined;
     return `ERR ${writesTooLongForLink(bytes, limitBytes, UNDONE)}`;
   }

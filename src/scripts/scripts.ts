@@ -215,6 +215,10 @@ export class Scripts implements ScriptRunner {
 
   // ---- Running ----
 
+  get published(): number {
+    return this.lua.rights.published;
+  }
+
   /** Loads Lua, so that the first script need not wait for it. */
   prepare(): void {
     this.lua.prepare();

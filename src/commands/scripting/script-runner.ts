@@ -7,6 +7,8 @@ import type { Call } from "../../store/command.ts";
  * commands that a script may call.
  */
 export interface ScriptRunner {
+  /** The number of messages that scripts have published. */
+  readonly published: number;
   /**
    * Runs a command of the EVAL family. The first argument is the script or its digest. With
    * `onlyReads`, the script may not write.

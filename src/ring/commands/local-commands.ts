@@ -1,12 +1,14 @@
 // Runs commands on this member's own table, for clients of any member. Takes the arguments as byte
 // arrays, and returns the reply in RESP.
 
+import { troubleIn } from "../../backend/server-trouble.ts";
 import { RingletError } from "../../base/errors.ts";
 import { keywordOf } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import { ReplyTooLong, RespWriter } from "../../codec/resp-writer.ts";
 import { commands } from "../../commands/commands.ts";
 import { memcachedCommands } from "../../commands/memcached/index.ts";
+import type { ScriptRunner } from "../../commands/scripting/script-runner.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { errorText } from "../../engine/error-text.ts";
 import type { RunnableRow } from "../../engine/run-command.ts";
@@ -90,6 +92,9 @@ const PAGE_BYTES = 65536;
  */
 const AROUND_VALUE_BYTES = 1024 * 1024;
 
+/** The start of the errors with which a write is refused for lack of memory. */
+const NO_MEMORY = "OOM command not allowed when ";
+
 export class LocalCommands implements CommandTable {
   readonly #store: EmbeddedStore;
   readonly #log: Logger;
@@ -100,6 +105,8 @@ export class LocalCommands implements CommandTable {
   readonly #maxFrameBytes: () => number;
   /** The address of the page that holds the arguments of short commands. */
   readonly #page: number;
+  /** The value of #published when the last script started. */
+  #publishedBefore = 0;
 
   /** `maxFrameBytes` limits replies, because a reply may have to be sent to another member. */
   constructor(store: EmbeddedStore, log: Logger, maxFrameBytes: () => number, slicer: Slicer) {
@@ -167,6 +174,23 @@ export class LocalCommands implements CommandTable {
     reach?: ScriptReach,
   ): Uint8Array {
     return this.#run(found, args, options, reach);
+  }
+
+  /**
+   * Returns the error text if this node has refused the command that it ran last, so that another
+   * replica may run it. The caller must have checked that the command wrote nothing.
+   */
+  refusalIn(reply: Uint8Array, { isScript }: KeyspaceCommand): string | undefined {
+    const text = troubleIn(reply);
+    if (text === undefined || !isScript) return text;
+    // A script can return any error code, and a second run would repeat its messages.
+    const isOfDisk = this.#store.refusal !== undefined && text.startsWith("MISCONF ");
+    const isOfNode = isOfDisk || text.startsWith(NO_MEMORY);
+    return isOfNode && this.#published === this.#publishedBefore ? text : undefined;
+  }
+
+  get #published(): number {
+    return (this.#store.scripts as ScriptRunner | undefined)?.published ?? 0;
   }
 
   /**
@@ -249,7 +273,7 @@ export class LocalCommands implements CommandTable {
 
   /** Returns a view of the reply. */
   #run(
-    { name, row, reads, needsRoom }: LocalCommand,
+    { name, row, reads, needsRoom, isScript }: LocalCommand,
     args: readonly Uint8Array[] | Arguments,
     options: RunOptions,
     client: ScriptReach | WaitingCaller | undefined,
@@ -257,6 +281,7 @@ export class LocalCommands implements CommandTable {
   ): Uint8Array {
     const store = this.#store;
     const reply = this.#reply;
+    if (isScript) this.#publishedBefore = this.#published;
     reply.protocol = options.protocol;
     const left = reads ? options.readLimitBytes : undefined;
     reply.limitBytes = Math.min(this.#maxReplyBytes, left ?? Number.POSITIVE_INFINITY);

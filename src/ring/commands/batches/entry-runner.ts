@@ -1,6 +1,5 @@
 // Runs one entry of a host run on this node's table, while its batch holds the claim.
 
-import { troubleIn } from "../../../backend/server-trouble.ts";
 import { FieldWriter } from "../../../base/fields.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
@@ -62,7 +61,7 @@ export class EntryRunner {
           : limited(read, limitBytes);
       }
       const { result, bytes } = embedded.record(changes, () => embedded.runInPlace(command));
-      const says = bytes === 0 && !sole.isRunning ? troubleIn(result) : undefined;
+      const says = bytes === 0 && !sole.isRunning ? local.refusalIn(result, found) : undefined;
       if (says !== undefined) throw refusedByServer(says);
       return limited(result, limitBytes);
     }

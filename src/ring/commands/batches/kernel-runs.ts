@@ -1,6 +1,5 @@
 // Executes the runs in a batch that the kernel has gathered, including the host's commands in them.
 
-import { troubleIn } from "../../../backend/server-trouble.ts";
 import type { GrowingBytes } from "../../../base/growing-bytes.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
@@ -227,7 +226,7 @@ export class KernelRuns {
     const wroteNothing = isOwnChange && !this.#nextChange(output, false);
     // The script may have taken long, and later commands must not see the time of its start.
     store.setNow(runtime.now());
-    if (wroteNothing && troubleIn(reply) !== undefined) return false;
+    if (wroteNothing && local.refusalIn(reply, found) !== undefined) return false;
     this.#appendLimited(reply, output);
     return true;
   }

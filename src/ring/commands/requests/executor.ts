@@ -3,7 +3,6 @@
 // quorum operations in this file serve blind writes at DC_ONE, rings that have not switched, and
 // rings with backends.
 
-import { troubleIn } from "../../../backend/server-trouble.ts";
 import { RingletError } from "../../../base/errors.ts";
 import { concat } from "../../../codec/concat.ts";
 import { NOT_TOLD } from "../../../store/kernel/kernel-ring.ts";
@@ -140,11 +139,12 @@ export class Executor {
       const keys = placedKeys(command);
       return this.runOnce(keys, reach, () => {
         const run = write();
-        return run instanceof Promise ? run : this.#requireDone(run, keys);
+        return run instanceof Promise ? run : this.#requireDone(command, run, keys);
       });
     }
     const run = write();
-    const { result, effects } = run instanceof Promise ? await run : this.#requireDone(run, []);
+    const { result, effects } =
+      run instanceof Promise ? await run : this.#requireDone(command, run, []);
     const repeat = { ...command, options: { ...options, isRepeat: true } };
     await this.settle(effects, reach, () => this.#own.write(repeat));
     return result;
@@ -190,9 +190,14 @@ export class Executor {
    * Throws NOT_HERE if this node's table refused a write because its memory or its disk is full.
    * The claim for `keys` is released, so that another replica can try.
    */
-  #requireDone(run: Run<Uint8Array>, keys: readonly PlacedKey[]): Run<Uint8Array> {
-    const { own, embedded } = this.#context;
-    const says = own === embedded && run.effects.length === 0 ? troubleIn(run.result) : undefined;
+  #requireDone(
+    { found }: ReplicaCommand,
+    run: Run<Uint8Array>,
+    keys: readonly PlacedKey[],
+  ): Run<Uint8Array> {
+    const { own, embedded, local } = this.#context;
+    const wroteNothing = own === embedded && run.effects.length === 0;
+    const says = wroteNothing ? local.refusalIn(run.result, found) : undefined;
     if (says === undefined) return run;
     this.looking?.claims.release(keyListOf(keys));
     throw refusedByServer(says);

@@ -42,6 +42,24 @@ describe("a full executor", () => {
     expect(await finish(popped)).toEqual([["jobs", "job"]]);
   });
 
+  it.each([
+    ["memory", fillMemory, /^OOM /],
+    ["disk", fillDisk, /^MISCONF /],
+  ])(
+    "leaves a script to a replica with free %s, unless it has published",
+    async (_, fill, code) => {
+      const { executor, third, ask } = await start();
+      const push = "return redis.call('RPUSH', KEYS[1], 'a')";
+      const run = async (script: string) => (await ask(third, ["EVAL", script, "1", "l"]))[0];
+      await run(push);
+      fill(executor);
+      expect(await run(`redis.call('PUBLISH', 'c', 'm') ${push}`)).toEqual({
+        error: expect.stringMatching(code),
+      });
+      expect(await run(push)).toBe(2);
+    },
+  );
+
   it("causes no errors for concurrent clients", async () => {
     const { nodes, executor, connect, finish } = await start();
     fillMemory(executor);

@@ -1,7 +1,8 @@
 // Tests the scripts and the watched transactions that the kernel forwards in runs.
 
 import { createHash } from "node:crypto";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Scripts } from "../../../../src/scripts/scripts.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { recordStamp } from "../../../../src/store/replication/record-frames.ts";
 import { type Command, type RingOptions, startRing } from "./simulated-ring.ts";
@@ -112,12 +113,47 @@ describe("a script in a run", () => {
     }
   });
 
-  it("stays with the host if its client has subscriptions", async () => {
+  it("is not refused for the size of earlier writes if it only reads", async () => {
+    const { executor, send } = await start();
+    // No setting lowers the limit for a script's writes below 96 MiB.
+    const { store } = executor.served!.node;
+    const { kernel } = store;
+    const effectsAbove = { value: () => kernel.effectsAbove(1000) };
+    Object.assign(store, { kernel: Object.create(kernel, { effectsAbove }) });
+    const append = ["APPEND", "n", "x".repeat(2000)];
+    const read = ["EVAL_RO", "return 1", "1", "n"];
+    expect(await send(append, read)).toEqual([2000, 1]);
+    expect((await send(append, ...multi(read))).at(-1)).toEqual([1]);
+    expect((await send(...multi(append, read))).at(-1)).toEqual([6000, 1]);
+    const write = ["EVAL", "redis.call('APPEND', KEYS[1], 'x')", "1", "n"];
+    expect(await send(write)).toEqual([error(/script was undone/)]);
+  });
+
+  it("stays with the host if its client has ever subscribed", async () => {
     const { counting, send } = await start();
     await send(["SUBSCRIBE", "news"], ["UNSUBSCRIBE"], ["INCR", "n"]);
     expect(await counting(["EVAL", INCR, "1", "n"])).toEqual({ replies: [2], onHost: 1 });
   });
 });
+
+it.each([3, 5, 6])(
+  "runs a script once if it returns an error, in ring format %i",
+  async (ringFormat) => {
+    const { send } = await start({ ringFormat });
+    const evaluate = vi.spyOn(Scripts.prototype, "evaluate");
+    onTestFinished(() => evaluate.mockRestore());
+    const codes = ["BUSY", "LOADING", "TRYAGAIN", "NOSCRIPT", "NOPERM", "OOM", "MISCONF"];
+    for (const first of ["", "redis.call('PUBLISH', 'c', 'm')", "redis.call('INCR', KEYS[1])"]) {
+      for (const code of codes) {
+        evaluate.mockClear();
+        const script = `${first} return redis.error_reply('${code} locked')`;
+        expect(await send(["EVAL", script, "1", "n"])).toEqual([{ error: `${code} locked` }]);
+        expect(evaluate.mock.calls.length, script).toBe(1);
+      }
+    }
+    expect(await send(["GET", "n"])).toEqual([`${codes.length}`]);
+  },
+);
 
 describe("a watched transaction in a run", () => {
   const INCREMENT = multi(["INCR", "{t}n"]);
