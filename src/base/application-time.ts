@@ -1,9 +1,9 @@
 /**
- * Decides what follows the fake timers of an application's tests: expiry, and the timeouts that a
- * client has given with a command. All other timers and durations are real, so that no call waits
+ * Decides what follows the fake timers of an application's tests: expiry, the times that it reads,
+ * and the timeouts that it has given. All other timers and durations are real, so that no call waits
  * for a fake timer, and no lease is measured with a clock that only this process has.
  */
-import type { Runtime, Timer } from "./runtime.ts";
+import type { Follower, MemberTime, Runtime, Timer } from "./runtime.ts";
 
 export type TimeoutRuntime = Pick<Runtime, "after" | "application">;
 
@@ -11,19 +11,49 @@ export type TimeoutRuntime = Pick<Runtime, "after" | "application">;
 export const afterTimeout = (runtime: TimeoutRuntime, delayMs: number, task: () => void): Timer =>
   (runtime.application ?? runtime).after(delayMs, task);
 
-/** Converts the reading of a real clock to the time that the application expects. */
-export type Follower = (realMs: number) => number;
+/** Like afterTimeout(), for a caller that checks the real time itself. Needs fake timers. */
+export const afterFakeTime = (
+  { application }: Pick<Runtime, "application">,
+  delayMs: number,
+  task: () => void,
+): Timer | undefined =>
+  application?.fakeNow() === undefined ? undefined : application.after(delayMs, task);
+
+/** Like Runtime.now(), for comparisons with another process, which does not have the fake time. */
+export const realNowOf = (runtime: Pick<Runtime, "now" | "application">): number =>
+  runtime.application?.realNow() ?? runtime.now();
+
+/** Like Runtime.monotonic(), but fake under fake timers, so it can go back. */
+export const applicationMs = (runtime: Pick<Runtime, "monotonic" | "application">): number =>
+  runtime.application?.fakeMonotonic() ?? runtime.monotonic();
+
+/** Returns the uptime of a node in ms. `startedAt` is from applicationMs(). */
+export const uptimeMs = (host: { readonly runtime: Runtime; readonly startedAt: number }): number =>
+  Math.max(0, applicationMs(host.runtime) - host.startedAt);
+
+/** Returns a follower of the fake monotonic clock. */
+export const followFakeTime = ({ application }: Pick<Runtime, "application">): Follower =>
+  application === undefined ? (realMs) => realMs : follower(application.fakeMonotonic);
+
+/** Creates the time that the members of one process share. `fakeNow` reads the fake wall clock. */
+export function memberTime(fakeNow: () => number | undefined): MemberTime {
+  const running = new Set<object>();
+  let follow = follower(fakeNow);
+  return {
+    running,
+    join() {
+      // A new cluster does not inherit the time of an earlier test.
+      if (running.size === 0) follow = follower(fakeNow);
+      return (realMs) => follow(realMs);
+    },
+  };
+}
 
 /**
- * Returns a follower of the fake wall clock or monotonic clock. Its time does not go back when a
- * test installs, rewinds or removes fake timers, because stamps and logs are ordered by it.
+ * Returns a follower of the fake clock `read`. Its time does not go back when a test installs,
+ * rewinds or removes fake timers, because stamps and logs are ordered by it.
  */
-export function followFakeTime(
-  { application }: Pick<Runtime, "application">,
-  clock: "fakeNow" | "fakeMonotonic",
-): Follower {
-  if (application === undefined) return (realMs) => realMs;
-  const read = application[clock];
+function follower(read: () => number | undefined): Follower {
   let wasFake = false;
   let lastMs = Number.NEGATIVE_INFINITY;
   let aheadMs = 0;
@@ -32,7 +62,8 @@ export function followFakeTime(
     const isFake = fakeMs !== undefined;
     const ms = fakeMs ?? realMs;
     if (isFake !== wasFake) aheadMs = 0;
-    if (isFake || wasFake) aheadMs = Math.max(aheadMs, lastMs - ms);
+    // The lead is whole, so that fake durations are exact.
+    if (isFake || wasFake) aheadMs = Math.max(aheadMs, Math.ceil(lastMs - ms));
     wasFake = isFake;
     lastMs = ms + aheadMs;
     return lastMs;

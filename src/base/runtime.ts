@@ -53,6 +53,21 @@ export interface ApplicationTime extends Pick<Runtime, "after" | "every"> {
   readonly fakeNow: () => number | undefined;
   /** Like fakeNow(), from the origin of Runtime.monotonic(). */
   readonly fakeMonotonic: () => number | undefined;
+  readonly members: MemberTime;
+}
+
+/** Converts the reading of a real clock to the time that the application expects. */
+export type Follower = (realMs: number) => number;
+
+/**
+ * The wall clock of all cluster members in a process. It keeps its lead after fake timers are
+ * removed, also for a member that did not read it before, so members accept each other's stamps.
+ */
+export interface MemberTime {
+  /** The members that have started and not closed. */
+  readonly running: Set<object>;
+  /** Returns the follower of the fake wall clock for a new member. */
+  join(): Follower;
 }
 
 /** A handle for a scheduled task. */

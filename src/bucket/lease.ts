@@ -7,6 +7,8 @@
  * - A record that was then stored. An earlier asker sees the log grow, and a later one must wait.
  * - A read that returned an ask which a record has already answered.
  */
+
+import { realNowOf } from "../base/application-time.ts";
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Bucket } from "./bucket.ts";
@@ -27,11 +29,8 @@ export interface Instant {
 
 export const instantOf = (runtime: Runtime): Instant => ({
   monotonic: runtime.monotonic(),
-  wall: wallOf(runtime),
+  wall: realNowOf(runtime),
 });
-
-/** The lease ignores the fake time of a test, which a successor in another process does not have. */
-const wallOf = (runtime: Runtime): number => runtime.application?.realNow() ?? runtime.now();
 
 /** Stands for an ask that does not exist. */
 export const NO_ASK: Uint8Array = new Uint8Array(0);
@@ -61,7 +60,7 @@ export class Lease {
     const { runtime } = this.#bucket;
     const { monotonic, wall } = this.#since;
     return (
-      runtime.monotonic() - monotonic < LEASE_MS && Math.abs(wallOf(runtime) - wall) < LEASE_MS
+      runtime.monotonic() - monotonic < LEASE_MS && Math.abs(realNowOf(runtime) - wall) < LEASE_MS
     );
   }
 

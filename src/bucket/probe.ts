@@ -1,6 +1,7 @@
 // Tests that a store enforces conditional writes, on which the rule of one writer depends. Some
 // stores accept the condition and ignore it.
 
+import { realNowOf } from "../base/application-time.ts";
 import { hasCode, RingletError } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import { listOf } from "../base/list-of.ts";
@@ -11,7 +12,7 @@ import type { ObjectStore } from "./object-store.ts";
 /** The prefix of the probe's short-lived objects. They are not part of the data. */
 export const PROBE_PREFIX = "probe/";
 
-type ProbeRuntime = Pick<Runtime, "now" | "randomBytes" | "after">;
+type ProbeRuntime = Pick<Runtime, "now" | "randomBytes" | "after" | "application">;
 
 /**
  * Lets eight requests race to create one object, and resolves if exactly one has created it. This
@@ -61,7 +62,7 @@ class Probe {
   async findLeftovers(): Promise<string[]> {
     const options = { ...this.#options, limit: MAX_LEFTOVERS };
     const objects = await this.retrying(() => this.#store.list(PROBE_PREFIX, options));
-    const oldest = this.#runtime.now() - LEFTOVER_AGE_MS;
+    const oldest = realNowOf(this.#runtime) - LEFTOVER_AGE_MS;
     return objects
       .map(({ name }) => name)
       .filter((name) => Number(/^probe\/(\d+)-[\da-f]{16}$/.exec(name)?.[1]) < oldest);
@@ -72,7 +73,7 @@ class Probe {
     const store = this.#store;
     const options = this.#options;
     const id = toHex(this.#runtime.randomBytes(8));
-    const name = `${PROBE_PREFIX}${Math.floor(this.#runtime.now())}-${id}`;
+    const name = `${PROBE_PREFIX}${Math.floor(realNowOf(this.#runtime))}-${id}`;
     this.#names.push(name);
     const { answers, errors } = await this.#createAtOnce(name);
     for (const error of errors) if (!isTemporary(error)) throw error;

@@ -66,6 +66,8 @@ export interface LinkSession {
   measure(): void;
   /** Everything sent before this Runtime.monotonic() time has reached the peer. */
   readonly reachedAt: number;
+  /** When the session opened, in ms of Runtime.monotonic(). */
+  readonly openedAt: number;
   /**
    * The estimated wall clock of the peer minus that of this node, in ms. It is based on the hello
    * at first, and on pings later.

@@ -2,7 +2,6 @@
  * Makes a node a member of a ring, and creates the services that run over the links between
  * members.
  */
-import { followFakeTime } from "../base/application-time.ts";
 import { isAnywhere } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -115,11 +114,18 @@ export class Membership {
       () => runtime.now(),
       () => runtime.monotonic(),
       MAX_CLOCK_STEP_MS,
-      followFakeTime(runtime, "fakeNow"),
+      application?.members.join(),
     );
     this.runtime = withClock(runtime, this.#clock);
     this.#placement = buildPlacement(topologyOf(parts), codec.hashKey);
     holdEvictionRule(settings, this.#placement.topology);
+  }
+
+  /** Records whether this member is running, and therefore relies on the shared fake time. */
+  setRunning(isRunning: boolean): void {
+    const running = this.runtime.application?.members.running;
+    if (isRunning) running?.add(this);
+    else running?.delete(this);
   }
 
   get topology(): Topology {

@@ -115,6 +115,7 @@ export class RingletNode {
   readonly share: MemoryShare | undefined;
   /** Stops the node when one of its kernels traps. */
   readonly traps: TrapGuard;
+  readonly #member: Membership | undefined;
   readonly #timer: TickTimer;
   /** Undefined if the node never sleeps, because it watches other members or a backend. */
   readonly #idleWork: IdleWork | undefined;
@@ -143,6 +144,7 @@ export class RingletNode {
     const kernel = traps.watch(parts.kernel);
     const contained = traps.contain(parts.runtime);
     const member = parts.cluster?.({ settings, log, runtime: contained });
+    this.#member = member;
     const runtime = member?.runtime ?? contained;
     this.runtime = runtime;
     const secret = parts.runtime.randomBytes(SECRET_BYTES);
@@ -257,6 +259,7 @@ export class RingletNode {
    * Throws ListenError.
    */
   async start(): Promise<void> {
+    this.#member?.setRunning(true);
     await this.persisted?.begin();
     await this.ring?.start();
     await this.groups?.start();
@@ -270,6 +273,7 @@ export class RingletNode {
    */
   async close(): Promise<void> {
     this.#timer.close();
+    this.#member?.setRunning(false);
     this.#freeing?.cancel();
     this.store.search?.close();
     await this.traps.despiteTraps([

@@ -2,6 +2,7 @@
 // run a command, routes it, and converts failures into error replies.
 
 import type { Backend } from "../backend/backend.ts";
+import { applicationMs } from "../base/application-time.ts";
 import { toHex } from "../base/hex.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -166,7 +167,7 @@ export class Dispatcher implements CommandHost {
     );
     followRefusals(parts.store, this.state, this.clients);
     this.monitors = new Monitors(runtime, settings, this.clients);
-    this.startedAt = parts.runtime.monotonic();
+    this.startedAt = applicationMs(parts.runtime);
     this.runId = toHex(parts.runtime.randomBytes(20));
     this.members = parts.members;
     this.membersNews = new MembersNews(parts.members);

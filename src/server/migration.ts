@@ -1,6 +1,7 @@
 // Implements MIGRATE. A key is deleted locally only after the target has acknowledged it. Other
 // clients keep running during the transfer, so a key that is modified meanwhile is sent again.
 
+import { afterTimeout, type TimeoutRuntime } from "../base/application-time.ts";
 import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -30,7 +31,7 @@ export interface Migration {
 export type Migrate = (migration: Migration) => Promise<string>;
 
 export interface MigrationParts {
-  readonly runtime: Pick<Runtime, "after" | "now">;
+  readonly runtime: Pick<Runtime, "after" | "now" | "application">;
   readonly codec: ClientCodec;
   readonly dial: Transport["dial"];
   /** Opens a client connection to this node. */
@@ -153,13 +154,13 @@ function expiryArguments(ttl: bigint, now: number): [time: string, ...options: s
 
 /** Sends commands over one connection, with a timeout. */
 class Requester {
-  readonly #runtime: Pick<Runtime, "after">;
+  readonly #runtime: TimeoutRuntime;
   readonly #connection: Pick<NodeConnection, "send" | "hangUp">;
   readonly #timeoutMs: number;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
-    runtime: Pick<Runtime, "after">,
+    runtime: TimeoutRuntime,
     connection: Pick<NodeConnection, "send" | "hangUp">,
     timeoutMs: number,
   ) {
@@ -174,7 +175,7 @@ class Requester {
       const isEndless = this.#timeoutMs === Number.POSITIVE_INFINITY;
       const timer = isEndless
         ? undefined
-        : this.#runtime.after(this.#timeoutMs, () => reject(new Error("timeout")));
+        : afterTimeout(this.#runtime, this.#timeoutMs, () => reject(new Error("timeout")));
       const over = (settle: () => void) => {
         timer?.cancel();
         settle();

@@ -10,6 +10,9 @@ import { type PausedNode, waitsInWritePause } from "./paused-writes.ts";
 
 export type PauseMode = "all" | "write";
 
+/** A real timer can fire less than this many ms before the clock has reached its deadline. */
+const EARLY_MS = 3;
+
 export class Pause {
   readonly #runtime: Runtime;
   /** Returns the monotonic time, which is fake in a test with fake timers. */
@@ -25,7 +28,7 @@ export class Pause {
   /** `holdExpiry` suspends key expiration, so that the data does not change during a pause. */
   constructor(runtime: Runtime, clients: ClientRegistry, holdExpiry: (held: boolean) => void) {
     this.#runtime = runtime;
-    const follow = followFakeTime(runtime, "fakeMonotonic");
+    const follow = followFakeTime(runtime);
     this.#now = () => follow(runtime.monotonic());
     this.#clients = clients;
     this.#holdExpiry = holdExpiry;
@@ -92,7 +95,11 @@ export class Pause {
       this.end();
       return;
     }
-    this.#timer = afterTimeout(this.#runtime, left, () => this.#wait());
+    this.#timer = afterTimeout(this.#runtime, left, () => {
+      // A test can freeze the clock while timers run, so wait only for a clock that has kept up.
+      if (this.#until - this.#now() < Math.min(left, EARLY_MS)) this.#wait();
+      else this.end();
+    });
   }
 }
 

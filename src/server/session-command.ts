@@ -137,7 +137,7 @@ export interface CommandHost {
   readonly monitors: Monitors;
   /** A random ID of 40 hexadecimal digits that changes on every start. */
   readonly runId: string;
-  /** The start time of the node, in ms on the monotonic clock. */
+  /** The start time of the node, for uptimeMs(). */
   readonly startedAt: number;
   /** Starts closing the node. Undefined if clients may not shut it down. */
   readonly shutdown: (() => void) | undefined;

@@ -98,7 +98,7 @@ export class StrictMember {
     const { runtime, settings, machine } = parts;
     this.#parts = parts;
     this.#leader = new KnownLeader(runtime.monotonic());
-    const follow = followFakeTime(runtime, "fakeMonotonic");
+    const follow = followFakeTime(runtime);
     this.#clock = new LogClock({
       wall: () => runtime.now(),
       monotonic: () => follow(runtime.monotonic()),

@@ -83,7 +83,7 @@ const MODES = {
 };
 
 it.for(Object.keys(MODES))(
-  "in %s, only expiry and the timeouts of commands wait for fake timers",
+  "in %s, expiry and the timeouts of commands, but no replies, wait for fake timers",
   async (mode, context) => {
     vi.useFakeTimers();
     const nodes = await MODES[mode](new Site(context));
@@ -119,6 +119,63 @@ it("CLIENT PAUSE ends when the fake time has passed", async (context) => {
   vi.advanceTimersByTime(3_600_000);
   expect(await counted).toEqual([":1\r\n"]);
 });
+
+it("CLIENT PAUSE and BLPOP end in real time if only Date is faked", async (context) => {
+  const node = await new Site(context).node({ bucket: "", listen: FREE });
+  const client = await RawClient.connect(node.address);
+  onTestFinished(() => client.close());
+  vi.useFakeTimers({ toFake: ["Date"] });
+  for (const ms of [1, 20]) {
+    await client.send([["CLIENT", "PAUSE", ms, "WRITE"]]);
+    expect(await client.send([["DEL", "n"]])).toEqual([":0\r\n"]);
+  }
+  expect(await node.execute(["BLPOP", "list", 0.01])).toBe(null);
+});
+
+it("the uptime follows fake timers, and LASTSAVE stays unchanged", async (context) => {
+  vi.useFakeTimers({ now: 1_600_000_000_000 });
+  const node = await new Site(context).node({ bucket: "" });
+  vi.advanceTimersByTime(3_600_000);
+  expect(await node.execute(["INFO", "server"], TEXT)).toContain("uptime_in_seconds:3600\r\n");
+  expect(await node.execute(["LASTSAVE"])).toBe(1_600_000_000);
+});
+
+it("the members of a process share the lead of the fake time until all have closed", async (context) => {
+  const site = new Site(context);
+  const secondsOf = async (node) => Number((await node.execute(["TIME"], TEXT))[0]);
+  const nodes = await startMembers(site, {});
+  await Promise.all(nodes.map((node) => node.ready()));
+  vi.useFakeTimers({ now: Date.now() + 3_600_000 });
+  const ahead = await secondsOf(nodes[0]);
+  vi.useRealTimers();
+  for (const node of nodes) expect(await secondsOf(node)).toBeGreaterThanOrEqual(ahead);
+  for (const [at, node] of nodes.entries()) expect(await node.execute(["INCR", "n"])).toBe(at + 1);
+  await Promise.all(nodes.map((node) => node.close()));
+  const [options] = await membersWith({});
+  expect(await secondsOf(await site.node(options))).toBeLessThan(ahead);
+});
+
+const NEVER_READY = {
+  "a member": async (site: Site) => site.node((await membersWith({}))[0]),
+  "an instance": async (site: Site) => {
+    const [port, other] = await freePorts(2);
+    const discover = [port, other].map((each) => `127.0.0.1:${each}`);
+    const bootstrap = { expect: 2 };
+    return site.instance({ bucket: "", discover, bootstrap, dynListen: discover[0] });
+  },
+};
+
+it.for(Object.keys(NEVER_READY))(
+  "ready() of %s times out on the real or the fake clock",
+  async (mode, context) => {
+    const node = await NEVER_READY[mode](new Site(context));
+    vi.useFakeTimers();
+    await expect(node.ready({ timeoutMs: 10 })).rejects.toMatchObject({ code: "NOT_READY" });
+    const ready = node.ready({ timeoutMs: 3_600_000 });
+    vi.advanceTimersByTime(3_600_000);
+    await expect(ready).rejects.toMatchObject({ code: "NOT_READY" });
+  },
+);
 
 it("starts, writes and closes under the mock timers of node:test from before the import", async (context) => {
   const site = new Site(context);

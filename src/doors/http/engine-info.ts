@@ -2,6 +2,7 @@
 // omitted.
 
 import type { Backend } from "../../backend/backend.ts";
+import { uptimeMs } from "../../base/application-time.ts";
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
 import type { RingView } from "../../ring/report/view.ts";
@@ -26,14 +27,14 @@ const MICROSECONDS = 1e6;
 
 export function engineInfo(source: EngineInfoSource): EngineInfo {
   const { dispatcher, ring, backend } = source;
-  const { facts, runtime, startedAt } = dispatcher;
+  const { facts, runtime } = dispatcher;
   const self = ring?.placement.topology.self;
   const calls = countCalls(dispatcher);
   return {
     service: "ringlet",
     source: facts.host ?? "",
     version: facts.version,
-    uptime: Math.floor((runtime.monotonic() - startedAt) / 1000),
+    uptime: Math.floor(uptimeMs(dispatcher) / 1000),
     timestamp: Math.floor(runtime.now() / 1000),
     rack: self?.rack ?? "localrack",
     dc: self?.datacenter ?? "localdc",

@@ -1,6 +1,7 @@
 // The memcached door (listener). It creates a connection for each stream, and enforces the same
 // limits as the RESP door.
 
+import { uptimeMs } from "../../base/application-time.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { MemcachedFace, MemcachedRequests } from "../../codec/memcached.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
@@ -231,7 +232,7 @@ export class MemcachedDoor implements MemcachedOwner {
       items: this.#items.count,
       inputBytes,
       outputBytes,
-      upSeconds: (node.runtime.monotonic() - dispatcher.startedAt) / 1000,
+      upSeconds: uptimeMs(dispatcher) / 1000,
     };
   }
 }

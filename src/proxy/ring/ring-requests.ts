@@ -3,9 +3,9 @@
 // request order.
 
 import type { Backend } from "../../backend/backend.ts";
+import type { TimeoutRuntime } from "../../base/application-time.ts";
 import { TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
-import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import type { Release } from "../../engine/client.ts";
 import { fitsArity } from "../../engine/command-table.ts";
@@ -40,7 +40,7 @@ export interface RingRequestParts {
   readonly maxTransactionBytes: () => number;
   /** Returns the polling interval of blocking commands, in ms. */
   readonly blockedRetryMs: () => number;
-  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly runtime: TimeoutRuntime;
   /** Marks the client as blocked, with a function that unblocks it. Undefined clears the mark. */
   readonly setWaiting: (release: Release | undefined, timeoutMs?: number) => void;
   /** Runs a task later in the current event loop turn. */

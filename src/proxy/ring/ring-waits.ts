@@ -2,8 +2,8 @@
 // may arrive at any backend, so the node polls with the non-blocking form of the command.
 
 import type { Backend } from "../../backend/backend.ts";
+import { afterTimeout, type TimeoutRuntime } from "../../base/application-time.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import { UNBLOCKED } from "../../engine/client.ts";
 import { fitsArity } from "../../engine/command-table.ts";
@@ -44,7 +44,7 @@ export interface RingWaitParts {
   /** Runs a command for the client and resolves to its RESP reply. */
   readonly run: (name: string, args: readonly Uint8Array[]) => Promise<Uint8Array>;
   readonly codec: Backend["codec"];
-  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly runtime: TimeoutRuntime;
   readonly session: { readonly protocol: 2 | 3 };
   /** Returns the polling interval, in ms. */
   readonly blockedRetryMs: () => number;
@@ -55,11 +55,19 @@ export class RingWait {
   readonly reply: Promise<Uint8Array>;
   readonly #parts: RingWaitParts;
   #ended: "timeout" | "error" | undefined;
+  /** True when the timeout has passed. Unlike `#ended`, this does not skip the next poll. */
+  #isDue = false;
   #wake: () => void = () => {};
 
   constructor(command: WaitingCommand, parts: RingWaitParts) {
     this.#parts = parts;
-    this.reply = this.#untilFound(command);
+    const expire = () => {
+      this.#isDue = true;
+      this.#wake();
+    };
+    const { timeoutMs } = command;
+    const timer = timeoutMs === 0 ? undefined : afterTimeout(parts.runtime, timeoutMs, expire);
+    this.reply = this.#untilFound(command).finally(() => timer?.cancel());
   }
 
   /** Ends the wait, for CLIENT UNBLOCK or when the client disconnects. */
@@ -69,9 +77,8 @@ export class RingWait {
     return true;
   }
 
-  async #untilFound({ tries, timeoutMs, atLeast }: WaitingCommand): Promise<Uint8Array> {
-    const { run, runtime, blockedRetryMs } = this.#parts;
-    const end = timeoutMs === 0 ? Number.POSITIVE_INFINITY : runtime.monotonic() + timeoutMs;
+  async #untilFound({ tries, atLeast }: WaitingCommand): Promise<Uint8Array> {
+    const { run, blockedRetryMs } = this.#parts;
     const all = await Promise.all(tries.map((each) => this.#withIds(each)));
     let last: Uint8Array = NOTHING_CAME[this.#parts.session.protocol];
     for (;;) {
@@ -84,10 +91,9 @@ export class RingWait {
           return replyOf(each, reply);
         }
       }
-      const leftMs = end - runtime.monotonic();
       if (this.#ended === "error") return TEXT.encode(`-${UNBLOCKED}\r\n`);
-      if (this.#ended === "timeout" || leftMs <= 0) return last;
-      await this.#pause(Math.min(leftMs, blockedRetryMs()));
+      if (this.#ended === "timeout" || this.#isDue) return last;
+      await this.#pause(blockedRetryMs());
     }
   }
 

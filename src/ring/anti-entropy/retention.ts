@@ -8,6 +8,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { oldestOf } from "../catch-up/oldest.ts";
@@ -20,6 +21,7 @@ import type { TableRecords } from "./table-records.ts";
 
 export interface RetentionParts {
   readonly ring: Pick<RingPort, "topology" | "isFenced">;
+  readonly runtime: Pick<Runtime, "monotonic">;
   readonly store: EmbeddedStore;
   readonly settings: Settings;
   readonly log: Logger;
@@ -138,13 +140,14 @@ export class Retention {
 
   #needsNoProof({ members }: Range): boolean {
     if (members.length === 1) return true;
-    const { ring, peers, store, settings, isBehind, isOwed } = this.#parts;
+    const { ring, peers, runtime, settings, isBehind, isOwed } = this.#parts;
     if (!settings.get("cache") || isBehind()) return false;
     return members.every((member) => {
       if (member === ring.topology.self) return true;
       const peer = peers.of(member.index);
       if (peer?.session === undefined || peer.state?.fenced !== false) return false;
-      return store.now - peer.since >= settings.get("repairSettleMs") && !isOwed(member);
+      const connectedMs = runtime.monotonic() - peer.session.openedAt;
+      return connectedMs >= settings.get("repairSettleMs") && !isOwed(member);
     });
   }
 

@@ -3,7 +3,7 @@
  * trusted until other members confirm the new time, because a stamp from the future would win over
  * every other write until that time arrives.
  */
-import type { Follower } from "../../base/application-time.ts";
+import type { Follower } from "../../base/runtime.ts";
 
 /**
  * The largest step of the wall clock that is accepted without confirmation, in ms. Time

@@ -1,5 +1,6 @@
 /** Implements Runtime (clocks, timers and randomness) for Node.js. */
 import { randomFillSync } from "node:crypto";
+import { memberTime } from "../../base/application-time.ts";
 import { afterAnyTime } from "../../base/long-timer.ts";
 import type { ApplicationTime, Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
@@ -13,6 +14,8 @@ const WATCH_CLOCK_MS = 1000;
 /** The wall clock time at which monotonic() was 0. It is whole, so that fake durations are exact. */
 const ORIGIN_MS = Math.floor(real.performance.timeOrigin);
 
+const fakeNow = (): number | undefined => (real.isDateFake() ? Date.now() : undefined);
+
 /** Reads the globals at each use, because fake timers replace them. */
 const application: ApplicationTime = {
   after: (delayMs, task) => afterAnyTime(startGlobal, delayMs, task),
@@ -25,8 +28,9 @@ const application: ApplicationTime = {
     });
   },
   realNow: real.realNow,
-  fakeNow: () => (real.isDateFake() ? Date.now() : undefined),
+  fakeNow,
   fakeMonotonic: () => (real.isDateFake() ? Date.now() - ORIGIN_MS : undefined),
+  members: memberTime(fakeNow),
 };
 
 export const nodeRuntime: Runtime = {

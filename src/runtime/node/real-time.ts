@@ -40,8 +40,11 @@ export async function sleep<T = void>(ms: number, value?: T, options?: WaitOptio
 /** Resolves after the event loop has polled all sockets. */
 export const nextTurn = (): Promise<void> => new Promise((resolve) => afterTurn(resolve));
 
-/** Recognizes the Date of Vitest, Jest and Sinon, and that of node:test. */
-export const isDateFake = (): boolean => "clock" in Date || "isMock" in Date;
+/** Recognizes the Date of Vitest, Jest and Sinon, of node:test, and of vi.setSystemTime() alone. */
+const looksFake = (): boolean => "clock" in Date || "isMock" in Date || Date.name === "MockDate";
+const realDate = looksFake() ? undefined : Date;
+
+export const isDateFake = (): boolean => Date !== realDate && looksFake();
 
 /** Returns the real time in ms since the Unix epoch. */
 export const realNow = (): number =>

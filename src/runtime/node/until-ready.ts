@@ -2,6 +2,8 @@
  * Implements Node.ready(). It waits while waiting can help, makes the reason for a long wait
  * visible, and rejects when only an operator can make the node ready.
  */
+
+import { afterFakeTime } from "../../base/application-time.ts";
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { unlessAborted } from "../../base/unless-aborted.ts";
@@ -95,7 +97,7 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
     const startedAt = node.runtime.monotonic();
     let hadMajorityAt = startedAt;
     let explainedAt = startedAt;
-    const check = () => {
+    const check = (isLate: boolean) => {
       if (isClosed) return closedError();
       const now = node.runtime.monotonic();
       if (strict?.own.needsRecovery !== true) hadMajorityAt = now;
@@ -103,7 +105,7 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
       const failure = permanentFailure(parts);
       if (failure !== undefined) return failure;
       const { kind, reason } = delayOf(parts);
-      if (now - startedAt >= timeoutMs) {
+      if (isLate || now - startedAt >= timeoutMs) {
         return new RingletError(
           "NOT_READY",
           `the node is not ready after ${timeoutMs} ms: ${reason}`,
@@ -118,9 +120,10 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
       return undefined;
     };
     const timer = node.runtime.every(Math.min(CHECK_MS, Math.max(timeoutMs, 1)), () => {
-      const error = check();
+      const error = check(false);
       if (error !== undefined) reject(error);
     });
+    const fakeTimer = afterFakeTime(node.runtime, timeoutMs, () => reject(check(true)));
     try {
       await unlessAborted(promise, signal);
     } catch (error) {
@@ -128,6 +131,7 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
       throw error;
     } finally {
       timer.cancel();
+      fakeTimer?.cancel();
       pending.delete(reject);
     }
   };

@@ -17,6 +17,7 @@ import type {
   RequestOptions,
 } from "../../../bucket/object-store.ts";
 import { remove, removeEmpty, rename } from "../files/busy-files.ts";
+import { realNow } from "../real-time.ts";
 import type { DirectoryLocation } from "./bucket-options.ts";
 import { abandoned, checkObjectName, isObjectName, plain, tooLarge, within } from "./objects.ts";
 
@@ -161,7 +162,7 @@ export class DirectoryStore implements ObjectStore {
       if (!TEMPORARY_NAME.test(name)) continue;
       const path = join(folder, name);
       const stat = await fs.stat(path).catch(ignore("ENOENT"));
-      if (stat && Date.now() - stat.mtimeMs > LEFTOVER_AGE_MS) await remove(path, { force: true });
+      if (stat && realNow() - stat.mtimeMs > LEFTOVER_AGE_MS) await remove(path, { force: true });
     }
   }
 

@@ -13,7 +13,8 @@ import { watchExit } from "../instance/exit-watch.ts";
 import { listenAcrossNodes } from "../net/lasting-stats.ts";
 import type { Node } from "../node-api.ts";
 import type { ListenAddress, NodeOptions } from "../node-options.ts";
-import { performance, sleep } from "../real-time.ts";
+import { withReadyTimeout } from "../ready-timeout.ts";
+import { sleep } from "../real-time.ts";
 import { doorTls } from "../tls/settings.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
@@ -198,18 +199,21 @@ async function untilServing(
 ): Promise<void> {
   const readers = { ...READY_OPTIONS, timeoutMs: readNumber };
   const { signal, timeoutMs = Number.POSITIVE_INFINITY } = readOptions(options, readers);
-  const startedAt = performance.now();
-  while (!keeper.isServing || keeper.status.verdict === "Unavailable") {
-    signal?.throwIfAborted();
-    if (client.isDraining) {
-      throw client.failure ?? new RingletError("CLOSED", "the node was closed before it was ready");
+  await withReadyTimeout(timeoutMs, async (isLate) => {
+    while (!keeper.isServing || keeper.status.verdict === "Unavailable") {
+      signal?.throwIfAborted();
+      if (client.isDraining) {
+        throw (
+          client.failure ?? new RingletError("CLOSED", "the node was closed before it was ready")
+        );
+      }
+      if (isLate()) {
+        const text = `the node is not ready after ${timeoutMs} ms: it ${keeper.status.problem}`;
+        throw new RingletError("NOT_READY", text);
+      }
+      await sleep(CHECK_MS);
     }
-    if (performance.now() - startedAt >= timeoutMs) {
-      const text = `the node is not ready after ${timeoutMs} ms: it ${keeper.status.problem}`;
-      throw new RingletError("NOT_READY", text);
-    }
-    await sleep(CHECK_MS);
-  }
+  });
 }
 
 function exitText({ url, isSynchronous }: BucketLink, hasPending: boolean): string {

@@ -1,6 +1,7 @@
 // Turns the failure of an S3 request into an error with a stable code and a remedy. Replies can
 // quote credentials, so these errors have no `cause`, and hide them in the text that they repeat.
 import { RingletError } from "../../../base/errors.ts";
+import { realNow } from "../real-time.ts";
 import { isRegion, type S3Location } from "./bucket-options.ts";
 import type { HttpReply } from "./http-client.ts";
 import type { Credentials, S3Address } from "./s3-access.ts";
@@ -46,7 +47,7 @@ export function replyError(attempt: Attempt, reply: HttpReply): RingletError {
     );
   }
   if (code === "RequestTimeTooSkewed") {
-    const seconds = Math.round((Date.now() - Date.parse(headers.date ?? "")) / 1000);
+    const seconds = Math.round((realNow() - Date.parse(headers.date ?? "")) / 1000);
     const amount = seconds ? `${Math.abs(seconds)} s ${seconds > 0 ? "ahead" : "behind"}` : "wrong";
     return fail(
       "CLOCK",

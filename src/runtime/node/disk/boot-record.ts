@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { closeSync, constants, fstatSync, openSync, readFileSync, writeSync } from "node:fs";
 import { hostname, uptime } from "node:os";
 import { join } from "node:path";
+import { realNow } from "../real-time.ts";
 
 interface Boot {
   readonly id: string;
@@ -57,7 +58,7 @@ function findBoot(path: string, sign: string | undefined): string | undefined {
 
 function currentBoot(sign: string | undefined): Boot {
   const uptimeMs = Math.round(uptime() * 1000);
-  return { id: randomUUID(), host: hostname(), sign, uptimeMs, startedAt: Date.now() - uptimeMs };
+  return { id: randomUUID(), host: hostname(), sign, uptimeMs, startedAt: realNow() - uptimeMs };
 }
 
 function parseBoot(line: string): Boot[] {

@@ -12,6 +12,7 @@ import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
 import { listenUnix } from "../net/unix-socket.ts";
 import { nodeRuntime } from "../node-runtime.ts";
+import { withReadyTimeout } from "../ready-timeout.ts";
 import { performance, sleep } from "../real-time.ts";
 import { doorTls } from "../tls/settings.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
@@ -221,8 +222,11 @@ class Instance implements Stoppable {
   async #ready(options: NodeReadyOptions | undefined): Promise<void> {
     const readers = { ...READY_OPTIONS, timeoutMs: readNumber };
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = readOptions(options, readers);
-    const startedAt = performance.now();
-    let warnsAt = startedAt + WARN_AFTER_MS;
+    await withReadyTimeout(timeoutMs, (isLate) => this.#untilReady(signal, isLate));
+  }
+
+  async #untilReady(signal: AbortSignal | undefined, isLate: () => boolean): Promise<void> {
+    let warnsAt = performance.now() + WARN_AFTER_MS;
     let warned: string | undefined;
     for (let status = this.#status; !status.isReady; status = this.#status) {
       const now = performance.now();
@@ -237,7 +241,7 @@ class Instance implements Stoppable {
           this.#failure ?? new RingletError("CLOSED", "the node was closed before it was ready")
         );
       }
-      if (now - startedAt >= timeoutMs) throw notReady(status);
+      if (isLate()) throw notReady(status);
       if (now >= warnsAt && status.reason !== warned && this.#options.node.log === SILENT) {
         warnVisibly(SILENT, "RINGLET_NOT_READY", notReady(status).message);
         warned = status.reason;

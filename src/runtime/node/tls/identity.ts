@@ -4,6 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { readNamedFile } from "../files/named-file.ts";
+import { realNow } from "../real-time.ts";
 
 /** The oldest supported TLS version. */
 export const MIN_TLS_VERSION = "TLSv1.2";
@@ -150,7 +151,7 @@ export class TlsIdentity {
    * serve clients that do not verify the certificate.
    */
   #warnOfTime({ validFrom, validTo }: X509Certificate): void {
-    const now = Date.now();
+    const now = realNow();
     if (now >= Date.parse(validFrom) && now <= Date.parse(validTo)) return;
     this.#log.warn(
       "The certificate of this node is expired or not yet valid, so clients and members that verify it will reject the node. Renew it, or correct the clock.",

@@ -1,6 +1,7 @@
 // INFO persistence: the loading state, the state of the RDB file, and the state of the data files
 // under Redis's AOF field names.
 
+import { uptimeMs } from "../../../base/application-time.ts";
 import { isLoading } from "../../../ring/commands/requests/elsewhere.ts";
 import type { CommandHost } from "../../session-command.ts";
 import { type Line, type Section, zeros } from "./section.ts";
@@ -19,11 +20,12 @@ export const persistence: Section = {
 /**
  * Reports loading:1 for as long as commands on keys fail with LOADING. Clients wait until it is 0.
  */
-function loadingLines({ ring, runtime, startedAt, state }: CommandHost): readonly Line[] {
+function loadingLines(host: CommandHost): readonly Line[] {
+  const { ring, runtime, state } = host;
   // A member waits for other members or their backends, and does not load a file.
   const load =
     state.loading !== undefined || (ring !== undefined && isLoading(ring.ring))
-      ? { ms: runtime.monotonic() - startedAt, loadedBytes: 0, totalBytes: 0 }
+      ? { ms: uptimeMs(host), loadedBytes: 0, totalBytes: 0 }
       : state.primary?.load;
   const flags: Line[] = [
     ["loading", load === undefined ? 0 : 1],
@@ -75,9 +77,10 @@ function rdbLines(host: CommandHost): readonly Line[] {
 }
 
 /** Returns the Unix time that LASTSAVE reports. */
-export function lastSaveSeconds({ state, persisted, runtime, startedAt }: CommandHost): number {
+export function lastSaveSeconds(host: CommandHost): number {
+  const { state, persisted, runtime } = host;
   const now = runtime.now();
-  const begun = now - (runtime.monotonic() - startedAt);
+  const begun = now - uptimeMs(host);
   const savedAt = persisted?.isSaved === true ? now : persisted?.counters.syncedAt || begun;
   return seconds(state.rdbFile?.status.savedAt ?? savedAt);
 }

@@ -1,5 +1,6 @@
 // INFO server: the version, uptime and port of the node.
 
+import { uptimeMs } from "../../../base/application-time.ts";
 import { REDIS_VERSION } from "../../../engine/versions.ts";
 import type { Section } from "./section.ts";
 
@@ -11,7 +12,7 @@ export const server: Section = {
   lines(host, session) {
     const { facts, runtime } = host;
     const mode = host.clustering.modeOf(session);
-    const uptime = Math.floor((runtime.monotonic() - host.startedAt) / 1000);
+    const uptime = Math.floor(uptimeMs(host) / 1000);
     return [
       // Clients check this version to decide which commands they can use.
       ["redis_version", REDIS_VERSION],
