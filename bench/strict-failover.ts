@@ -19,6 +19,8 @@ const QUICK_TIMES = 10;
 const LOOK_MS = 20;
 /** The delay before retrying a rejected write, in ms. */
 const AGAIN_MS = 5;
+/** Signals take effect asynchronously, so the leader could still answer an immediate write. */
+const SIGNAL_MS = 20;
 
 export async function strictFailoverBench(
   processes: Processes,
@@ -75,7 +77,7 @@ export async function strictFailoverBench(
       },
     ],
     notes: [
-      "Three members in memory, --group-election 300. A client of another member sends INCR when the leader gets SIGKILL or SIGSTOP, and retries if it is refused; timed until the first successful reply.",
+      "Three members in memory, --group-election 300. A client of another member sends INCR 20 ms after the leader gets SIGKILL or SIGSTOP, and retries if it is refused; timed from the signal until the first successful reply.",
     ],
   };
 }
@@ -107,6 +109,7 @@ async function untilWritten({ port }: Server, fault: () => void): Promise<number
   try {
     const began = performance.now();
     fault();
+    await pause(SIGNAL_MS);
     for (;;) {
       socket.write("INCR counter\r\n");
       const [reply] = await once(socket, "data");
