@@ -90,37 +90,50 @@ describe("a ring of six", () => {
   });
   afterAll(() => cluster?.stop());
 
-  it("the writes of a pipeline that waits for its client to read prevent the change", async () => {
+  /**
+   * Converts a database while the scripts of a pipeline wait for their client to read a long reply.
+   * Checks that their writes exist afterwards, and returns the reply to the conversion.
+   */
+  async function convertDuringPipeline(database: number, setup: string[][]): Promise<string> {
     const [a, b] = cluster.members as [ClusterMember, ClusterMember];
     const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
     const write = "return redis.call('set', KEYS[1], '1')";
-    // The socket reads nothing until it has a listener for data.
-    const socket = connect(a.port, HOST).setEncoding("latin1");
-    onTestFinished(() => void socket.destroy());
-    const commands = [
-      ["SELECT", "1"],
-      ["EVAL", "return string.rep('x', 12e6)", "1", "large"],
-      ...keys.map((key) => ["EVAL", write, "1", key]),
-    ];
     // Before the format switch, a member runs the scripts of a pipeline one by one.
     await a.logs(`uses ring format ${LATEST_RING_FORMAT}`);
-    // Scripts are loaded on first use, which ends a pipeline.
-    await a.send(["EVAL", "return 1", "1", "large"]);
-    socket.write(commands.map(encodeRequest).join(""));
-    await until(async () => / omem=\d{7}/.test(await run(a, 0, "CLIENT LIST")));
-
-    const outcome = makeStrict(b, 1);
-    await Promise.race([outcome, untilFenced(a).then(() => sleep(500))]);
+    const socket = connect(a.port, HOST).setEncoding("latin1");
+    onTestFinished(() => void socket.destroy());
     let tail = "";
     socket.on("data", (text) => {
       tail = (tail + text).slice(-keys.length * OK.length);
     });
+    const send = (commands: string[][]) => socket.write(commands.map(encodeRequest).join(""));
+    // Scripts are loaded on first use, which ends a pipeline.
+    send([["SELECT", String(database)], ...setup, ["EVAL", "return 'loaded'", "1", "large"]]);
+    await until(() => tail.endsWith("loaded\r\n"));
+    socket.pause();
+    send([
+      ["EVAL", "return string.rep('x', 12e6)", "1", "large"],
+      ...keys.map((key) => ["EVAL", write, "1", key]),
+    ]);
+    await until(async () => / omem=\d{7}/.test(await run(a, 0, "CLIENT LIST")));
+
+    const outcome = makeStrict(b, database);
+    await Promise.race([outcome, untilFenced(a).then(() => sleep(500))]);
+    socket.resume();
     await until(() => tail === OK.repeat(keys.length));
-    expect(await outcome).toMatch(/^-RING_REFUSED .* keys? in it/);
-    expect(await run(b, 1, `EXISTS ${keys.join(" ")}`)).toBe(`:${keys.length}\r\n`);
+    await outcome;
+    expect(await run(b, database, `EXISTS ${keys.join(" ")}`)).toBe(`:${keys.length}\r\n`);
+    return outcome;
+  }
+
+  it("the writes of a pipeline that waits for its client to read prevent the change", async () => {
+    // The host routes the scripts of a restricted user, and starts them all together.
+    await run(cluster.members[0]!, 0, "ACL SETUSER limited on >secret ~key* ~large +@all");
+    const outcome = await convertDuringPipeline(1, [["AUTH", "limited", "secret"]]);
+    expect(outcome).toMatch(/^-RING_REFUSED .* keys? in it/);
 
     // The next test needs an empty database.
-    await run(a, 1, "FLUSHDB");
+    await run(cluster.members[0]!, 1, "FLUSHDB");
     await cluster.equal([0, 2, 4].map((at) => cluster.members.slice(at, at + 2)));
   });
 
@@ -165,7 +178,7 @@ describe("a ring of six", () => {
     expect(await makeStrict(members[0]!, 1)).toContain("already strict");
 
     // At DC_ONE, a write is acknowledged before its replicas have it.
-    for (let database = 2; database < breadth(5, 16); database++) {
+    for (let database = 2; database < breadth(5, 15); database++) {
       const clients = await Promise.all(members.map((member) => open(member, database)));
       const outcome = makeStrict(members[database % 6]!, database);
       await new Promise((resolve) => setTimeout(resolve, (database - 2) * 2));
@@ -178,6 +191,10 @@ describe("a ring of six", () => {
       expect(await outcome).toMatch(/now strict on all|^-RING_REFUSED .* keys? in it/);
       await expect.poll(() => run(members[1]!, database, "DBSIZE")).toBe(":6\r\n");
     }
+  });
+
+  it("scripts of a pipeline that have not started yet write to the strict database", async () => {
+    expect(await convertDuringPipeline(15, [])).toContain("now strict on all members");
   });
 });
 
