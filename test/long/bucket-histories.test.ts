@@ -134,7 +134,7 @@ const CONTROLS: Record<string, Control> = {
   },
   "the lease ignores the wall clock": {
     file: "bucket/lease.ts",
-    from: " && Math.abs(runtime.now() - wall) < LEASE_MS",
+    from: " && Math.abs(realNowOf(runtime) - wall) < LEASE_MS",
     to: "",
     checker: "one writer",
     seed: 1,
