@@ -100,7 +100,7 @@ const BROKEN: Record<
     to: "if (true) this.#time = Math.max",
   },
   "members apply the script writes of another entry": {
-    seed: 1013,
+    seed: 1017,
     scripts: true,
     isOld: true,
     file: "strict/scripts/script-writes.ts",
@@ -127,7 +127,7 @@ const BROKEN: Record<
     to: "true;",
   },
   "a snapshot omits its client sessions": {
-    seed: 1011,
+    seed: 1020,
     file: "strict/machine/machine.ts",
     from: "this.#sessions = sessions;",
     to: "",
