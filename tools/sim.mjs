@@ -47,7 +47,7 @@ const SITUATION_RUNS = [
   ...["5", "25", "38", "46", "52", "53", "55", "939"].map(plainRun),
   ...["29.1", "30.3", "35.2"].map(shortRun),
   // From ring format 4 on, the kernel neither stamps a quorum write again nor retries a safe read.
-  ...["5", "46"].map(olderFormatRun),
+  ...["5", "34", "46"].map(olderFormatRun),
   // Generated plans have a much higher bound on unanswered requests, and rarely reach it.
   savedRun(fileURLToPath(new URL("../test/sim/plans/link-at-its-bound.json", import.meta.url))),
 ];
