@@ -158,7 +158,8 @@ async function check(client: Client, observer: Client, seed: string): Promise<vo
   const expected = await contents(client);
   cut();
   expect(archive.hasGap).toBe(false);
-  expect(cutsInScripts).toBeGreaterThan(0);
+  // A follower runs no scripts. It applies the writes of each script in one step.
+  if (dispatcher.strict?.group.leads !== false) expect(cutsInScripts).toBeGreaterThan(0);
 
   const partsOf = ({ pages, from }: (typeof snapshots)[0], to = cuts.length) => [
     ...pages,
