@@ -411,8 +411,9 @@ export class RingKeyspace extends LocalKeyspace {
     const start = run.requests.byteOffset;
     const end = start + run.requests.length;
     if (tracker === undefined) {
-      // Only the host holds back the messages that a script publishes until its reply.
-      if (session.subscriber !== undefined && commands.runs.excludeScripts(run.connection)) {
+      // Only the host holds back a script's messages until its reply, or finds a replica with Lua.
+      const needsHost = session.subscriber !== undefined || store.scripts === undefined;
+      if (needsHost && commands.runs.excludeScripts(run.connection)) {
         return commands.runs.decline(run, run.requests.slice());
       }
       return runKernelOf(store).isWatchedRun(run.connection, start, end)

@@ -5,6 +5,8 @@ import { RingletError } from "../../../base/errors.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
+import { executorOrder } from "../../placement/executors.ts";
+import type { Member } from "../../placement/member.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
 import { mayBeRead } from "../../quorum/quorum.ts";
 import { isBlind } from "../blind-writes.ts";
@@ -53,7 +55,7 @@ export class BatchedCommands {
   run(command: ReplicaCommand): Promise<Uint8Array> {
     const { found, queue } = command;
     const routed = this.#entryOf(command);
-    if (routed.walker !== undefined || !this.#needsNoOther(command))
+    if (routed.reader !== undefined || !this.#needsNoOther(command))
       return this.#send(routed, queue);
     const here = () =>
       (found.writes ? this.#executor.write(command) : this.#executor.read(command)).catch(
@@ -74,9 +76,17 @@ export class BatchedCommands {
       level,
       writes,
       bytes: encodedBytesOf(args),
-      walker: writes ? undefined : walkerOf(command, this.#context.port),
+      reader: writes ? undefined : this.#requiredReader(command),
       splittable: isSplittable ? this.#splittable(command) : undefined,
     };
+  }
+
+  /** See EntryRoute.reader. */
+  #requiredReader(command: ReplicaCommand): Member | undefined {
+    const { port } = this.#context;
+    const needsLua = command.found.isScript && port.lacksLua?.(port.topology.self);
+    if (!needsLua) return walkerOf(command, port);
+    return executorOrder(command.set.local, port).find((member) => port.isReadable(member));
   }
 
   #splittable(command: ReplicaCommand): Splittable {

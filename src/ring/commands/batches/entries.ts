@@ -35,8 +35,11 @@ export interface EntryRoute {
   readonly set: ReplicaSet;
   readonly level: ConsistencyLevel;
   readonly writes: boolean;
-  /** The member that must run a read if it can, because it has issued the cursor. */
-  readonly walker?: Member | undefined;
+  /**
+   * The member that must run a read if it can, because it has issued the cursor, or because this
+   * node has no Lua for the script.
+   */
+  readonly reader?: Member | undefined;
 }
 
 export interface RoutedEntry extends KeyedEntry, EntryRoute {

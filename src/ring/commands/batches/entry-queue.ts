@@ -139,10 +139,10 @@ export class EntryQueue {
 
   async #send(set: ReplicaSet, { entries, writes }: Run): Promise<void> {
     const { routed, isAlone } = entries[0]!;
-    const { level, walker } = routed;
+    const { level, reader } = routed;
     try {
       const { replies, isNextAlone } = await this.#sender.addEntries(
-        { set, level, writes, walker },
+        { set, level, writes, reader },
         entries.map((waiting) => waiting.routed),
         isAlone,
       );
@@ -166,5 +166,5 @@ export class EntryQueue {
 /** A read at a safe level may have to be repeated, so it never shares a run with a write. */
 const mayShareRun = (one: RoutedEntry, other: RoutedEntry): boolean =>
   one.level === other.level &&
-  one.walker === other.walker &&
+  one.reader === other.reader &&
   (one.writes === other.writes || !isSafe(one.level));

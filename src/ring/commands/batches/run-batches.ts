@@ -269,10 +269,10 @@ export class RunBatches implements EntrySender {
    * Returns the replica that should run the host's reads. That is this node if it can, because
    * the replies may be long. Only the executor answers safe reads.
    */
-  #readerOf({ set, level, writes, walker }: EntryRoute): Member | undefined {
+  #readerOf({ set, level, writes, reader }: EntryRoute): Member | undefined {
     const { port } = this.#context;
     const { self } = port.topology;
-    if (writes || walker !== undefined) return walker;
+    if (writes || reader !== undefined) return reader;
     return !isSafe(level) && set.local.includes(self) && mayBeRead(port, self) ? self : undefined;
   }
 

@@ -129,6 +129,18 @@ describe("a script in a run", () => {
     expect(await send(write)).toEqual([error(/script was undone/)]);
   });
 
+  it.each(["DC_ONE", "DC_QUORUM"])("leaves a replica without Lua at %s", async (level) => {
+    const { member, send, world } = await start();
+    const { dispatcher, node } = member.served!;
+    dispatcher.scripts = node.store.scripts = undefined;
+    await world.advance(2000);
+    await send(["SET", "n", "1"], ["RINGLET", "CONSISTENCY", level]);
+    await world.advance(100);
+    const read = ["EVAL_RO", GET, "1", "n"];
+    expect(await send(read)).toEqual(["1"]);
+    expect(await send(["GET", "n"], read, ["EVAL", INCR, "1", "n"])).toEqual(["1", "1", 2]);
+  });
+
   it("stays with the host if its client has ever subscribed", async () => {
     const { counting, send } = await start();
     await send(["SUBSCRIBE", "news"], ["UNSUBSCRIBE"], ["INCR", "n"]);
