@@ -163,9 +163,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   // back to a READ frame.
   requests.onRequest(REQUEST_KIND.hash, () => Uint8Array.of(3));
   const passOn = (frame: Uint8Array): void => frames.passOn(frame);
-  const beforeLateWrites = (): void => {
-    // The writes may be for a range that this node no longer owns.
-    if (keeper.version !== 0) foreign.expect();
+  const beforeLateWrites = (areOwn = false): void => {
+    // Each call restarts the cleanup of lost ranges, and no membership change starts before its end.
+    if (!areOwn && keeper.version !== 0) foreign.expect();
     ring.claims?.noteLateWrites();
   };
   const omitted: OmittedValues = new OmittedValues({

@@ -8,6 +8,7 @@ import type { SettingValues } from "../../../../src/base/settings/setting-table.
 import { executedFrames, NO_BALLOT } from "../../../../src/ring/quorum/executed-frames.ts";
 import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import { type ClusterFacts, places, type SimNode } from "../../../../src/sim/cluster.ts";
+import { newMemberAt } from "../../../../src/sim/faults/changes.ts";
 import { linkAllDatacenters } from "../../../../src/sim/faults/degrade.ts";
 import { MEMCACHED_PORT } from "../../../../src/sim/places.ts";
 import { recordFrames } from "../../../../src/store/replication/record-frames.ts";
@@ -284,6 +285,24 @@ describe("a replica that does not hold the omitted value", () => {
     await ring.until(() => client.replies.length > keys.length);
     expect(client.replies).toEqual([...keys.map(() => 1), 3]);
     await expectRemotely(`EXISTS ${keys.join(" ")}`, keys.length);
+  });
+
+  it("does not keep the next membership change waiting for a cleanup", async () => {
+    const { ring, client, executor, far, expectRemotely } = await start();
+    const isClean = (node: SimNode) => ringOf(node).keeper.progress.isClean;
+    const { keeper } = ringOf(executor);
+    ring.cluster.join(newMemberAt(executor.place, 2));
+    await ring.until(() => keeper.version > 0 && keeper.document.change === undefined);
+    await ring.settle(3000);
+    expect(far.map(isClean)).toEqual([true, true]);
+    await client.run(`SET k ${VALUE} PX 1000`);
+    await ring.settle(980);
+    client.send("PERSIST k");
+    await ring.settle(30);
+    await expectRemotely("GET k", null);
+    await ring.settle(FETCH_MS);
+    await expectRemotely("GET k", VALUE);
+    expect(far.map(isClean)).toEqual([true, true]);
   });
 
   it("does not count for WAIT while a failed fetch is left to catching up", async () => {
