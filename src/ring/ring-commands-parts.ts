@@ -30,7 +30,7 @@ export interface RingCommandsParts {
   /** Looks up the scripts that this node knows. If omitted, there are no scripts. */
   readonly codeOf?: CodeOf | undefined;
   /** Counts a failed call of a forwarded script. `reply` is the start of the error reply. */
-  readonly countFailure?: ((name: string, reply: Uint8Array) => void) | undefined;
+  readonly countScriptFailure?: ((name: string, reply: Uint8Array) => void) | undefined;
   /** The keys in the backend, in proxy mode. If omitted, the embedded store holds the keys. */
   readonly server?: ServerKeys | undefined;
   /** The items in a memcached backend. If set, nothing else is served. */

@@ -101,7 +101,7 @@ export class RingCommands {
   readonly #switch: StartGate;
 
   constructor(parts: RingCommandsParts) {
-    const { rememberedWrites, server, items, codeOf, countFailure: countReply, ...shared } = parts;
+    const { rememberedWrites, server, items, codeOf, countScriptFailure, ...shared } = parts;
     const { topology } = parts.port;
     const isNameless = () => parts.port.hasOlderMembers === true;
     parts.store.joinRing(topology.self.index, indexesIn(topology), isNameless);
@@ -134,7 +134,7 @@ export class RingCommands {
           this.run({ name: local.find(args)!.name, args, client: clientOfRun(run) })!,
         transaction: (commands) => this.#execReturned(commands, clientOfRun(run)),
       }),
-      countFailure: countReply,
+      countScriptFailure,
     });
     this.batched = new BatchedCommands(this.#context, this.#executor, this.runs);
     this.#parts = new PartRunner(this.#context, {

@@ -264,7 +264,7 @@ export class Dispatcher implements CommandHost {
       codeOf,
       parse,
       rowOf: (args) => this.#rowOf(args),
-      countFailure: (name, reply) => statistics.countFailure(this.table.get(name)!, reply),
+      countScriptFailure: (name, reply) => statistics.countFailure(this.table.get(name)!, reply),
       isPaused: () => this.pause.mode !== undefined,
       queued: this.#queued,
       changes: this.changes.streams,

@@ -106,7 +106,7 @@ export interface KeyspaceParts extends LocalKeyspaceParts {
   readonly codeOf: RingCommandsParts["codeOf"];
   /** Returns undefined for an unknown command. */
   readonly rowOf: (args: Arguments) => CommandRow | undefined;
-  readonly countFailure: RingCommandsParts["countFailure"];
+  readonly countScriptFailure: RingCommandsParts["countScriptFailure"];
   /** Returns true during CLIENT PAUSE. */
   readonly isPaused: () => boolean;
   /** Parses a request that the kernel started. The command name is in lower case. */
@@ -173,7 +173,7 @@ export class RingKeyspace extends LocalKeyspace {
       log: parts.log,
       slicer: parts.slicer,
       codeOf: parts.codeOf,
-      countFailure: parts.countFailure,
+      countScriptFailure: parts.countScriptFailure,
       requestTimeoutMs: () => settings.get("requestTimeoutMs"),
       waitMs: () => waitMs(settings),
       rememberedWrites: () => settings.get("rememberedWrites"),

@@ -97,7 +97,7 @@ export interface RunBatchesParts {
   readonly forwarding: Forwarding;
   readonly runAlone: RunAlone;
   /** Counts a failed call of a script. `reply` is the start of the error reply. */
-  readonly countFailure: ((name: string, reply: Uint8Array) => void) | undefined;
+  readonly countScriptFailure: ((name: string, reply: Uint8Array) => void) | undefined;
 }
 
 export class RunBatches implements EntrySender {
@@ -105,7 +105,7 @@ export class RunBatches implements EntrySender {
   readonly #executor: RunExecutor;
   readonly #forwarding: Forwarding;
   readonly #runAlone: RunAlone;
-  readonly #countFailure: RunBatchesParts["countFailure"];
+  readonly #countScriptFailure: RunBatchesParts["countScriptFailure"];
   /** The lanes of each set, indexed by kindOf() and by the member that is asked first. */
   readonly #lanes = new WeakMap<ReplicaSet, Lane[]>();
   /** For each list of sets, maps a set to the first one with the same members. */
@@ -116,7 +116,7 @@ export class RunBatches implements EntrySender {
     this.#executor = parts.executor;
     this.#forwarding = parts.forwarding;
     this.#runAlone = parts.runAlone;
-    this.#countFailure = parts.countFailure;
+    this.#countScriptFailure = parts.countScriptFailure;
   }
 
   /** Keeps the scripts of a connection out of later runs. Returns false if that was already so. */
@@ -416,7 +416,7 @@ export class RunBatches implements EntrySender {
       result,
       at,
       (command, letter) => kernel.failCall(command, letter),
-      (command, reply) => this.#countFailure?.(COMMAND_NUMBERS[command]!, reply),
+      (command, reply) => this.#countScriptFailure?.(COMMAND_NUMBERS[command]!, reply),
     );
   }
 
