@@ -1,7 +1,8 @@
 /**
- * Decides what follows the fake timers of an application's tests: expiry, the times that it reads,
- * and the timeouts that it has given. All other timers and durations are real, so that no call waits
- * for a fake timer, and no lease is measured with a clock that only this process has.
+ * Supports applications that use fake timers in their tests. Fake time applies to key expiry, to
+ * reported times such as TIME and the uptime, and to timeouts that the application has set. All other
+ * timers and durations are real, so that no call waits for a fake timer, and no lease is measured
+ * with a clock that only this process has.
  */
 import type { Follower, MemberTime, Runtime, Timer } from "./runtime.ts";
 

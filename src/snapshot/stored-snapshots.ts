@@ -1,4 +1,4 @@
-// Makes snapshots wait for the node's disk, or for the bucket that is its home, as replies do.
+// Delays snapshot streams until their data is stored: on the node's disk, or in its home bucket.
 
 import type { ChangeFeed } from "../store/changes/feed.ts";
 import type { Settling } from "../store/disk/held-stream.ts";

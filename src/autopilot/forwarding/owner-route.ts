@@ -47,7 +47,7 @@ export class OwnerRoute {
   /** The monotonic time since which the current owner has only dropped handshakes. */
   #droppingSince: number | undefined;
   #leader: string | undefined;
-  /** The timer of the next or the running attempt to follow the leader. */
+  /** Starts the next attempt to move to the leader. A running attempt is void once this changes. */
   #following: Timer | undefined;
 
   /** `reroute` must call `choose` for every open channel before it returns. */

@@ -224,7 +224,7 @@ export class KernelRuns {
     const args = this.#handedArgs();
     const reply = local.runInPlace(found, args, optionsOf(run), this.#reachOf(args, run, output));
     const wroteNothing = isOwnChange && !this.#nextChange(output, false);
-    // The script may have taken long, and later commands must not see the time of its start.
+    // Update the cached time for the next commands, because a script can run for seconds.
     store.setNow(runtime.now());
     if (wroteNothing && local.refusalIn(reply, found) !== undefined) return false;
     this.#appendLimited(reply, output);
