@@ -5,6 +5,7 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { u32At } from "../../base/little-endian.ts";
 import { concat, joined } from "../../codec/concat.ts";
 import { ReplyCounter } from "../../codec/reply-counter.ts";
+import { view } from "../../link/frame.ts";
 
 const SKIP = fromLatin1("*3\r\n$6\r\nclient\r\n$5\r\nreply\r\n$4\r\nskip\r\n");
 const INLINE_SKIP = fromLatin1("client reply skip\r\n");
@@ -33,7 +34,7 @@ export class SkippedReplies {
    */
   static of(bytes: Uint8Array, isPlain: (name: string) => boolean): SkippedReplies | undefined {
     const requests = new RequestWalker(bytes);
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const data = view(bytes);
     const discards: boolean[] = [];
     let input: Uint8Array | undefined;
     let length = 0;
@@ -42,7 +43,7 @@ export class SkippedReplies {
     let done = 0;
     let count = 0;
     for (let at = 0; discards.length - count < MAX_GAP; ) {
-      const start = at === 0 ? 0 : at + skipLengthAt(bytes, view, at);
+      const start = at === 0 ? 0 : at + skipLengthAt(bytes, data, at);
       const end = requests.endOf(start);
       if (end < 0 || !requests.isNamed(isPlain)) break;
       const isSkipped = at === 0 || start !== at;
@@ -200,11 +201,11 @@ class RequestPattern {
     this.#words = Int32Array.from(words);
   }
 
-  /** The view must have `length` bytes from `at` on. */
-  isAt(view: DataView, at: number): boolean {
+  /** `data` must have `length` bytes from `at` on. */
+  isAt(data: DataView, at: number): boolean {
     const words = this.#words;
     for (let index = 0; index < words.length; index += 3) {
-      const found = view.getInt32(at + words[index]!, true);
+      const found = data.getInt32(at + words[index]!, true);
       if ((found | words[index + 2]!) !== words[index + 1]) return false;
     }
     return true;
@@ -214,7 +215,7 @@ class RequestPattern {
 const [SKIP_PATTERN, INLINE_PATTERN] = [new RequestPattern(SKIP), new RequestPattern(INLINE_SKIP)];
 
 /** Returns the length of the request at `at` if it is CLIENT REPLY SKIP, and otherwise 0. */
-function skipLengthAt(bytes: Uint8Array, view: DataView, at: number): number {
+function skipLengthAt(bytes: Uint8Array, data: DataView, at: number): number {
   const skip = bytes[at] === STAR ? SKIP_PATTERN : INLINE_PATTERN;
-  return at + skip.length <= bytes.length && skip.isAt(view, at) ? skip.length : 0;
+  return at + skip.length <= bytes.length && skip.isAt(data, at) ? skip.length : 0;
 }
