@@ -40,7 +40,11 @@ export class FaultyProxy {
   injected = 0;
   readonly #target: string;
   readonly #random: Random;
-  readonly #agent = new Agent({ keepAlive: true });
+  /**
+   * Opens a connection for each request. MinIO closes a connection without notice after it has
+   * refused an upload, so a request that reused it would get a fault that no test has asked for.
+   */
+  readonly #agent = new Agent({ keepAlive: false });
   readonly #closing = new AbortController();
   readonly #server = createServer((incoming, response) => {
     this.#handle(incoming, response).catch(() => response.destroy());
