@@ -31,7 +31,9 @@ it("completes commands, shows their syntax, and continues after a wrong quote", 
   await shell.type("CONFIG RESE", "RESE");
   await shell.type("\t", "TSTAT ");
   await shell.type(CTRL_C, "> ");
-  await shell.type("LRANGE ", "key start stop");
+  // The name and the space each cause this hint, and both must arrive before the next check.
+  await shell.type("LRANGE", " key start stop");
+  await shell.type(" ", "key start stop");
   expect(await shell.type("k", " start stop")).not.toContain("key");
   await shell.type(' "0\r', "each quote must be closed");
   await shell.type("help strlen\r", "STRLEN key\r\n  Returns the length");
