@@ -15,9 +15,24 @@ import { requireProgram } from "./programs.ts";
 import { startRing } from "./redis-ring.ts";
 import { temporaryFolder } from "./restartable-server.ts";
 import { startSharded } from "./shards/sharded-cluster.ts";
+import { until } from "./until.ts";
 
-const infoOf = async (client: Redis) => expectRedisFields(await client.info());
-const numberOf = async (client: Redis, name: string) => Number(fieldsOf(await client.info())[name]);
+/** Returns a complete reply of INFO. With --members, INFO omits a member that is busy for a second. */
+async function completeInfo(client: Redis, ...sections: string[]): Promise<string> {
+  let text = "";
+  await until(
+    async () => {
+      text = await client.info(...sections);
+      return !text.includes("local_members_not_counted:");
+    },
+    () => text,
+  );
+  return text;
+}
+
+const infoOf = async (client: Redis) => expectRedisFields(await completeInfo(client));
+const numberOf = async (client: Redis, name: string) =>
+  Number(fieldsOf(await completeInfo(client))[name]);
 const untilField = (client: Redis, name: string, value: number) =>
   expect.poll(() => numberOf(client, name), { message: name }).toBe(value);
 
@@ -67,7 +82,7 @@ async function expectTrueInfo(port: number, database = 0): Promise<void> {
     await untilField(client!, "clients_in_timeout_table", 1);
     await client!.call(write!, ...words);
     await served;
-    const stats = fieldsOf(await client!.info("commandstats"));
+    const stats = fieldsOf(await completeInfo(client!, "commandstats"));
     expect.soft(stats[`cmdstat_${name.toLowerCase()}`], name).toMatch(/^calls=1,/);
   }
   const fields = await infoOf(client!);
