@@ -11,6 +11,7 @@ import { runRinglet, startNode } from "../harness.ts";
 import { connect, expectKeys, KEYS, memberPortsOf, writeKeys } from "../members/machine.ts";
 import { started } from "../other-servers.ts";
 import { requireProgram } from "../programs.ts";
+import { until } from "../until.ts";
 
 const { createNode, joinCluster }: typeof import("../../../src/runtime/node/exports.ts") =
   await import(join(import.meta.dirname, "../../../dist/lib/node.js"));
@@ -91,6 +92,24 @@ async function listed(port: number, subcommand: string, field: string): Promise<
   const [reply] = await send(port, `SENTINEL ${subcommand} mymaster`);
   const values = reply!.matchAll(new RegExp(`\r\n${field}\r\n\\$\\d+\r\n(.*)`, "g"));
   return [...values].map(([, value]) => value!).sort();
+}
+
+/** Waits until all Sentinel ports name the same master, and returns its port. */
+async function agreedMaster(ports: readonly number[]): Promise<number> {
+  let named: string[] = [];
+  await until(async () => {
+    named = (await Promise.all(ports.map((port) => listed(port, "MASTER", "port")))).flat();
+    return new Set(named).size === 1;
+  });
+  return Number(named[0]);
+}
+
+/** Returns a list that collects the +switch-master messages of a Sentinel port. */
+async function switchesAt(port: number): Promise<string[]> {
+  const heard: string[] = [];
+  const subscriber = connect({ host, port }).on("message", (_, text) => heard.push(text));
+  await subscriber.subscribe("+switch-master");
+  return heard;
 }
 
 const sentinelPortOf = (ready: string) => Number(/Sentinel on \S+:(\d+)/.exec(ready)![1]);
@@ -229,33 +248,39 @@ describe("a cluster", () => {
     const handshake = ["CLIENT SETINFO LIB-NAME SE.Redis", "SENTINEL MASTERS", "INFO server"];
     expect((await send(ports[0]!, ...handshake))[2]).toContain("redis_mode:sentinel");
 
-    const master = Number((await listed(ports[0]!, "MASTER", "port"))[0]);
-    expect(await probe(master)).toEqual(await probeOf("plain"));
-    const replicas = await listed(ports[0]!, "REPLICAS", "port");
-    expect(replicas).toHaveLength(2);
-    expect(await probe(Number(replicas[0]))).toMatchObject({
-      HELLO: expect.stringMatching(/standalone.*replica/s),
-      ROLE: "slave",
-      "INFO replication": "role:slave",
-      "SENTINEL MASTERS": expect.stringMatching(/^-ERR unknown command/),
-      "CLUSTER NODES": expect.stringMatching(/^-ERR This instance has cluster support disabled/),
-    });
+    // The leader can change at any time, if its process stalls for longer than the election timeout.
+    const probeListed = async (subcommand: string) =>
+      probe(Number((await listed(ports[0]!, subcommand, "port"))[0]));
+    await expect.poll(() => probeListed("MASTER")).toEqual(await probeOf("plain"));
+    expect(await listed(ports[0]!, "REPLICAS", "port")).toHaveLength(2);
+    await expect
+      .poll(() => probeListed("REPLICAS"))
+      .toMatchObject({
+        HELLO: expect.stringMatching(/standalone.*replica/s),
+        ROLE: "slave",
+        "INFO replication": "role:slave",
+        "SENTINEL MASTERS": expect.stringMatching(/^-ERR unknown command/),
+        "CLUSTER NODES": expect.stringMatching(/^-ERR This instance has cluster support disabled/),
+      });
 
     const sentinels = ports.map((port) => ({ host, port }));
     const client = connect({ name: "mymaster", sentinels, retryStrategy: () => 50 });
     await client.set("a", "1");
+    const heard = await Promise.all(ports.map(switchesAt));
+    const master = await agreedMaster(ports);
     const leader = cluster.members.findIndex(({ port }) => port === master);
-    const heard: string[] = [];
-    const subscriber = connect({ host, port: ports[(leader + 1) % 3]! });
-    await subscriber.on("message", (_, text) => heard.push(text)).subscribe("+switch-master");
+    const other = (leader + 1) % 3;
     // ioredis reads the role from INFO when it connects.
-    const atReplicas = replicas.map((port) => connect({ host, port: Number(port) }));
+    const replicas = cluster.members.map(({ port }) => port).filter((port) => port !== master);
+    const atReplicas = replicas.map((port) => connect({ host, port }));
     await Promise.all(atReplicas.map((one) => one.ping()));
     await cluster.members[leader]!.stop();
-    await expect.poll(() => heard.join("\n")).toContain(`mymaster ${host} ${master} ${host} `);
+    await expect
+      .poll(() => heard[other]!.join("\n"))
+      .toContain(`mymaster ${host} ${master} ${host} `);
     expect(await client.get("a")).toBe("1");
-    const [promoted] = await listed(subscriber.options.port!, "MASTER", "port");
-    await expect.poll(() => atReplicas[replicas.indexOf(promoted!)]!.status).toBe("end");
+    const promoted = await agreedMaster([ports[other]!]);
+    await expect.poll(() => atReplicas[replicas.indexOf(promoted)]!.status).toBe("end");
   });
 });
 
