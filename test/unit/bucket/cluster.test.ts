@@ -249,6 +249,41 @@ describe("a cluster that has lost its disks", () => {
     expect(differences(await contents(cluster.client(plain)), data)).toEqual([]);
   });
 
+  it("does not let a member without a bucket start it empty", async () => {
+    const { cluster, data } = await filled(2);
+    const plain = cluster.nodes[2]!;
+    const write = () => cluster.client(plain).run("SET", "early", 1);
+    const refusal = (text: RegExp) => ({ error: expect.stringMatching(text) });
+
+    // This write is admitted before the member has met any other.
+    await cluster.startEmpty("a", "a", "");
+    expect(await write()).toHaveProperty("error");
+    await cluster.untilSummary(/^Unavailable: .*`ringlet bucket restore /);
+    expect(await write()).toEqual(refusal(/^LOADING .*`ringlet bucket restore /));
+
+    // This one is admitted while the others already have a leader.
+    await cluster.restart(plain);
+    expect(await write()).toHaveProperty("error");
+
+    const others = othersOf(cluster, plain);
+    for (const node of others) await cluster.stop(node);
+    await cluster.ring.settle(5000);
+    expect(await write()).toEqual(refusal(/^LOADING .*no member with a bucket is reachable/));
+
+    cluster.prefixes = ["b", "b", ""];
+    for (const { host } of others) cluster.cutOff.add(host);
+    await cluster.restart(...others);
+    await cluster.untilSummary(/^Unavailable: .*cannot reach its bucket/);
+    expect(await write()).toEqual(refusal(/^LOADING /));
+    cluster.cutOff.clear();
+    await cluster.untilSummary(/^Healthy/);
+    expect(differences(await contents(cluster.client(plain)), data)).toEqual([]);
+
+    await cluster.startEmpty("empty", "empty", "");
+    await cluster.untilSummary(/^Healthy/);
+    expect(await write()).toBe("OK");
+  });
+
   it("reports a refused import without quoting the data", async () => {
     const cluster = await BackedUpCluster.start();
     await cluster.run("SET", "session:private", "private".repeat(160_000));

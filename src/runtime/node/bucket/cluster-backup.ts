@@ -95,6 +95,9 @@ export class ClusterBackup {
     served.node.onTick(() => this.#tick());
     this.#strict.machine.onStore(() => this.#followTable());
     this.#followTable();
+    // A member without a bucket must learn of a shut gate before it can pass a write to the leader.
+    served.node.agreeing.links.onLink(() => this.#report());
+    this.#report();
   }
 
   /** Allows this member to run the backup. */
