@@ -31,6 +31,13 @@ export const openGap = (url: string, time: number, { writer }: RecordHeader): Ri
     `${url} lacks any writes after ${timeText(time)}, because ${writer.description} has not completed a snapshot since then. Nothing was restored. If the node or cluster is running, wait until its backup is current, and try again. To get the data without the later writes, run \`ringlet bucket restore\` with --at ${timeText(time)}`,
   );
 
+/** `problem` is a sentence that names what the result would lack, and `remedy` how to get it. */
+export const partialRestore = (problem: string, remedy: string): RingletError =>
+  new RingletError(
+    "BUCKET_PARTIAL",
+    `${problem} Nothing was restored. ${remedy} To restore only the rest, add --allow-partial`,
+  );
+
 export const foreign = (url: string, name: string): RingletError =>
   new RingletError(
     "BUCKET_FOREIGN",

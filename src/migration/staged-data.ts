@@ -101,22 +101,27 @@ export async function writeRdb(
   }
 }
 
-/** Imports an RDB or append-only file. The summary names `url` as the place of the keys. */
+/**
+ * Imports an RDB or append-only file. The summary names `url` as the place of the keys. `omissions`
+ * names the parts of the file that the data lacks.
+ */
 export async function readRdb(
   source: ImportSource,
   url: string,
   job: Job,
-): Promise<{ readonly data: LoadedData; readonly summary: string }> {
+): Promise<{ readonly data: LoadedData; readonly summary: string; readonly omissions: string[] }> {
   const checked = checkRdb(source, job.progress);
   const empty = newLoader().finish();
   const node = stage(empty, job);
   node.connection.at = url;
   try {
-    const options = { codec: loadCodec(), functions: "required" } as const;
+    const omissions: string[] = [];
+    const onOmission = (what: string) => void omissions.push(what);
+    const options = { codec: loadCodec(), functions: "required", onOmission } as const;
     const summary = await importRdb(source, checked, node.connection, options);
     const { codes } = (empty.store.scripts as Scripts).libraries;
     const values = { functions: new FieldWriter().list(codes).done() };
-    return { data: { ...empty, values }, summary };
+    return { data: { ...empty, values }, summary, omissions };
   } finally {
     await node.close();
   }

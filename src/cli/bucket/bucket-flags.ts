@@ -47,6 +47,15 @@ export const BUCKET_FLAGS = [
     alsoCalled: ["force", "overwrite"],
   },
   {
+    name: "allow-partial",
+    value: "",
+    isSwitch: true,
+    description:
+      "For restore: leave out what cannot be restored, such as ACL users in an RDB file, or the end of a truncated file. Otherwise the command fails with BUCKET_PARTIAL.",
+    default: "off",
+    flagOnly: true,
+  },
+  {
     name: "target",
     value: "redis|valkey",
     description: "For restore: the server that must load the RDB file, if hash fields expire.",

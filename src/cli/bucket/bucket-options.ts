@@ -18,6 +18,7 @@ export interface RestoreOptions {
   readonly to: string;
   readonly at: string | undefined;
   readonly replaces: boolean;
+  readonly allowsPartial: boolean;
   readonly server: ExportTarget;
 }
 
@@ -28,7 +29,7 @@ export const isUrl = (text: string): boolean => /^[\s"'“‘]*[a-z][a-z\d+]+:/i
 
 /** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readBucket(action: string, given: GivenFlags): BucketOptions {
-  const [bucket, verify, at, to, replace, target] = BUCKET_FLAGS;
+  const [bucket, verify, at, to, replace, allowPartial, target] = BUCKET_FLAGS;
   const has = (flag: Flag) => given.last(flag) !== undefined;
   const refuse = (flags: readonly Flag[], purpose: string) => {
     const flag = flags.find(has);
@@ -44,7 +45,7 @@ export function readBucket(action: string, given: GivenFlags): BucketOptions {
     throw new UsageError("give one bucket to read. The target of a restore follows --to");
   }
   if (action === "status") {
-    refuse([at, to, replace, target], "ringlet bucket restore");
+    refuse([at, to, replace, allowPartial, target], "ringlet bucket restore");
     return { action, source, verifies: has(verify) };
   }
   refuse([verify], "ringlet bucket status");
@@ -62,6 +63,7 @@ export function readBucket(action: string, given: GivenFlags): BucketOptions {
     to: destination,
     at: given.last(at)?.value,
     replaces: has(replace),
+    allowsPartial: has(allowPartial),
     server: readChoice(given.lastOrDefault(target), ["redis", "valkey"]),
   };
 }

@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { hasCode } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
-import { timeText } from "../../bucket/errors.ts";
+import { partialRestore, timeText } from "../../bucket/errors.ts";
 import { readHead } from "../../bucket/head.ts";
 import { type LoadResult, loadAt, requireUnused, writeRestored } from "../../bucket/restore.ts";
 import { functionsIn } from "../../bucket/table/server-values.ts";
@@ -30,6 +30,7 @@ import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { localWord } from "../../runtime/node/local-shell.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { settingsIn, usersIn } from "../../server/archived-values.ts";
+import { DEFAULT_USER } from "../../server/client-state.ts";
 import { UsageError } from "../arguments/given.ts";
 import { CannotSnapshotError } from "../refusals.ts";
 import { count } from "../status/member-cells.ts";
@@ -54,7 +55,7 @@ export async function restore(options: RestoreOptions, job: Job): Promise<string
       : await explainingFile(to, () => toFile(source, at, options, job));
   } else {
     const target = readTarget(to, environment);
-    lines = await explainingFile(options.source, () => fromFile(options.source, target, job));
+    lines = await explainingFile(options.source, () => fromFile(options, target, job));
   }
   return `${lines.join("\n")}\n`;
 }
@@ -81,22 +82,28 @@ async function load(source: Place, wanted: number | undefined, job: Job): Promis
   return { ...result, url: source.location.url, at, data, counts };
 }
 
-async function fromFile(path: string, target: Place, job: Job): Promise<string[]> {
+async function fromFile(options: RestoreOptions, target: Place, job: Job): Promise<string[]> {
+  const { source: path, allowsPartial } = options;
   const source = await openSource(path, loadCodec());
   if (source === undefined) {
     throw new UsageError(`${path} is not an RDB file, an append-only file or the URL of a bucket`);
   }
   try {
     const { url } = target.location;
-    const { summary } = await upload(target, job, () =>
-      readRdb(source, url, job).catch((cause: unknown) => {
+    const { summary } = await upload(target, job, async () => {
+      const read = await readRdb(source, url, job).catch((cause: unknown) => {
         if (!(cause instanceof RdbError && cause.code === "RDB_BROKE_OFF")) {
           throw withAdvice(cause, source.path);
         }
         const message = `no data was written to ${url}. While the file was read into memory, ${cause.message}`;
         throw new RdbError(cause.code, message, { cause });
-      }),
-    );
+      });
+      if (read.omissions.length === 0 || allowsPartial) return read;
+      throw partialRestore(
+        `A restore of ${source.path} would lack ${read.omissions.join("; and ")}.`,
+        "If the file is an incomplete copy, copy it again, with its whole folder if it has one.",
+      );
+    });
     return [summary, prefixLine(target)];
   } finally {
     for (const { file } of source.parts) file.close();
@@ -168,7 +175,7 @@ const prefixLine = ({ location, key }: Place): string =>
 const SHARED_VERSION = versionOf(TYPE.stream3);
 
 async function toFile(source: Place, at: number | undefined, options: RestoreOptions, job: Job) {
-  const { to: path, replaces, server } = options;
+  const { to: path, replaces, allowsPartial, server } = options;
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats?.isFile() === false || /[/\\]$/.test(path)) {
     throw new UsageError(
@@ -185,6 +192,10 @@ async function toFile(source: Place, at: number | undefined, options: RestoreOpt
   try {
     const loaded = await load(source, at, job);
     const definitions = definitionsOf(loaded.data);
+    const lacking = beyondRdb(loaded);
+    const problem = `An RDB file cannot hold ${listText(lacking)}.`;
+    const remedy = `For all the data, run \`ringlet bucket restore ${localWord(loaded.url)} --at ${timeText(loaded.at)} --to <URL of a new prefix>\`.`;
+    if (!allowsPartial && isPartialAsRdb(loaded)) throw partialRestore(problem, remedy);
     const { keys, size, version } = await writeRdb(loaded.data, file, server, job);
     if (!replaces && existsSync(path)) {
       throw new CannotSnapshotError(
@@ -193,12 +204,7 @@ async function toFile(source: Place, at: number | undefined, options: RestoreOpt
     }
     renameSync(file.path, path);
     const lines = summaryOf(loaded, keys, `${path} (${bytesText(size)})`, definitions);
-    const lacking = beyondRdb(loaded);
-    if (lacking.length > 0) {
-      lines.push(
-        `An RDB file cannot hold ${listText(lacking)}. For those, run \`ringlet bucket restore ${localWord(loaded.url)} --at ${timeText(loaded.at)} --to <URL of a new prefix>\`.`,
-      );
-    }
+    if (lacking.length > 0) lines.push(`${problem} ${remedy}`);
     if (version > SHARED_VERSION) {
       const [own, other] = server === "redis" ? ["Redis 7.4", "valkey"] : ["Valkey 9", "redis"];
       lines.push(
@@ -255,13 +261,21 @@ function definitionsOf({ store, values }: LoadedData): string[] {
 }
 
 /** Names the parts of the data that only a prefix can hold. */
-function beyondRdb({ data: { store, values }, counts }: Loaded): string[] {
+function beyondRdb(loaded: Loaded, users = usersIn(loaded.data.values).users): string[] {
+  const { data, counts } = loaded;
+  const { store, values } = data;
   return [
-    ...counted(usersIn(values).users.length, "ACL user"),
+    ...counted(users.length, "ACL user"),
     ...counted(settingsIn(values).length, "setting from CONFIG SET", "settings from CONFIG SET"),
     ...counted(counts.withFlags, "key").map((keys) => `the memcached flags of ${keys}`),
     ...(store.devices?.isUsed ? ["the records of offline devices"] : []),
   ];
+}
+
+/** The default user does not count, because every server that loads the file has its own. */
+function isPartialAsRdb(loaded: Loaded): boolean {
+  const named = usersIn(loaded.data.values).users.filter(({ name }) => name !== DEFAULT_USER);
+  return beyondRdb(loaded, named).length > 0;
 }
 
 const counted = (number: number, one: string, many = `${one}s`): string[] =>

@@ -37,7 +37,8 @@ const COLOURS = {
   "Not writable": "red",
 } as const satisfies Record<string, Colour>;
 
-type Verdict = readonly [name: keyof typeof COLOURS, explanation: string];
+/** A verdict that fails has the error code with which a restore or a node would fail. */
+type Verdict = readonly [name: keyof typeof COLOURS, explanation: string, errorCode?: string];
 
 /** Resolves to the report and the exit code. Rejects with RingletError if it cannot be read. */
 export async function status(options: StatusOptions, job: Job, paint: Paint) {
@@ -52,10 +53,12 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
     const isEncrypted = source.key !== undefined;
     return { url: bucket.store.url, isEncrypted, report, probeError, failures };
   });
-  const [name, explanation] = verdictOf(findings);
+  const [name, explanation, errorCode] = verdictOf(findings);
+  const rows = rowsOf(findings);
+  if (errorCode !== undefined) rows.push(row("Error code", errorCode));
   const verdict = paint(COLOURS[name], name) + wrap(`${name}: ${explanation}`).slice(name.length);
   return {
-    text: `${verdict}\n\n${rowsOf(findings).join("\n")}\n`,
+    text: `${verdict}\n\n${rows.join("\n")}\n`,
     code: COLOURS[name] === "red" ? 1 : 0,
   };
 }
@@ -80,14 +83,19 @@ function verdictOf({ url, report, probeError, failures }: Findings): Verdict {
   const [object] = damagedObjects;
   const error =
     failures?.[0]?.error ?? (object && damaged(url, object, "is missing or has been changed"));
-  if (error) return ["Damaged", error.message];
+  if (error) return ["Damaged", error.message, error.code];
   if (head === undefined) {
-    return ["Empty", `${url} has no data. If you expected some, check the name and the prefix.`];
+    return [
+      "Empty",
+      `${url} has no data. If you expected some, check the name and the prefix.`,
+      "BUCKET_TIME",
+    ];
   }
   if (isUnfinishedRestore(head)) {
     return [
       "Incomplete",
       "a restore into this prefix has not finished, so no node accepts it. Wait for the restore, or run it again.",
+      "BUCKET_ROLE",
     ];
   }
   if (!isCurrent) {
@@ -95,10 +103,15 @@ function verdictOf({ url, report, probeError, failures }: Findings): Verdict {
     return [
       "Incomplete",
       `nothing${last ? ` after ${timeText(last.to)}` : ""} can be restored until the writer has completed a snapshot. If this lasts, check the writer's log.`,
+      last ? "BUCKET_GAP" : "BUCKET_TIME",
     ];
   }
   if (probeError !== undefined && !isReadOnly(probeError)) {
-    return ["Not writable", "the data can be read, but the store has failed the probe."];
+    return [
+      "Not writable",
+      "the data can be read, but the store has failed the probe.",
+      probeError.code,
+    ];
   }
   const unprobed = probeError === undefined ? "" : " The store was not probed.";
   return failures === undefined

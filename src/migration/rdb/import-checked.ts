@@ -23,6 +23,8 @@ export interface CheckedOptions {
   readonly loadKernel: LoadKernel;
   /** Called when all keys have been written. */
   readonly onWritten?: (counts: { readonly keys: number; readonly expired: number }) => void;
+  /** Called with a noun phrase for each part of the source that the summary reports as left out. */
+  readonly onOmission?: (what: string) => void;
 }
 
 /**
@@ -50,7 +52,7 @@ export async function importChecked(
   path: string,
   checked: CheckedFile,
   node: NodeConnection,
-  { functions, needsDefinitions, loadKernel, onWritten }: CheckedOptions,
+  { functions, needsDefinitions, loadKernel, onWritten, onOmission }: CheckedOptions,
 ): Promise<string> {
   const { file, contents, now } = checked;
   const placement = await placeKeys(checked, node);
@@ -84,10 +86,11 @@ export async function importChecked(
       `${problem}. ${advice}`,
     );
   }
-  const creating = createIndexes(node, contents.searchCommands, needsDefinitions);
+  const creating = createIndexes(node, contents.searchCommands, needsDefinitions, onOmission);
   const indexes = await creating.catch((cause: unknown) => {
     throw brokeOff("all keys were imported, but not all search indexes were created", cause);
   });
+  if (contents.modules.size > 0) onOmission?.(modulesData([...contents.modules.keys()]));
   return summaryOf(contents, path, at, functions === "skipped") + indexes;
 }
 
@@ -169,10 +172,13 @@ function summaryOf(
   return line + modulesNote([...modules.keys()]);
 }
 
+export const modulesData = (modules: readonly string[]): string =>
+  `the auxiliary data of these modules: ${modules.join(", ")}`;
+
 /** Returns the part of a summary that names the modules whose auxiliary data was left out. */
 export function modulesNote(modules: readonly string[]): string {
   if (modules.length === 0) return "";
-  const note = `; skipped the auxiliary data of these modules: ${modules.join(", ")}`;
+  const note = `; skipped ${modulesData(modules)}`;
   if (!modules.some((name) => SEARCH_MODULES.has(name))) return note;
   return `${note}; that data has the definitions of the server's search indexes, so run FT.CREATE again for each index`;
 }

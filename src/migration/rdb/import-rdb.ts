@@ -8,12 +8,19 @@ import { type Replayed, replay } from "../aof/replay.ts";
 import { StagingNode } from "../aof/staging-node.ts";
 import type { Progress } from "../progress.ts";
 import { newestStreamType } from "./fit.ts";
-import { type CheckedOptions, hasCommands, importChecked, modulesNote } from "./import-checked.ts";
+import {
+  type CheckedOptions,
+  hasCommands,
+  importChecked,
+  modulesData,
+  modulesNote,
+} from "./import-checked.ts";
 import type { ImportSource } from "./import-source.ts";
 import { type CheckedFile, lookThrough } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
-export interface ImportOptions extends Pick<CheckedOptions, "functions" | "onWritten"> {
+export interface ImportOptions
+  extends Pick<CheckedOptions, "functions" | "onWritten" | "onOmission"> {
   readonly codec: Codec;
 }
 
@@ -46,6 +53,7 @@ export async function importRdb(
   if (checked !== undefined) {
     const line = await importChecked(source.path, checked, node, forChecked);
     if (!checked.contents.isOfAof || source.hasManifest) return line;
+    options.onOmission?.("any later commands of the append-only file that it is the start of");
     return `${line}; the file is the start of an append-only file, and has none of its later commands`;
   }
   const replayed = await replayFor(node, source, options.codec);
@@ -54,6 +62,7 @@ export async function importRdb(
     const now = Date.now();
     const contents = lookThrough(file.input(), now, node.progress);
     const line = await importChecked(source.path, { file, contents, now }, node, forChecked);
+    for (const what of omissionsOf(replayed)) options.onOmission?.(what);
     return line + replayNotes(replayed);
   } finally {
     replayed.file.close();
@@ -107,6 +116,16 @@ export function replayNotes({
       ? ""
       : `; skipped ${skipped.length} of the changes to search indexes (${skipped[0]}): check the indexes with FT._LIST`;
   return modulesNote([...modules]) + indexes + truncationNote(truncatedBytes);
+}
+
+/** Names the same parts as replayNotes(), for `onOmission`. */
+function* omissionsOf({ modules, skippedIndexChanges: skipped, truncatedBytes }: Replayed) {
+  if (modules.size > 0) yield modulesData([...modules]);
+  if (skipped.length > 0)
+    yield `${skipped.length} of the changes to search indexes (${skipped[0]})`;
+  if (truncatedBytes > 0) {
+    yield `its last ${truncatedBytes} bytes and all that followed them, because it is truncated in a command or transaction`;
+  }
 }
 
 const truncationNote = (bytes: number): string =>

@@ -37,6 +37,7 @@ export async function createIndexes(
   node: NodeConnection,
   commands: readonly SearchCommand[],
   needsAll = false,
+  onOmission?: (what: string) => void,
 ): Promise<string> {
   if (commands.length === 0) return "";
   const refusals: string[] = [];
@@ -68,7 +69,9 @@ export async function createIndexes(
     note += `; created ${definitions.done} of ${definitions.all} search indexes and aliases`;
   if (terms.all !== 0)
     note += `; added ${terms.done} of ${terms.all} synonyms and dictionary words`;
-  return refusals.length === 0 ? note : `${note} (${refusals[0]})`;
+  if (refusals.length === 0) return note;
+  onOmission?.(`${refusals.length} of the search definitions (${refusals[0]})`);
+  return `${note} (${refusals[0]})`;
 }
 
 /** Resolves to the reason if the node refuses the command. */

@@ -174,6 +174,8 @@ describe.concurrent("the log has the command that undoes a flush", () => {
       () => redis.multi().set("half", 1).eval(script, 0).exec(),
       () => once(memcached.end("flush_all\r\n"), "data"),
     ];
+    // The printed command must succeed although an RDB file cannot hold this setting.
+    await redis.config("SET", "set-max-intset-entries", "7");
     for (const [i, flush] of flushes.entries()) {
       await redis.mset("before", i, "long", "x".repeat(100_000));
       await flush();
@@ -181,7 +183,8 @@ describe.concurrent("the log has the command that undoes a flush", () => {
     await redis.flushall();
     await node.close();
 
-    const pattern = /run: ringlet bucket restore '(.*)' --at (\S+\.\d{3}Z) --to before\.rdb$/;
+    const pattern =
+      /run: ringlet bucket restore '(.*)' --at (\S+\.\d{3}Z) --to before\.rdb --allow-partial$/;
     const commands = lines.map((line) => pattern.exec(line)).filter((match) => match !== null);
     expect(commands).toHaveLength(flushes.length);
     for (const [i, [, url, at]] of commands.entries()) {

@@ -7,6 +7,7 @@ import { pathToFileURL } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { encodeFields, recordName } from "../../../src/bucket/format.ts";
 import { loadAt } from "../../../src/bucket/restore.ts";
+import { encodeSearchCommand, SEARCH_FIELD } from "../../../src/rdb/search-commands.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { Random } from "../../../src/sim/random.ts";
@@ -111,7 +112,7 @@ it("restores the right total of transfers between accounts, at 100 random times"
 });
 
 it("restores functions, indexes, users and settings where the target can hold them", async (context) => {
-  const { path, url } = places();
+  const { path, names, url } = places();
   const { home, client } = await homeIn(await bucketAt(url("a"), KEY));
   await client.hset("doc:1", "title", "hello");
   await client.call("FT.CREATE", "docs", "PREFIX", 1, "doc:", "SCHEMA", "title", "TEXT");
@@ -141,14 +142,18 @@ it("restores functions, indexes, users and settings where the target can hold th
   };
   const summary = ["Restored 4 keys", "2 more keys have expired since"];
   fs.writeFileSync(path("dump.rdb"), "old");
+  const toFile = ["restore", url("a"), "--to", path("dump.rdb"), "--replace"];
+  const lacking = /cannot hold 1 ACL user and 1 setting from CONFIG SET.* --at \S+Z --to </;
+  const refusal = /BUCKET_PARTIAL: .*Nothing was restored.* add --allow-partial/;
+  await expectRun(toFile, 1, [lacking, refusal], env);
+  expect([names(), fs.readFileSync(path("dump.rdb"), "utf8")]).toEqual([
+    ["a", "dump.rdb", "later.cjs"],
+    "old",
+  ]);
   await expectRun(
-    ["restore", url("a"), "--to", path("dump.rdb"), "--replace"],
+    [...toFile, "--allow-partial"],
     0,
-    [
-      ...summary,
-      "Also restored: 1 function library and 1 search index.",
-      /cannot hold 1 ACL user and 1 setting from CONFIG SET.* --at \S+Z --to </,
-    ],
+    [...summary, "Also restored: 1 function library and 1 search index.", lacking],
     env,
   );
   const toPrefix = ["restore", url("a"), "--to", url("b")];
@@ -174,6 +179,46 @@ it("restores functions, indexes, users and settings where the target can hold th
     await node.select(3);
     expect(await node.smembers("set")).toEqual(["a"]);
   }
+});
+
+it("restores into an RDB file if only the default user has rules", async () => {
+  const { path, url } = places();
+  const { home, client } = await homeIn(await bucketAt(url("a")));
+  await client.call("ACL", "SETUSER", "default", ">secret");
+  await home.release();
+  await expectRun(["restore", url("a"), "--to", path("dump.rdb")], 0, ["cannot hold 1 ACL user"]);
+});
+
+it("restores a part of a file only with --allow-partial", async () => {
+  const { path, url } = places();
+  const command = (...words: string[]) =>
+    `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
+  const field = (...texts: string[]) =>
+    `\xfa${texts.map((text) => String.fromCharCode(text.length) + text).join("")}`;
+  // This is the auxiliary data of a module, with its 64-bit ID and no values.
+  const module = `\xf7\x81${"\x41".repeat(8)}\x02\x02\x00`;
+  const rdb = (parts: string) => `REDIS0011${parts}\xff${"\0".repeat(8)}`;
+  const badIndex = ["FT.CREATE", "docs", "SCHEMA", "a", "UNKNOWN"];
+  const words = badIndex.map((word) => Buffer.from(word));
+  const definition = Buffer.from(encodeSearchCommand({ database: 0, words })).toString("latin1");
+  const write = (name: string, text: string) => {
+    fs.writeFileSync(path(name), text, "latin1");
+    return ["restore", path(name), "--to", url("b")];
+  };
+
+  const commands = command("SET", "a", "1") + command(...badIndex) + command("SET", "b", "2");
+  const ofAof = write("cut.aof", rdb(module) + commands.slice(0, -3));
+  await expectRun(ofAof, 1, [
+    /BUCKET_PARTIAL: .*auxiliary data.*1 of the changes to search.*last 24 bytes.*truncated/,
+    /Nothing was restored.* add --allow-partial/,
+  ]);
+  const base = field("aof-base", "1") + field(SEARCH_FIELD, definition) + module;
+  await expectRun(write("base.rdb", rdb(base)), 1, [
+    /BUCKET_PARTIAL: .*"docs" was refused.*auxiliary data.*later commands/,
+  ]);
+  await expect(homeIn(await bucketAt(url("b")))).rejects.toMatchObject({ code: "BUCKET_ROLE" });
+  await expectRun([...ofAof, "--allow-partial"], 0, ["imported 1 key", "is truncated"]);
+  expect(await (await homeIn(await bucketAt(url("b")))).client.mget("a", "b")).toEqual(["1", null]);
 });
 
 /** Writes a backup with one period for each term, and returns the time at which each ends. */
@@ -218,6 +263,7 @@ it("shows the periods and gaps of a backup, and refuses the times outside them",
   backup.close();
   await expectRun(["status", url("a"), "--verify"], 1, [
     `Incomplete: nothing after ${iso(ends[1])}`,
+    "Error code BUCKET_GAP",
   ]);
   const toPrefix = ["restore", url("a"), "--to", url("b")];
   const refusal = new RegExp(`BUCKET_GAP: .*Nothing was restored.* --at ${iso(ends[1])}`);
@@ -248,7 +294,7 @@ it("reports a missing or changed object, also if only an earlier time needs it",
   await expectRun(verify, 1, [new RegExp(`^Damaged: The object ${parts[0]} .* is missing`)]);
   fs.rmSync(path("a", parts[1]));
   await expectError(restore, 1, new RegExp(`BUCKET_DAMAGED: The object ${parts[1]} .* is missing`));
-  await expectRun(["status", url("a")], 1, [/^Damaged/]);
+  await expectRun(["status", url("a")], 1, [/^Damaged/, "Error code BUCKET_DAMAGED"]);
   expect(names()).toEqual(["a"]);
 });
 

@@ -304,7 +304,7 @@ export class ClusterBackup {
     if (!ahead.isLost && this.#now - this.#staleMs - ahead.since >= LOST_MS) {
       ahead.isLost = true;
       this.#warnAll(
-        `The backup has writes that the cluster has lost, and continues without them. To get them, run: ringlet bucket restore ${localWord(this.#link.url)} --at ${timeText(time)} --to lost.rdb`,
+        `The backup has writes that the cluster has lost, and continues without them. To get them, run: ringlet bucket restore ${localWord(this.#link.url)} --at ${timeText(time)} --to lost.rdb --allow-partial`,
       );
     }
     return ahead.isLost;

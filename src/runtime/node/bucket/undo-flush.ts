@@ -28,9 +28,10 @@ export function undoAdvice(
   if (keys === 0) return undefined;
   const bucket = localWord(url);
   const flushed = `A flush has deleted ${keys === 1 ? "1 key" : `${keys} keys`}`;
+  // A flush deletes only keys, so users and settings are no reason for the command to fail.
   return mark().then((time) =>
     time === undefined
       ? `${flushed}, and the bucket lacks the data from just before it. To list the times that can be restored, run: ringlet bucket status ${bucket}`
-      : `${flushed}. To get the data from before it, run: ringlet bucket restore ${bucket} --at ${timeText(time)} --to before.rdb`,
+      : `${flushed}. To get the data from before it, run: ringlet bucket restore ${bucket} --at ${timeText(time)} --to before.rdb --allow-partial`,
   );
 }
