@@ -27,8 +27,20 @@ export function readMaterial(what: "key" | "IV", path: string, file: Uint8Array)
   );
 }
 
+/**
+ * Returns true if a file is text, and its material includes bytes that an editor does not show.
+ * They cannot be dropped, because other engines use them, and existing snapshots need them.
+ */
+export function hasInvisibleMaterial(file: Uint8Array): boolean {
+  const text = latin1(file);
+  const head = text.slice(0, MATERIAL_BYTES);
+  const isText =
+    /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[\0\t\r\n -~]+$/.test(head) && /[ -~]/.test(head);
+  return isText && !text.includes(BEGIN) && /^ |[^ -~]/.test(head);
+}
+
 function readBlock(what: string, path: string, text: string): Uint8Array {
-  const body = text.indexOf("\n");
+  const body = text.search(/[\r\n]/);
   const end = text.indexOf(END, 1);
   if (end < 0 || body < 0 || body > end) {
     throw badBlock(what, path, "its PEM block has no END marker");

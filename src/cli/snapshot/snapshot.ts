@@ -156,14 +156,15 @@ async function requireMemoryReport(first: NodeConnection): Promise<void> {
   }
 }
 
-function cipherOf({ settings }: SnapshotOptions): EntropyCipher | undefined {
+function cipherOf({ settings }: SnapshotOptions, progress?: Progress): EntropyCipher | undefined {
   const { reconKeyFile = "", reconIvFile = "" } = settings;
-  return withUsageErrors(() => loadEntropyCipher(reconKeyFile, reconIvFile));
+  const log = { warn: (message: string) => progress?.note(message) };
+  return withUsageErrors(() => loadEntropyCipher(reconKeyFile, reconIvFile, log));
 }
 
 /** Returns what the entropy channel needs. `context` starts the message if there is no key. */
 function channelOf(options: SnapshotOptions, progress: Progress, context = ""): Parts {
-  const cipher = cipherOf(options);
+  const cipher = cipherOf(options, progress);
   const settings = new Settings(options.settings);
   if (cipher === undefined && !settings.get("entropyAllowPlain")) {
     throw new EntropyError(

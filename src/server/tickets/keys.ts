@@ -86,8 +86,13 @@ const PUBLIC_KEY =
  * anyone sign tickets.
  */
 function readSecret(text: string, subtle: SubtleCrypto): Promise<TicketKey> {
+  if (text === "")
+    throw bad(`it is empty: give JSON Web Keys, or a secret of at least ${MIN_SECRET_BYTES} bytes`);
   if (/\s/.test(text)) {
-    throw bad("it is neither a JSON Web Key Set nor a secret, which must be a single word");
+    const fix = text.includes("-----BEGIN")
+      ? "convert a PEM key to a JSON Web Key"
+      : "remove any other text";
+    throw bad(`it is neither a JSON Web Key Set nor a secret, which must be a single word: ${fix}`);
   }
   if (PUBLIC_KEY.test(text)) {
     throw bad("it is a public key, not a secret: give it as a JSON Web Key");
@@ -174,8 +179,9 @@ function decoded(jwk: Jwk, name: string): Uint8Array<ArrayBuffer> {
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
-  } catch (cause) {
-    throw bad("it is not JSON", cause);
+  } catch {
+    // The parser's error quotes the text, which can have secrets.
+    throw bad("it is not JSON: check that it is complete, and has no comments or trailing commas");
   }
 }
 

@@ -3,7 +3,7 @@
  * and the name service.
  */
 import type { OwnerStart } from "../../../autopilot/parts.ts";
-import { RingletError } from "../../../base/errors.ts";
+import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { askSeeds } from "../../../conf/ask-seeds.ts";
 import { findOwnPeer, type ListenSource } from "../../../conf/own-peer.ts";
@@ -11,6 +11,7 @@ import type { SeedSource } from "../../../conf/seed-source.ts";
 import type { PeerSecurity } from "../../../link/dnode/peer-security.ts";
 import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
 import { readPeerList } from "../../../ring/placement/peer-list.ts";
+import { checkSecret } from "../../../ring/placement/topology.ts";
 import { readNamedFile } from "../files/named-file.ts";
 import { loadPemKey } from "../files/pem-key.ts";
 import { nodeHostLookup } from "../net/host-lookup.ts";
@@ -80,7 +81,7 @@ async function withOwnAddresses(
 
 /**
  * Returns the options with the secret and key read from their files. Throws RingletError
- * SECRET_UNREADABLE or PEM_*.
+ * SECRET_UNREADABLE, BAD_SECRET or PEM_*.
  */
 export function readClusterFiles(cluster: IncompleteCluster): ClusterOptions {
   const { options, secretFile, security } = cluster;
@@ -97,5 +98,11 @@ function withKey({ keyFile, ...security }: SecurityFile): PeerSecurity {
 
 function readSecret(path: string): string {
   // Editors add a trailing newline, which is not part of the secret.
-  return readNamedFile(path, "SECRET_UNREADABLE", "the cluster secret").trim();
+  const secret = readNamedFile(path, "SECRET_UNREADABLE", "the cluster secret").trim();
+  try {
+    checkSecret(secret);
+  } catch (cause) {
+    throw new RingletError("BAD_SECRET", `${path}: ${messageOf(cause)}`, { cause });
+  }
+  return secret;
 }

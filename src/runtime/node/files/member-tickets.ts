@@ -37,7 +37,12 @@ export async function loadMemberTickets(
   const file = await loadTicketKeys(keys, audiences, log, "--group-ticket-keys");
   const own = () =>
     readNamedFile(ticket, "GROUP_TICKET_UNREADABLE", "--group-ticket: the file").trim();
-  own();
+  // The file is read again for each use, so another process may still write it.
+  if (!/^[\w=-]+(?:\.[\w=-]+){2}$/.test(own())) {
+    log.warn(
+      `--group-ticket: ${ticket} does not contain a ticket, so the other members will refuse this one. Write one JWT into the file, without any other text.`,
+    );
+  }
   return { own, reload: file.reload, check: checkWith(file) };
 }
 

@@ -2,7 +2,6 @@
 import {
   constants,
   createHash,
-  createPrivateKey,
   createPublicKey,
   type KeyObject,
   privateDecrypt,
@@ -11,6 +10,7 @@ import {
 import { RingletError } from "../../../base/errors.ts";
 import { BITS_OF_C, type PeerKey, SESSION_KEY_BYTES } from "../../../link/dnode/peer-key.ts";
 import { readNamedFile } from "./named-file.ts";
+import { privateKeyIn } from "./pem.ts";
 
 const OAEP = { padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash: "sha1" } as const;
 
@@ -54,7 +54,7 @@ function secretOf(key: KeyObject): string {
 
 function parseKey(path: string, pem: string): KeyObject {
   try {
-    return createPrivateKey(pem);
+    return privateKeyIn(pem).key;
   } catch (error) {
     throw badKey(path, (error as Error).message, error);
   }

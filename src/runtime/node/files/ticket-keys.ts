@@ -1,4 +1,5 @@
 /** Loads the keys that verify tickets (JWTs) from a file, and reloads them on request. */
+import { hasCode, messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { logSkippedKeys } from "../../../server/tickets/keys.ts";
 import { Tickets } from "../../../server/tickets/tickets.ts";
@@ -22,10 +23,16 @@ export async function loadTicketKeys(
 ): Promise<TicketKeysFile> {
   const tickets = new Tickets({ subtle: crypto.subtle, audiences });
   const reload = async () => {
-    logSkippedKeys(
-      await tickets.useKeys(readNamedFile(path, "TICKET_KEYS_UNREADABLE", `${flag}: the file`)),
-      log,
-    );
+    const text = readNamedFile(path, "TICKET_KEYS_UNREADABLE", `${flag}: the file`);
+    const bad = (reason: string, options?: ErrorOptions) =>
+      new RingletError("TICKET_KEYS_BAD", `${flag} ${path}: ${reason}`, options);
+    if (text.includes("\0")) {
+      throw bad("it is a binary file, or UTF-16 without a byte order mark: save it as UTF-8 text");
+    }
+    const skipped = await tickets.useKeys(text).catch((cause: unknown) => {
+      throw hasCode(cause, "TICKET_KEYS_BAD") ? bad(messageOf(cause), { cause }) : cause;
+    });
+    logSkippedKeys(skipped, log);
   };
   await reload();
   return { tickets, reload };

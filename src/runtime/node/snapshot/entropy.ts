@@ -20,11 +20,18 @@ type Given = Omit<
  * or key.
  */
 export function entropyOf(settings: Settings, given: Given): ReturnType<typeof entropyChannel> {
-  return entropyChannel({
+  // The files are checked before the node exists, and the node has the log.
+  const warnings: string[] = [];
+  const log = { warn: (message: string) => void warnings.push(message) };
+  const open = entropyChannel({
     ...given,
     loadRingKernel: loadKernel,
     transport: tcpTransport(readSendAddress(settings.get("entropySendAddress"))),
-    cipher: loadEntropyCipher(settings.get("reconKeyFile"), settings.get("reconIvFile")),
+    cipher: loadEntropyCipher(settings.get("reconKeyFile"), settings.get("reconIvFile"), log),
     openScratch: scratchFiles(settings.get("entropyFolder")),
   });
+  return (node) => {
+    for (const message of warnings) node.log.warn(message);
+    return open(node);
+  };
 }

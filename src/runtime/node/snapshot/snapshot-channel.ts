@@ -158,10 +158,14 @@ function channelOf(options: Readonly<Record<string, unknown>>, ends: Ends): Entr
 const NOTHING = { snapshot: () => "", apply: () => {} };
 
 function cipherOf(
-  { key, iv }: { readonly key?: unknown; readonly iv?: unknown },
+  { key, iv, log }: { readonly key?: unknown; readonly iv?: unknown; readonly log?: unknown },
   settings: Settings,
 ): EntropyCipher | undefined {
-  const files = loadEntropyCipher(settings.get("reconKeyFile"), settings.get("reconIvFile"));
+  const files = loadEntropyCipher(
+    settings.get("reconKeyFile"),
+    settings.get("reconIvFile"),
+    log as Logger | undefined,
+  );
   if (key === undefined && iv === undefined) return files;
   if (files !== undefined) {
     throw new SettingError(

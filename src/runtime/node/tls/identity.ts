@@ -1,9 +1,10 @@
 /** Loads, validates and reloads a node's TLS certificate, private key and trusted CAs. */
-import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { readNamedFile } from "../files/named-file.ts";
+import { certificatesIn, privateKeyIn } from "../files/pem.ts";
 import { realNow } from "../real-time.ts";
 
 /** The oldest supported TLS version. */
@@ -77,23 +78,27 @@ export class TlsIdentity {
 
   #load(): Loaded {
     const { certFile, keyFile, caFile, flags } = this.#files;
-    const cert = this.#read("cert-file", certFile);
-    const key = this.#read("key-file", keyFile);
-    const [certificate] = this.#certificates("TLS_BAD_CERT", "cert-file", certFile, cert);
-    if (!certificate!.checkPrivateKey(this.#privateKey(key))) {
+    const certText = this.#read("cert-file", certFile);
+    const keyText = this.#read("key-file", keyFile);
+    const cert = this.#certificates("TLS_BAD_CERT", "cert-file", certFile, certText);
+    const key = this.#privateKey(keyText);
+    if (!cert.first.checkPrivateKey(key.key)) {
       throw new RingletError(
         "TLS_KEY_MISMATCH",
         `the key in ${keyFile} does not match the certificate in ${certFile}: set ${flags}-cert-file and ${flags}-key-file to a matching pair`,
       );
     }
-    const ca = caFile === "" ? undefined : this.#read("ca-cert-file", caFile);
-    if (ca !== undefined) this.#certificates("TLS_BAD_CA", "ca-cert-file", caFile, ca);
-    this.#warnOfTime(certificate!);
+    const caText = caFile === "" ? undefined : this.#read("ca-cert-file", caFile);
+    // An undefined `ca` would trust the public root CAs.
+    const ca =
+      caText === undefined
+        ? []
+        : this.#certificates("TLS_BAD_CA", "ca-cert-file", caFile, caText).pem;
+    this.#warnOfTime(cert.first);
     const options: SecureContextOptions = {
-      cert,
-      key,
-      // An undefined `ca` would trust the public root CAs.
-      ca: ca ?? [],
+      cert: cert.pem,
+      key: key.pem,
+      ca,
       minVersion: MIN_TLS_VERSION,
     };
     try {
@@ -119,11 +124,9 @@ export class TlsIdentity {
   }
 
   /** Parses the certificates in a file. Throws if there are none. */
-  #certificates(code: string, name: string, path: string, text: string): X509Certificate[] {
-    const parts = text.match(PEM_CERTIFICATE) ?? [];
+  #certificates(code: string, name: string, path: string, text: string) {
     try {
-      if (parts.length === 0) throw new Error("it contains no certificate");
-      return parts.map((part) => new X509Certificate(part));
+      return certificatesIn(text);
     } catch (error) {
       throw new RingletError(
         code,
@@ -133,10 +136,10 @@ export class TlsIdentity {
     }
   }
 
-  #privateKey(text: string): KeyObject {
+  #privateKey(text: string) {
     const { flags, keyFile } = this.#files;
     try {
-      return createPrivateKey(text);
+      return privateKeyIn(text);
     } catch (error) {
       throw new RingletError(
         "TLS_BAD_KEY",
@@ -159,5 +162,3 @@ export class TlsIdentity {
     );
   }
 }
-
-const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
