@@ -2,6 +2,7 @@
 import { createConnection } from "node:net";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { encodeRequest } from "../unit/store/harness.ts";
 import { useMode } from "./modes.ts";
 import { until } from "./until.ts";
 
@@ -16,6 +17,42 @@ async function monitorScripts(clients: readonly Redis[]): Promise<string[][]> {
     });
   }
   return seen;
+}
+
+/**
+ * Runs scripts that publish to their own connection. Inline commands take the host's path in some
+ * modes, and encoded commands take the fast paths.
+ */
+async function expectReplyFirst({ options }: Redis, channel: string): Promise<void> {
+  const socket = createConnection({ host: options.host, port: options.port! });
+  onTestFinished(() => void socket.destroy());
+  let text = "";
+  socket.setEncoding("latin1").on("data", (part) => {
+    text += part;
+  });
+  socket.write(`HELLO 3\r\nSUBSCRIBE ${channel}\r\n`);
+  await until(() => text.includes(channel));
+  const inline = (words: string[]) =>
+    `${words[0]} ${words
+      .slice(1)
+      .map((word) => `"${word}"`)
+      .join(" ")}\r\n`;
+  // After OBJECT, a Raft leader replies only when the outcome is committed, as it does for a slow script.
+  for (const more of ["", "redis.call('OBJECT', 'ENCODING', KEYS[1])"]) {
+    const code = `redis.call('INCR', KEYS[1]) redis.call('PUBLISH', '${channel}', 'sent') ${more} return 'replied'`;
+    const call = ["EVAL", code, "1", "k"];
+    for (const commands of [[call], [["GET", "k"], call], [["MULTI"], call, ["EXEC"]]]) {
+      for (const encode of [inline, encodeRequest]) {
+        text = "";
+        socket.write(commands.map((words) => encode(words)).join(""));
+        await until(
+          () => text.includes("sent") && text.includes("replied"),
+          () => `received only ${JSON.stringify(text)}`,
+        );
+        expect(text).toMatch(/replied.*sent/s);
+      }
+    }
+  }
 }
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
@@ -39,24 +76,7 @@ describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   });
 
   it("a script's message to its own client follows the reply", async () => {
-    for (const member of members) {
-      const { host, port } = connect(member).options;
-      const socket = createConnection({ host, port: port! }).setEncoding("latin1");
-      onTestFinished(() => void socket.destroy());
-      let text = "";
-      socket.on("data", (part) => {
-        text += part;
-      });
-      socket.write(`HELLO 3\r\nSUBSCRIBE own${member}\r\n`);
-      await until(() => text.includes(`own${member}`));
-      const call = `EVAL "redis.call('INCR', KEYS[1]) redis.call('PUBLISH', 'own${member}', 'sent') return 'replied'" 1 k\r\n`;
-      for (const request of [call, `MULTI\r\n${call}EXEC\r\n`]) {
-        text = "";
-        socket.write(request);
-        await until(() => text.includes("sent") && text.includes("replied"));
-        expect(text).toMatch(/replied.*sent/s);
-      }
-    }
+    for (const member of members) await expectReplyFirst(connect(member), `own${member}`);
   });
 
   it("no member runs a script after SCRIPT FLUSH", async () => {
@@ -75,6 +95,14 @@ describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
         }
       }
     }
+  });
+});
+
+describe("strict shards", () => {
+  const connect = useMode("strict", { strictShards: true });
+
+  it("a script's message to its own client follows the reply", async () => {
+    for (const member of [0, 1, 2]) await expectReplyFirst(connect(member), `own${member}`);
   });
 });
 

@@ -28,6 +28,7 @@ import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { ClientConnection } from "../client-connection.ts";
 import type { Sent } from "../pace.ts";
+import { ChunkRequests } from "./chunk-requests.ts";
 import { ConnectionMeter } from "./connection-meter.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { HeldOutput } from "./held-output.ts";
@@ -50,6 +51,8 @@ export class RespConnection
   readonly #single: Uint8Array[] = [EMPTY];
   /** True while messages wait for the reply to a script, which may have published them. */
   #awaitsScript = false;
+  /** True if the running feed waits for a command of the host, and not for a fast path. */
+  #waitsOnHost = false;
   /** True while pushes wait for the end of any client's script, whose writes they could reveal. */
   #awaitsScriptWrites = false;
   /**
@@ -285,6 +288,7 @@ export class RespConnection
     const outcome = dispatcher.execute(this.session, args, reply);
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
     if (mayRunScript && outcome instanceof Promise) this.#awaitsScript = true;
+    this.#waitsOnHost = outcome !== undefined;
     if (isInTransaction) return outcome;
     if (this.#isMuted && reply.length > before) {
       // The dispatcher leaves only what the client must get, such as the reply to CLIENT REPLY ON.
@@ -513,7 +517,7 @@ export class RespConnection
     const before = isPaced ? door.commandCount : 0;
     const startMs = total < BULK_BYTES ? undefined : door.dispatcher.runtime.monotonic();
     let outcome: FeedOutcome;
-    this.endsFeed = false;
+    this.endsFeed = this.#waitsOnHost = false;
     this.#meter.beforeFeed(parts, total, this.#isGated());
     try {
       outcome = this.#isHidden
@@ -534,6 +538,10 @@ export class RespConnection
       return undefined;
     }
     const { later, stopped, again } = outcome;
+    // A subscriber with RESP3 can run scripts on the fast paths, which bypass execute().
+    if (this.session.subscriber?.isActive && (later || this.isWaiting) && !this.#waitsOnHost) {
+      this.#awaitsScript ||= hasScript(new ChunkRequests(parts, outcome.consumed));
+    }
     if (this.#isMuted || (later === undefined && !this.isWaiting)) this.#updateMuting();
     if (this.endsFeed && later === undefined && outcome.consumed !== total) return outcome.consumed;
     if (outcome.consumed !== total) this.#keep(parts, total, outcome);
@@ -710,7 +718,7 @@ export class RespConnection
   /** Continues after an asynchronous reply has been sent completely. */
   #isAnswered(): void {
     this.#awaitsSeveral = false;
-    this.#awaitsScript = false;
+    if (this.#nextAnswer === undefined) this.#awaitsScript = false;
     this.#meter.answered();
     this.#sendHeldPushes();
     if (this.session.closing) {
@@ -744,6 +752,8 @@ export class RespConnection
 
 const EMPTY = new Uint8Array(0);
 const RUNS_SCRIPT = /^(?:eval|exec|fcall)/;
+const hasScript = (input: ChunkRequests): boolean =>
+  input.list().some((request) => RUNS_SCRIPT.test(input.nameOf(request)));
 /**
  * Every feed copies its input. So input above this size is fed again only a few times for the sake
  * of a fast path.
