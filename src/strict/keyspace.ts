@@ -444,7 +444,7 @@ export class StrictKeyspace implements Keyspace {
    * up, because its clients subscribed after they were published.
    */
   publish(...message: Parameters<PublishMessage>): void {
-    if (this.group.isReady) this.#server?.publish(...message);
+    if (this.group.appliesNewEntry) this.#server?.publish(...message);
   }
 
   codeOf(digest: string): Uint8Array | undefined {

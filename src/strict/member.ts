@@ -418,7 +418,20 @@ export class StrictMember {
    */
   get isReady(): boolean {
     if (!this.#isClosed && this.#parts.isSpare?.() === true) return true;
-    if (this.#isClosed || this.#leader.id === undefined || !this.hasState) return false;
+    return this.#leader.id !== undefined && this.#hasUsableState;
+  }
+
+  /**
+   * Whether the entry that is being applied is new to this member's clients. That is also the case
+   * during an election, unless the entry was loaded from disk.
+   */
+  get appliesNewEntry(): boolean {
+    const isFromDisk = this.#parts.machine.index < this.#persistedUntil;
+    return this.isReady || (!isFromDisk && this.#hasUsableState);
+  }
+
+  get #hasUsableState(): boolean {
+    if (this.#isClosed || !this.hasState) return false;
     if (this.#checks?.isWrong === true || this.#isReplaying) return false;
     return this.#parts.machine.store !== undefined && this.status?.role !== "returns";
   }
