@@ -36,6 +36,8 @@ export interface Client extends IndexReader {
   numbered: NumberedWrite | undefined;
   /** Called when a blocking command has found no data, and starts to wait. */
   readonly onBlocked?: ((request: WaitRequest) => void) | undefined;
+  /** Called when a command gets an error reply because its shard's slots changed before it ran. */
+  readonly onSlotsMoved?: (() => void) | undefined;
 }
 
 /** Tracks the keys of commands that skip the dispatcher, for client-side caching. */

@@ -359,7 +359,7 @@ export class StrictKeyspace implements Keyspace {
         lines: this.#lines,
         runtime: this.#parts.runtime,
         clients: this.#server!.clients,
-        proposals: this.#proposals,
+        errorReply: (error: unknown) => this.#proposals.errorReplies(error, 1, session),
         member: this.group,
         blocked: session.onBlocked,
         failed: (line: Uint8Array) => this.counters.countError(line, row.fullName),
@@ -371,9 +371,10 @@ export class StrictKeyspace implements Keyspace {
     const { numbered } = session;
     session.numbered = undefined;
     if (isRead && row.facts.group === "search") {
+      const { readableKeys } = session;
       const query = proposalOf(session, encodeRequest(words), true);
       const slot = this.#router?.slotFor(session, words);
-      return this.#proposals.readInSlices({ ...query, slot, readableKeys: session.readableKeys });
+      return this.#proposals.readInSlices({ ...query, slot, readableKeys }, session);
     }
     const permissions = row.facts.group === "scripting" ? session.scriptPermissions : undefined;
     return numbered === undefined && permissions === undefined
@@ -469,7 +470,7 @@ export class StrictKeyspace implements Keyspace {
   ) {
     const proposal = proposalOf(client, encodeRequest(words), isRead, readsClock);
     const slot = this.#router?.slotFor(client, words);
-    return this.#proposals.perform(slot === undefined ? proposal : { ...proposal, slot });
+    return this.#proposals.perform(slot === undefined ? proposal : { ...proposal, slot }, client);
   }
 
   /**
@@ -488,7 +489,7 @@ export class StrictKeyspace implements Keyspace {
       const [answer] = (await this.#transactions.run(session, { ...extra, commands }, slot))!;
       return (reply) => reply.raw(answer!);
     } catch (error) {
-      return (reply) => reply.raw(this.#proposals.errorReplies(error, 1));
+      return (reply) => reply.raw(this.#proposals.errorReplies(error, 1, session));
     }
   }
 }

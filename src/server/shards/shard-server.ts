@@ -8,7 +8,7 @@ import { errorText } from "../../engine/error-text.ts";
 import { encodeRequest, type LaterReply, writeWhole } from "../../engine/kernel-driver.ts";
 import { wrongArity } from "../../store/command.ts";
 import { proposalOf } from "../../strict/clients/strict-driver.ts";
-import { SLOTS_MOVED, StrictError } from "../../strict/error.ts";
+import { isSlotsMoved, StrictError } from "../../strict/error.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import { decodeTransaction, encodeReplies } from "../../strict/log/transaction.ts";
 import type { Shards } from "../../strict/shards/shards.ts";
@@ -25,7 +25,6 @@ import {
   NOT_RUN,
   NOTHING,
 } from "./calls.ts";
-import { hasCode } from "./errors.ts";
 import type { ServedCall } from "./exchange.ts";
 import { consumedOnly } from "./forwarding-driver.ts";
 import { encodeCounts } from "./key-counts.ts";
@@ -95,9 +94,7 @@ export class ShardServer {
   }
 
   readonly serve = async (served: ServedCall): Promise<Answer> => {
-    const { shards } = this.#parts;
     const { call } = served;
-    const { slots } = shards;
     if (call.kind === "flushed" || call.kind === "clusterHost") {
       this.#parts.announced(call);
       return done(NOTHING);
@@ -111,10 +108,9 @@ export class ShardServer {
     // The slots may have changed during the await above.
     if (!this.#owns(call)) return NOT_RUN;
     const answer = await this.#run(served, standIn).catch((error: unknown) =>
-      done(this.#errorReplyOf(error)),
+      isSlotsMoved(error) ? NOT_RUN : done(this.#errorReplyOf(error)),
     );
-    // The slots are compared too, because a script could return the same error after a write.
-    if (shards.slots !== slots && hasCode(answer.bytes, SLOTS_MOVED)) return NOT_RUN;
+    if (standIn.isStale) return NOT_RUN;
     return READ_OUTSIDE_LOG.has(call.kind) && !this.#owns(call) ? NOT_RUN : answer;
   };
 

@@ -24,6 +24,8 @@ export class StandIn implements Client {
   strictSeries = undefined;
   numbered: NumberedWrite | undefined;
   onBlocked: ((request: WaitRequest) => void) | undefined;
+  /** True if the command was not run because the slots changed. A script can imitate that reply. */
+  isStale = false;
   #watched: WatchedKeys | undefined;
 
   constructor(id: number, caller: Caller) {
@@ -34,6 +36,10 @@ export class StandIn implements Client {
     this.reads = caller.reads;
     this.scriptPermissions = caller.scriptPermissions;
     this.numbered = caller.numbered;
+  }
+
+  onSlotsMoved(): void {
+    this.isStale = true;
   }
 
   get watched(): WatchedKeys {

@@ -9,16 +9,17 @@ import type { BlockedClients, Client } from "../../engine/client.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { WaiterId, WaitingLines } from "../machine/waiting-lines.ts";
 import type { StrictMember } from "../member.ts";
-import type { Done, Proposals } from "./proposals.ts";
+import type { Done } from "./proposals.ts";
 
 export interface BlockedParts {
   readonly lines: WaitingLines;
-  readonly proposals: Pick<Proposals, "errorReplies">;
   readonly runtime: Pick<Runtime, "after">;
   readonly clients: BlockedClients;
   readonly member: Pick<StrictMember, "outageReason">;
   /** See Client.onBlocked. */
   readonly blocked?: Client["onBlocked"];
+  /** Returns the reply for a StrictError, and rethrows any other error. */
+  errorReply(error: unknown): Uint8Array;
   /** Reports an error reply that was not produced by applying the log. */
   failed(line: Uint8Array): void;
   /**
@@ -62,7 +63,7 @@ export class BlockedClient {
     } catch (error) {
       // Without a majority, the attempts of all other blocked clients fail too, and report that.
       if (member.outageReason !== undefined) lines.callAll();
-      return raw(this.#parts.proposals.errorReplies(error, 1));
+      return raw(this.#parts.errorReply(error));
     } finally {
       lines.window.release(this.#waiter.number);
       if (lines.leave(this.#waiter)) void this.#announceLeaving();

@@ -104,7 +104,7 @@ export class ClientTransactions {
       session.watched.addRemote(watched, undefined);
       return (reply) => reply.ok();
     } catch (error) {
-      return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
+      return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1, session));
     }
   }
 

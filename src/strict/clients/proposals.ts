@@ -27,7 +27,7 @@ import type { OwnedSlots } from "../shards/owned-slots.ts";
 import type { SlotRouter } from "../shards/slot-router.ts";
 import { completeReplies } from "./complete-replies.ts";
 import { MAX_UNLIMITED_COMMANDS } from "./pipeline-window.ts";
-import type { LongRead, ProposalTaker, WindowShare } from "./strict-driver.ts";
+import type { LongRead, ProposalClient, ProposalTaker, WindowShare } from "./strict-driver.ts";
 
 /** The result of a proposal. */
 export interface Done {
@@ -297,10 +297,11 @@ export class Proposals implements ProposalTaker {
 
   /**
    * Returns `count` copies of the error reply, and counts each as an error. Rethrows any error that
-   * is not a StrictError.
+   * is not a StrictError. `client` is required if the command may have been forwarded to this shard.
    */
-  errorReplies(error: unknown, count: number): Uint8Array {
+  errorReplies(error: unknown, count: number, client?: ProposalClient): Uint8Array {
     if (!(error instanceof StrictError)) throw error;
+    if (isSlotsMoved(error)) client?.onSlotsMoved?.();
     const replies = TEXT.encode(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`.repeat(count));
     for (let left = count; left > 0; left--) this.#parts.machine.onError(replies);
     return replies;
@@ -349,24 +350,24 @@ export class Proposals implements ProposalTaker {
 
   /**
    * Runs a proposal with one request, and returns its reply or a promise of it. Failures are
-   * returned as error replies.
+   * returned as error replies. For `client`, see errorReplies().
    */
-  perform(proposal: Proposal): Uint8Array | Promise<Uint8Array> {
+  perform(proposal: Proposal, client?: ProposalClient): Uint8Array | Promise<Uint8Array> {
     const owned = this.#route(proposal);
     if (owned !== undefined) {
       return owned.then(
-        () => this.perform(proposal),
+        () => this.perform(proposal, client),
         (error: unknown) => this.errorReplies(error, 1),
       );
     }
     try {
-      return this.#perform(proposal);
+      return this.#perform(proposal, client);
     } catch (error) {
-      return this.#perform(throughLog(proposal, error));
+      return this.#perform(throughLog(proposal, error), client);
     }
   }
 
-  #perform(proposal: Proposal): Uint8Array | Promise<Uint8Array> {
+  #perform(proposal: Proposal, client?: ProposalClient): Uint8Array | Promise<Uint8Array> {
     if (this.#isLocal(proposal)) return this.#read(proposal).slice();
     const { outageReason } = this.#parts.member;
     if (outageReason !== undefined) return this.errorReplies(notRun(outageReason), 1);
@@ -377,7 +378,9 @@ export class Proposals implements ProposalTaker {
       ? this.#readLater(proposal)
       : this.propose(proposal).then((done) => done.replies);
     return later.catch((error: unknown) =>
-      mayRouteAgain(proposal, error) ? this.perform(proposal) : this.errorReplies(error, 1),
+      mayRouteAgain(proposal, error)
+        ? this.perform(proposal, client)
+        : this.errorReplies(error, 1, client),
     );
   }
 
@@ -385,8 +388,8 @@ export class Proposals implements ProposalTaker {
    * Runs one read request in slices on any member. A cheap read takes the usual route first, after
    * which the local table is recent enough. So a long read never delays the entries of the log.
    */
-  async readInSlices(proposal: Proposal): LaterReply {
-    let replies = await this.perform({ ...proposal, bytes: this.#barrier });
+  async readInSlices(proposal: Proposal, client?: ProposalClient): LaterReply {
+    let replies = await this.perform({ ...proposal, bytes: this.#barrier }, client);
     if (replies[0] === MINUS) return (reply) => reply.raw(replies);
     let long: LongRead | undefined;
     try {
@@ -395,7 +398,7 @@ export class Proposals implements ProposalTaker {
         long = this.#long;
       }, this.#limits.requestTimeoutMs);
     } catch (error) {
-      replies = this.errorReplies(error, 1);
+      replies = this.errorReplies(error, 1, client);
     }
     return long?.later ?? ((reply) => reply.raw(replies));
   }

@@ -80,7 +80,7 @@ export interface LongRead {
 /** The client settings that a proposal carries. */
 export type ProposalClient = Pick<
   Client,
-  "database" | "protocol" | "noTouch" | "reads" | "isEncrypted"
+  "database" | "protocol" | "noTouch" | "reads" | "isEncrypted" | "onSlotsMoved"
 >;
 
 export const proposalOf = (

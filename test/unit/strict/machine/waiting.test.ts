@@ -75,11 +75,9 @@ class Cluster {
     const parts: ConstructorParameters<typeof BlockedClient>[0] = {
       lines: this.lines[at]!,
       runtime,
-      proposals: {
-        errorReplies: (error) => {
-          if (this.outageReason === undefined) throw error;
-          return ENCODER.encode("-CLUSTERDOWN\r\n");
-        },
+      errorReply: (error) => {
+        if (this.outageReason === undefined) throw error;
+        return ENCODER.encode("-CLUSTERDOWN\r\n");
       },
       failed: () => {},
       member: this,

@@ -122,6 +122,49 @@ it("a stale pipeline of a plain client runs once, and the client sees no error",
   expect(await client.send([LOW, LOW].map((key) => ["INCR", key]))).toEqual([":1\r\n", ":2\r\n"]);
 });
 
+/** Like start(), with a plain client whose commands are forwarded one by one. */
+async function startForwarded() {
+  const started = await start();
+  await started.client.send([["RESET"], ["CONFIG", "SET", "slowlog-log-slower-than", 0]]);
+  return started;
+}
+
+it.each([
+  [[["INCR", LOW]], ":1\r\n"],
+  [[["EVAL", "return redis.call('incr', KEYS[1])", 1, LOW]], ":1\r\n"],
+  [[["BLPOP", LOW, 0.001]], "*-1\r\n"],
+  [[["WATCH", LOW]], "+OK\r\n"],
+  [[["MULTI"], ["INCR", LOW], ["EXEC"]], "*1\r\n:1\r\n"],
+])("the stale forwarded request %j is sent again", async (commands, reply) => {
+  const { client, overtakeNext } = await startForwarded();
+  overtakeNext();
+  expect((await client.send(commands)).at(-1)).toBe(reply);
+});
+
+it("a stale forwarded write with a number is sent again", async () => {
+  const { client, overtakeNext } = await startForwarded();
+  await client.send([["RINGLET", "RESUME"]]);
+  overtakeNext();
+  expect(await client.send([["RINGLET", "ONCE", 1, "INCR", LOW]])).toEqual([":1\r\n"]);
+});
+
+it("a script that returns the error of a stale command during a split runs once", async () => {
+  const { client, member, changeLog, changeMap, size } = await startForwarded();
+  const { onApplied } = member;
+  member.onApplied = () => {
+    if (size() === 0) return;
+    member.onApplied = onApplied;
+    changeLog();
+    changeMap();
+  };
+  const code = "redis.call('incr', KEYS[1]) return redis.error_reply(ARGV[1])";
+  const replies = await client.send([
+    ["EVAL", code, 1, LOW, SLOTS_MOVED],
+    ["GET", LOW],
+  ]);
+  expect(replies).toEqual([`-${SLOTS_MOVED}\r\n`, "$1\r\n1\r\n"]);
+});
+
 it("a read is checked again after it has waited for the leader", async () => {
   const { client, member, changeLog, changeMap } = await start();
   await client.send([["MSET", HIGH, "old"]]);
