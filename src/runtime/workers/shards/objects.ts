@@ -27,6 +27,8 @@ export class ShardObjects {
       return await callObject(this.#stub(shard), call);
     } catch (error) {
       if (!(error instanceof RingletError) || error.code !== UNCLAIMED) throw error;
+      // Only an error reply begins with its code, so this error is the result of a script.
+      if (error.message.startsWith(UNCLAIMED)) throw error;
     }
     await this.#claim(shard);
     return callObject(this.#stub(shard), call);
