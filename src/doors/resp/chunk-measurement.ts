@@ -3,14 +3,19 @@
 import type { Runtime } from "../../base/runtime.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import { ReplyMeasurement } from "../../server/latency/reply-measurement.ts";
-import { ChunkRequests } from "./chunk-requests.ts";
+import {
+  type ChunkPart,
+  ChunkRequests,
+  MAX_WHOLE_WORD_BYTES,
+  type Span,
+} from "./chunk-requests.ts";
 
-/** At most this much of a chunk is copied while its replies are awaited. */
+/** A chunk of up to this size is copied whole while its replies are awaited. */
 const MAX_COPY_BYTES = 16 * 1024;
-/** The limit for a chunk that starts with EVAL, whose keys follow the source. No run is longer. */
-const MAX_SCRIPT_COPY_BYTES = 64 * 1024;
+/** The limit for the copy of a longer chunk. The margin lets its last request fit the same buffer. */
+const LONG_COPY_BYTES = MAX_COPY_BYTES - MAX_WHOLE_WORD_BYTES;
 const MIN_COPY_BYTES = 256;
-const NO_PARTS: readonly Uint8Array[] = [];
+const NO_PARTS: readonly ChunkPart[] = [];
 
 /** Measurements are reused, so that a chunk allocates nothing. */
 export class ChunkMeasurement extends ReplyMeasurement {
@@ -26,6 +31,8 @@ export class ChunkMeasurement extends ReplyMeasurement {
   hostReplyBytes = 0;
   /** True if replies to other chunks may be released together with this chunk's replies. */
   sharesReplies = false;
+  /** Whether the replies were still awaited at the end of the feed. */
+  hasWaited = false;
   /** The buffer of keepInput(), as a list of one part. */
   readonly #copy = [new Uint8Array(0)];
   readonly #record: (chunk: ChunkMeasurement) => void;
@@ -39,39 +46,56 @@ export class ChunkMeasurement extends ReplyMeasurement {
     this.session = session;
     this.parts = parts;
     this.bytes = bytes;
+    this.hasWaited = false;
     this.ms = this.hostMs = this.replyBytes = this.hostReplyBytes = 0;
     if (this.hostEnds.length !== 0) this.hostEnds.length = 0;
     this.resume();
   }
 
-  /** Copies the start of the input, because the socket's buffer is valid only during the feed. */
+  /** Copies the input for the logs, because the socket's buffer is valid only during the feed. */
   keepInput(): void {
-    const length = this.bytes <= MAX_COPY_BYTES ? this.bytes : this.#bytesToKeep();
-    if (this.#copy[0]!.length < length) {
-      this.#copy[0] = new Uint8Array(Math.max(MIN_COPY_BYTES, 2 ** Math.ceil(Math.log2(length))));
+    const { bytes } = this;
+    const input = this.parts as readonly Uint8Array[];
+    this.hasWaited = true;
+    if (bytes > MAX_COPY_BYTES) {
+      this.#keepSpans(input, new ChunkRequests(input, bytes).spansToLog(LONG_COPY_BYTES));
+      return;
     }
-    for (let index = 0, at = 0; at < length; index++) {
-      const part = this.parts[index]!;
-      this.#copy[0]!.set(at + part.length <= length ? part : part.subarray(0, length - at), at);
+    const copy = this.#reserve(bytes);
+    for (let index = 0, at = 0; at < bytes; index++) {
+      const part = input[index]!;
+      copy.set(at + part.length <= bytes ? part : part.subarray(0, bytes - at), at);
       at += part.length;
     }
     this.parts = this.#copy;
-    this.readableBytes = length;
   }
 
-  /** Returns the length of the copy of a long chunk. */
-  #bytesToKeep(): number {
-    const name = new ChunkRequests(this.parts, MIN_COPY_BYTES).nameOf({
-      start: 0,
-      end: this.bytes,
-    });
-    const hasSource = name === "eval" || name === "eval_ro";
-    return Math.min(this.bytes, hasSource ? MAX_SCRIPT_COPY_BYTES : MAX_COPY_BYTES);
+  /** Replaces the input with copies of its spans, which stay at their offsets. */
+  #keepSpans(input: readonly Uint8Array[], spans: readonly Span[]): void {
+    const copy = this.#reserve(spans.reduce((sum, { start, end }) => sum + end - start, 0));
+    const parts: ChunkPart[] = [];
+    let [index, partStart, at, copied] = [0, 0, 0, 0];
+    for (const { start, end } of spans) {
+      if (start !== at) parts.push({ length: start - at });
+      for (at = start; at < end; ) {
+        while (at >= partStart + input[index]!.length) partStart += input[index++]!.length;
+        const piece = input[index]!.subarray(at - partStart, end - partStart);
+        copy.set(piece, copied);
+        copied += piece.length;
+        at += piece.length;
+      }
+      parts.push(copy.subarray(copied - (end - start), copied));
+    }
+    this.parts = parts;
+    this.readableBytes = at;
   }
 
-  /** Whether the replies were still awaited at the end of the feed. */
-  get hasWaited(): boolean {
-    return this.parts === this.#copy;
+  /** Returns the buffer for the copy, with at least this length. */
+  #reserve(length: number): Uint8Array {
+    if (this.#copy[0]!.length < length) {
+      this.#copy[0] = new Uint8Array(Math.max(MIN_COPY_BYTES, 2 ** Math.ceil(Math.log2(length))));
+    }
+    return this.#copy[0]!;
   }
 
   finish(): void {

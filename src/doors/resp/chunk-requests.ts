@@ -1,5 +1,5 @@
-// Splits input that has already run into its requests, for the statistics of the fast paths. The
-// input is known to be valid, but may be cut off. Values are skipped rather than copied.
+// Splits input that the fast paths have accepted into its requests. The input is known to be valid,
+// but may be cut off, and may lack the ends of long words. Values are skipped rather than copied.
 
 import { latin1 } from "../../base/latin1.ts";
 import {
@@ -17,12 +17,17 @@ export interface Span {
 const [LF, SPACE, STAR, MINUS, ZERO] = [10, 32, 42, 45, 48];
 const CASE_BIT = 32;
 const MAX_CACHED_NAMES = 8;
+/** spansToLog() includes words of up to this size whole, which is cheaper than shortening them. */
+export const MAX_WHOLE_WORD_BYTES = 1024;
+
+/** A part of the input, or only the length of a part that was left out. */
+export type ChunkPart = ArrayLike<number>;
 
 export class ChunkRequests {
-  readonly #parts: readonly Uint8Array[];
+  readonly #parts: readonly ChunkPart[];
   readonly #length: number;
   /** The first part, which is usually the only one, and the number of its bytes to read. */
-  readonly #first: Uint8Array | undefined;
+  readonly #first: ChunkPart | undefined;
   readonly #firstLength: number;
   /** The results of nameOf(). A pipeline repeats a few names, and decoding them is slow. */
   readonly #names: string[] = [];
@@ -33,7 +38,7 @@ export class ChunkRequests {
   #at = 0;
 
   /** Reads the first `length` bytes of `parts`. */
-  constructor(parts: readonly Uint8Array[], length: number) {
+  constructor(parts: readonly ChunkPart[], length: number) {
     this.#parts = parts;
     this.#length = length;
     this.#first = parts[0];
@@ -47,6 +52,36 @@ export class ChunkRequests {
       if (this.#parse(start, [], 0) > 0) requests.push({ start, end: this.#at });
     }
     return requests;
+  }
+
+  /**
+   * Returns the spans of the input that the other methods need, which exclude the ends of long words.
+   * Once the spans have `limitBytes`, they end after the logged words of the current request.
+   */
+  spansToLog(limitBytes: number): Span[] {
+    const spans: Span[] = [];
+    let start = 0;
+    let limit = limitBytes;
+    for (this.#at = 0; this.#at < this.#length && this.#at < limit; ) {
+      const isInline = this.#byte(this.#at) !== STAR;
+      if (isInline) this.#parseInline([], 0);
+      const count = isInline ? 0 : this.#number();
+      for (
+        let index = 0;
+        index < count && (index < MAX_LOGGED_WORDS || this.#at < limit);
+        index++
+      ) {
+        const size = this.#number();
+        if (size > MAX_WHOLE_WORD_BYTES && this.#at + size <= this.#length) {
+          spans.push({ start, end: this.#at + MAX_LOGGED_WORD_BYTES });
+          start = this.#at + size;
+          limit += size - MAX_LOGGED_WORD_BYTES;
+        }
+        this.#at += size + 2;
+      }
+    }
+    spans.push({ start, end: Math.min(this.#at, this.#length) });
+    return spans;
   }
 
   /** Returns the command name of a request in lower case, or with index 1 its subcommand. */

@@ -20,7 +20,7 @@ export class ChunkSampler {
   }
 
   /** Returns the number of chunks that this chunk stands for, or 0 if it is not a sample. */
-  weightOf(input: Uint8Array): number {
+  weightOf(input: ArrayLike<number>): number {
     const group = input.length > 10 ? groupOf(input) : 0;
     const beyond = this.#examined[group]! - EXACT_COMMANDS;
     const chunks = ++this.#skipped[group]!;
@@ -37,5 +37,5 @@ export class ChunkSampler {
 }
 
 /** Hashes the length and the first three letters of the name in "*2\r\n$3\r\nGET". */
-const groupOf = (input: Uint8Array): number =>
+const groupOf = (input: ArrayLike<number>): number =>
   (input[5]! * 97 + input[8]! * 43 + input[9]! * 11 + input[10]!) & (GROUPS - 1);

@@ -3,6 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
+import { ChunkMeasurement } from "../../../src/doors/resp/chunk-measurement.ts";
 import { ChunkRequests } from "../../../src/doors/resp/chunk-requests.ts";
 import { type Grant, readGrant } from "../../../src/engine/permissions/grant.ts";
 import type { ClientHandle } from "../../../src/server/clients.ts";
@@ -204,6 +205,31 @@ it("reads requests that are split or cut at any byte", () => {
     expect(read([parts[0]!], at).length).toBeLessThanOrEqual(3);
   }
   expect(read([bytes], 20)).toEqual([["SET", "k", "... (1 more arguments)"]]);
+});
+
+it("shows the requests of a long chunk from a bounded copy, however the chunk is split", () => {
+  const [big, short] = ["b".repeat(30_000), "s".repeat(1000)];
+  const commands = [
+    ["MSET", "a", big, "b", big],
+    ["RPUSH", "l", ...Array(100).fill(short)],
+    ["GET", "a"],
+  ];
+  const bytes = fromLatin1(`get k\r\n${commands.map(encodeRequest).join("")}`);
+  const read = (input: ChunkRequests) => input.list().map((request) => input.wordsOf(request));
+  const expected = read(new ChunkRequests([bytes], bytes.length)).slice(0, 3);
+  const chunk = new ChunkMeasurement({ monotonic: () => 0 }, () => {});
+  for (const size of [7, 4096, bytes.length]) {
+    const input = bytes.slice();
+    const parts = Array.from({ length: Math.ceil(input.length / size) }, (_, at) =>
+      input.subarray(at * size, (at + 1) * size),
+    );
+    chunk.begin(undefined as never, parts, input.length);
+    chunk.keepInput();
+    input.fill(0);
+    expect(read(new ChunkRequests(chunk.parts, chunk.readableBytes))).toEqual(expected);
+    const copied = chunk.parts.filter((part) => part instanceof Uint8Array);
+    expect(copied.reduce((sum, { length }) => sum + length, 0)).toBeLessThan(32 * 1024);
+  }
 });
 
 describe("the latency statistics", () => {

@@ -25,6 +25,26 @@ it("logs the keys of a script with a long source", async () => {
   expect(entries.map((entry) => entry[3]!.slice(2))).toEqual([["1", "k", "argument"]]);
 });
 
+it("logs the arguments of a large command at any position of a pipeline", async () => {
+  const { ask, replicasOf } = await startRing({ latencyMs: () => 8 });
+  const member = replicasOf("k")[1]!;
+  const long = (bytes: number) => "return 1".padEnd(bytes);
+  const shown = (bytes: number) => `${long(128)}... (${bytes - 128} more bytes)`;
+  const [get, set] = [
+    ["GET", "k"],
+    ["SET", "k", long(17_000)],
+  ];
+  await ask(member, get, get, ["EVAL", long(20_000), "1", "k", "argument"]);
+  await ask(member, set, set, ["EVAL", long(20_000), "1", "k", long(2000), "last"]);
+  await ask(member, ["SET", "k", long(100_000), "EX", "100"]);
+  const [entries] = (await ask(member, ["SLOWLOG", "GET"])) as unknown as [unknown[][]];
+  expect(entries.map((entry) => entry[3]).reverse()).toEqual([
+    ["EVAL", shown(20_000), "1", "k", "argument", "... (pipeline of 1 eval, 2 get)"],
+    ["EVAL", shown(20_000), "1", "k", shown(2000), "last", "... (pipeline of 1 eval, 2 set)"],
+    ["SET", "k", shown(100_000), "EX", "100"],
+  ]);
+});
+
 it("logs a transaction as EXEC, whether it arrives whole or in pieces", async () => {
   const { ask, connect, finish, replicasOf } = await startRing({ latencyMs: () => 8 });
   const member = replicasOf("k")[1]!;
