@@ -80,16 +80,17 @@ export function withoutState(frame: Uint8Array, now: number): Uint8Array {
   const { type, flags, database } = frameHead(frame);
   if (type !== FRAME.write || (flags & FRAME_FLAG.object) === 0) return frame;
   const valueAt = FRAME_BYTES.key + u32At(frame, WRITE.keyLengthAt);
+  const isCounter = frame[valueAt] === COUNTER.kind;
+  const length = isCounter ? u32At(frame, valueAt + COUNTER.valueLengthAt) : 0;
   if ((flags & FRAME_FLAG.tombstone) !== 0) {
-    // A collection keeps its expiry when it loses its last element, before or after that time.
+    // A collection keeps its expiry when it loses its last element, before or after that time. A
+    // counter keeps its value only when it expires, and its stamp may be ahead of the clock.
     const expiry = u48At(frame, WRITE.expiryAt);
-    const hasExpired = expiry <= now && expiry >= stampTimeOf(frame);
+    const hasExpired = expiry <= now && (length !== 0 || expiry >= stampTimeOf(frame));
     const head = shortened(frame, valueAt);
     return hasExpired ? head : head.fill(0, WRITE.expiryAt, WRITE.keyLengthAt);
   }
-  if (frame[valueAt] !== COUNTER.kind) return shortened(frame, valueAt);
-  const length = u32At(frame, valueAt + COUNTER.valueLengthAt);
-  if (length > MAX_VALUE_BYTES) return shortened(frame, valueAt);
+  if (!isCounter || length > MAX_VALUE_BYTES) return shortened(frame, valueAt);
   const plain = shortened(frame, valueAt + length);
   plain[WRITE.flagsAt] = database;
   for (let i = 0; i < length; i++) plain[valueAt + i] = frame[valueAt + COUNTER.valueAt + i]!;

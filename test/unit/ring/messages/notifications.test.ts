@@ -91,6 +91,24 @@ describe.each([
   });
 });
 
+it("a key is reported as expired if the stamps are ahead of the clock by more than its TTL", async () => {
+  const ring = await SimulatedRing.start(THREE, { ...QUORUM, keyspaceEvents: "Kx" });
+  const expectEvents = await subscribeEverywhere(ring);
+  const [executor] = ring.executorFirst("k");
+  const writer = await ring.connect(executor);
+  for (const write of ["SET k v", "INCR k", "HSET k f v"]) {
+    // Stamps stay ahead after a clock steps back, as they do after a restart or a change of executor.
+    executor.jumpClock(900);
+    await writer.run(write);
+    executor.jumpClock(-900);
+    await writer.run("PEXPIRE k 100");
+    await expectEvents(["expired k"], 2000);
+    await writer.run(write, "PEXPIRE k 100");
+    await writer.run("DEL k");
+    await expectEvents([], 2000);
+  }
+});
+
 it("a member's local notification setting is cleared by CONFIG SET or when the member crashes", async () => {
   const ring = await SimulatedRing.start();
   const [first, second, third] = ring.executorFirst("k");
