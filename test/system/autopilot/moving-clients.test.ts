@@ -8,12 +8,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis as Upstash } from "@upstash/redis";
 import { Redis, type RedisOptions } from "ioredis";
 import { createClient } from "redis";
-import { expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters.ts";
 import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
 import { expectRedisFields } from "../../redis-info.ts";
 import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
+import { until } from "../until.ts";
 
 const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = await import(
   join(import.meta.dirname, "../../../dist/lib/node.js")
@@ -132,47 +133,96 @@ it.for<[string, () => Promise<JoinClusterOptions[]>]>([
   expect(troubles).toEqual([]);
 });
 
-it("the processes of a standby follow the Raft leader, but not while a cursor is open", async () => {
-  const discover = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
-  const optionsOf = (i: number): JoinClusterOptions => ({
-    ...ELECTION,
-    discover,
-    dynListen: discover[i]!,
-    secret,
-    strict: "all",
-    bootstrap: i === 0 && { claim: () => true },
-  });
-  const owners = await Promise.all([0, 1, 2].map((i) => start(optionsOf(i))));
-  const status = ["RINGLET", "GROUP", "STATUS", "strict"];
-  const statusAt = async (node: (typeof owners)[0]) =>
-    (await node.execute(status, { as: "text" })) as string[];
+describe("the processes of a standby", () => {
+  type Instance = Awaited<ReturnType<typeof joinCluster>>;
+  const owners: Instance[] = [];
+  const standbys: Instance[] = [];
+  let data: string;
+  const statusAt = async (node: Instance) =>
+    (await node.execute(["RINGLET", "GROUP", "STATUS", "strict"], { as: "text" })) as string[];
   const voters = async () => (await statusAt(owners[0]!)).filter((line) => /: votes/.test(line));
-  await expect.poll(voters).toHaveLength(3);
-  const shared = { ...optionsOf(3), data: newFolder() };
-  const standbys = [await start(shared), await start(shared)];
-  for (const standby of standbys) await standby.ready();
   // Only the leader knows the lag of the members.
   const atLeader = () =>
     Promise.all(standbys.map(async (node) => (await statusAt(node)).join().includes(", lag")));
-  await expect.poll(atLeader).toEqual([true, true]);
 
-  const standby = standbys[1]!;
-  const client = new Redis(ioredisOptions(standby) as object);
-  onTestFinished(() => client.disconnect());
-  await client.call("FT.CREATE", "index", "SCHEMA", "n", "NUMERIC");
-  for (const n of [1, 2, 3]) await client.hset(`key:${n}`, "n", n);
-  const aggregate = ["index", "*", "LOAD", 1, "@n", "WITHCURSOR", "COUNT", 1];
-  const [, cursor] = (await client.call("FT.AGGREGATE", ...aggregate)) as [unknown, number];
-  const [leader] = await statusAt(standby);
-  const names = (await voters()).map((line) => line.replace(/: votes.*/, ""));
-  const next = names.find((name) => leader !== `leader: ${name}`)!;
-  await standby.execute(["RINGLET", "GROUP", "LEAD", next, "strict"]);
-  // Longer than a standby waits before it follows a new leader.
-  await sleep(2500);
-  await client.call("FT.CURSOR", "READ", "index", cursor);
-  await client.call("FT.CURSOR", "DEL", "index", cursor);
-  await expect.poll(atLeader).toEqual([true, true]);
-  expect(await client.hget("key:1", "n")).toBe("1");
+  /** Transfers the leadership, and waits for longer than a standby does before it follows. */
+  async function electAnother() {
+    const [leader] = await statusAt(standbys[0]!);
+    const names = (await voters()).map((line) => line.replace(/: votes.*/, ""));
+    const next = names.find((name) => leader !== `leader: ${name}`)!;
+    await standbys[1]!.execute(["RINGLET", "GROUP", "LEAD", next, "strict"]);
+    await sleep(2500);
+  }
+
+  beforeAll(async () => {
+    data = mkdtempSync(join(tmpdir(), "ringlet-"));
+    const discover = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+    const optionsOf = (i: number): JoinClusterOptions => ({
+      ...ELECTION,
+      discover,
+      dynListen: discover[i]!,
+      secret,
+      strict: "all",
+      bootstrap: i === 0 && { claim: () => true },
+    });
+    owners.push(...(await Promise.all([0, 1, 2].map((i) => joinCluster(optionsOf(i))))));
+    await until(async () => (await voters()).length === 3);
+    const shared = { ...optionsOf(3), data, listen: "127.0.0.1:0" };
+    standbys.push(await joinCluster(shared), await joinCluster(shared));
+    for (const standby of standbys) await standby.ready();
+  });
+
+  afterAll(async () => {
+    for (const instance of [...owners, ...standbys].reverse()) {
+      await instance.close({ timeoutMs: 0 }).catch(() => {});
+    }
+    rmSync(data, { recursive: true, force: true });
+  });
+
+  it("follow the Raft leader, but not while a cursor is open", async () => {
+    await expect.poll(atLeader).toEqual([true, true]);
+    const client = new Redis(ioredisOptions(standbys[1]!) as object);
+    onTestFinished(() => client.disconnect());
+    await client.call("FT.CREATE", "index", "SCHEMA", "n", "NUMERIC");
+    for (const n of [1, 2, 3]) await client.hset(`key:${n}`, "n", n);
+    const aggregate = ["index", "*", "LOAD", 1, "@n", "WITHCURSOR", "COUNT", 1];
+    const [, cursor] = (await client.call("FT.AGGREGATE", ...aggregate)) as [unknown, number];
+    await electAnother();
+    await client.call("FT.CURSOR", "READ", "index", cursor);
+    await client.call("FT.CURSOR", "DEL", "index", cursor);
+    await expect.poll(atLeader).toEqual([true, true]);
+    expect(await client.hget("key:1", "n")).toBe("1");
+  });
+
+  it("deliver the invalidations of CLIENT TRACKING REDIRECT across an election", async () => {
+    await expect.poll(atLeader).toEqual([true, true]);
+    const clients: Redis[] = [];
+    const connect = (standby: Instance) => {
+      const client = new Redis({ ...standby.address, protocol: 2, retryStrategy: () => null });
+      clients.push(client);
+      onTestFinished(() => client.disconnect());
+      return client;
+    };
+    const track = async (standby: Instance, key: string) => {
+      const client = connect(standby);
+      expect(await client.client("TRACKING", "ON", "REDIRECT", id)).toBe("OK");
+      expect(await client.get(key)).toBe(null);
+    };
+    const subscriber = connect(standbys[1]!);
+    const id = await subscriber.client("ID");
+    const invalidated: string[] = [];
+    subscriber.on("messageBuffer", (_, keys) => invalidated.push(String(keys)));
+    await subscriber.subscribe("__redis__:invalidate");
+    await track(standbys[1]!, "before");
+
+    await electAnother();
+    await track(standbys[0]!, "after");
+    for (const key of ["before", "after"]) await owners[0]!.set(key, "new");
+    await expect.poll(() => invalidated.toSorted()).toEqual(["after", "before"]);
+
+    for (const client of clients) client.disconnect();
+    await expect.poll(atLeader).toEqual([true, true]);
+  });
 });
 
 it("says what it is waiting for while discovery fails", async () => {
