@@ -53,7 +53,8 @@ export interface ApplicationTime extends Pick<Runtime, "after" | "every"> {
   readonly fakeNow: () => number | undefined;
   /** Like fakeNow(), from the origin of Runtime.monotonic(). */
   readonly fakeMonotonic: () => number | undefined;
-  readonly members: MemberTime;
+  /** Omitted by a runtime that cannot run cluster members. */
+  readonly members?: MemberTime;
 }
 
 /** Converts the reading of a real clock to the time that the application expects. */

@@ -2,6 +2,8 @@
  * Manages the connections of an edge node. All of them go to the same member while it is reachable,
  * and they are health-checked together.
  */
+
+import { realNowOf } from "../base/application-time.ts";
 import type { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { FreshConnection, NodeConnection } from "../client/pipelined-client.ts";
@@ -10,7 +12,10 @@ import type { ByteStream } from "../transport/stream.ts";
 import { ResumedConnection } from "./resumed-connection.ts";
 
 export interface EdgeConnectionsParts {
-  readonly runtime: Pick<Runtime, "now" | "monotonic" | "randomBytes" | "after" | "every">;
+  readonly runtime: Pick<
+    Runtime,
+    "now" | "monotonic" | "randomBytes" | "after" | "every" | "application"
+  >;
   readonly codec: ClientCodec;
   /** The addresses of members. There is at least one. */
   readonly addresses: readonly string[];
@@ -52,7 +57,7 @@ export class EdgeConnections {
 
   constructor(parts: EdgeConnectionsParts) {
     this.#parts = parts;
-    this.#lookedAt = parts.runtime.now();
+    this.#lookedAt = realNowOf(parts.runtime);
     this.#pingedAt = this.#lookedAt;
     this.#timer = parts.runtime.every(LOOK_MS, () => this.#look());
     this.#endWaking = parts.onWake(() => this.#probe());
@@ -115,14 +120,14 @@ export class EdgeConnections {
   }
 
   #look(): void {
-    const now = this.#parts.runtime.now();
+    const now = realNowOf(this.#parts.runtime);
     const hasSlept = now - this.#lookedAt > LOOK_MS + LATE_MS;
     this.#lookedAt = now;
     if (hasSlept || now - this.#pingedAt >= PING_MS) this.#probe();
   }
 
   #probe(): void {
-    this.#pingedAt = this.#parts.runtime.now();
+    this.#pingedAt = realNowOf(this.#parts.runtime);
     for (const connection of this.#open) connection.probe();
   }
 }

@@ -31,6 +31,8 @@ export class EdgeRequest {
   readonly confirmations: Waiter["confirmations"];
   /** When to stop waiting for a connection, in ms of Runtime.monotonic(). May be Infinity. */
   readonly deadline: number;
+  /** The same limit on the fake clock of a test. Infinity if the call was made in real time. */
+  readonly fakeDeadline: number;
   /** True if the command has been sent at least once, so a write may have been applied. */
   wasSent = false;
   /** The sequence number by which the member deduplicates a write. */
@@ -42,6 +44,7 @@ export class EdgeRequest {
     encoded: readonly Uint8Array[],
     waiter: Waiter,
     deadline: number,
+    fakeDeadline: number,
   ) {
     const name = String(command[0]).toLowerCase();
     this.encoded = encoded;
@@ -55,6 +58,7 @@ export class EdgeRequest {
     // Subscriptions end with their connection.
     if (waiter.confirmations !== undefined) this.kind = "connection";
     this.deadline = deadline;
+    this.fakeDeadline = fakeDeadline;
   }
 }
 

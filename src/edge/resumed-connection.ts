@@ -25,7 +25,7 @@ import { MAX_SERIES_WRITES } from "./protocol.ts";
 import { EdgeRequest } from "./requests.ts";
 
 export interface ResumedConnectionParts {
-  readonly runtime: Pick<Runtime, "monotonic" | "randomBytes" | "after">;
+  readonly runtime: Pick<Runtime, "monotonic" | "randomBytes" | "after" | "application">;
   readonly codec: ClientCodec;
   /** Opens a stream to a member, or rejects with a RingletError. */
   readonly dial: () => Promise<ByteStream>;
@@ -133,8 +133,10 @@ export class ResumedConnection implements NodeConnection {
       return;
     }
     const waitLimitMs = hasTimeout ? Number.POSITIVE_INFINITY : OFFLINE_TIMEOUT_MS;
-    const deadline = this.#parts.runtime.monotonic() + waitLimitMs;
-    const request = new EdgeRequest(command, written, waiter, deadline);
+    const { runtime } = this.#parts;
+    const deadline = runtime.monotonic() + waitLimitMs;
+    const fakeDeadline = (runtime.application?.fakeNow() ?? Number.POSITIVE_INFINITY) + waitLimitMs;
+    const request = new EdgeRequest(command, written, waiter, deadline, fakeDeadline);
     const bytes = this.#waitingBytes + request.bytes;
     const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
     if (isFull && this.#waiting.size !== 0) {
@@ -346,8 +348,10 @@ export class ResumedConnection implements NodeConnection {
     this.#onlineSince = undefined;
     this.#endPing();
     this.#numbered.clear();
+    const fakeNow = runtime.application?.fakeNow() ?? Number.NEGATIVE_INFINITY;
     for (const request of [...this.#waiting]) {
-      if (isPermanent(error) || cannotWait(request, now)) this.#give(request, error);
+      const isLate = now > request.deadline || fakeNow > request.fakeDeadline;
+      if (isPermanent(error) || isLate || cannotRetry(request)) this.#give(request, error);
     }
     // A caller whose request has just failed may have closed the connection.
     if (this.#isClosed) return;
@@ -379,9 +383,9 @@ export class ResumedConnection implements NodeConnection {
   }
 }
 
-/** Returns true if a request cannot be retried on a new stream, or has waited too long for one. */
-function cannotWait({ kind, wasSent, number, deadline }: EdgeRequest, now: number): boolean {
-  if (kind === "connection" || now > deadline) return true;
+/** Returns true if a request cannot be retried on a new stream. */
+function cannotRetry({ kind, wasSent, number }: EdgeRequest): boolean {
+  if (kind === "connection") return true;
   return kind !== "read" && wasSent && number === undefined;
 }
 

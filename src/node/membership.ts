@@ -114,7 +114,7 @@ export class Membership {
       () => runtime.now(),
       () => runtime.monotonic(),
       MAX_CLOCK_STEP_MS,
-      application?.members.join(),
+      application?.members?.join(),
     );
     this.runtime = withClock(runtime, this.#clock);
     this.#placement = buildPlacement(topologyOf(parts), codec.hashKey);
@@ -123,7 +123,7 @@ export class Membership {
 
   /** Records whether this member is running, and therefore relies on the shared fake time. */
   setRunning(isRunning: boolean): void {
-    const running = this.runtime.application?.members.running;
+    const running = this.runtime.application?.members?.running;
     if (isRunning) running?.add(this);
     else running?.delete(this);
   }

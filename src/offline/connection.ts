@@ -2,6 +2,8 @@
  * The connection of the leading tab. It logs in, runs a Session, detects a dead peer, and reconnects
  * with backoff and with a new ticket.
  */
+
+import { realNowOf } from "../base/application-time.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { CommandArgument } from "../client/pipelined-client.ts";
@@ -67,7 +69,7 @@ export class Connection {
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
-    this.#clockOrigin = parts.runtime.now() - parts.runtime.monotonic();
+    this.#clockOrigin = realNowOf(parts.runtime) - parts.runtime.monotonic();
     this.#checks = parts.runtime.every(CHECK_MS, () => this.#check());
     this.#connect();
   }
@@ -107,7 +109,7 @@ export class Connection {
   #check(): void {
     const { runtime } = this.#parts;
     const monotonic = runtime.monotonic();
-    const origin = runtime.now() - monotonic;
+    const origin = realNowOf(runtime) - monotonic;
     // The monotonic clock may also have stood still while the computer was asleep.
     const wasSet = Math.abs(origin - this.#clockOrigin) > CLOCK_STEP_MS;
     this.#clockOrigin = origin;

@@ -155,7 +155,7 @@ class Page {
         subject === scope.subject || this.#closing ? undefined : ledger.identify(subject),
       )
       .catch((error) => this.#failIfFatal(error));
-    this.#expiry = runtime.every(EXPIRE_MS, () => {
+    this.#expiry = (runtime.application ?? runtime).every(EXPIRE_MS, () => {
       view.expire();
       this.#report();
     });

@@ -10,7 +10,10 @@ import type { ByteStream } from "../transport/stream.ts";
 
 /** Everything that one tab needs. Tabs with the same `name` share the store, lock and channel. */
 export interface PagePlatform {
-  readonly runtime: Pick<Runtime, "now" | "monotonic" | "randomBytes" | "after" | "every">;
+  readonly runtime: Pick<
+    Runtime,
+    "now" | "monotonic" | "randomBytes" | "after" | "every" | "application"
+  >;
   readonly codec: ClientCodec;
   /** A new instance of types.wasm. */
   readonly kernel: KernelExports;

@@ -123,6 +123,7 @@ describe("an edge node", () => {
         dial: (url) => dialWebSocket(url, webSocketClass),
         runtime: {
           ...webRuntime,
+          application: undefined,
           now: () => webRuntime.now() + slept,
           after: (ms, task) => webRuntime.after(quick(ms), task),
           every: (ms, task) => webRuntime.every(quick(ms), task),

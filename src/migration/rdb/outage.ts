@@ -1,5 +1,6 @@
 // Waits while a cluster is briefly unavailable, as it is during a leader election.
 
+import { performance } from "../../runtime/web/real-time.ts";
 import { sleep } from "../../runtime/web/turns.ts";
 import type { Progress } from "../progress.ts";
 

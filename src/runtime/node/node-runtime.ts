@@ -2,8 +2,9 @@
 import { randomFillSync } from "node:crypto";
 import { memberTime } from "../../base/application-time.ts";
 import { afterAnyTime } from "../../base/long-timer.ts";
-import type { ApplicationTime, Runtime, Timer } from "../../base/runtime.ts";
+import type { Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
+import { applicationTime, fakeNow, timerOf } from "./fake-timers.ts";
 import * as real from "./real-time.ts";
 
 /** V8's heap limit includes the young generation, which cannot hold lasting data. */
@@ -11,27 +12,6 @@ const MAX_YOUNG_BYTES = 192 * 1024 * 1024;
 const MAX_YOUNG_SHARE = 0.25;
 
 const WATCH_CLOCK_MS = 1000;
-/** The wall clock time at which monotonic() was 0. It is whole, so that fake durations are exact. */
-const ORIGIN_MS = Math.floor(real.performance.timeOrigin);
-
-const fakeNow = (): number | undefined => (real.isDateFake() ? Date.now() : undefined);
-
-/** Reads the globals at each use, because fake timers replace them. */
-const application: ApplicationTime = {
-  after: (delayMs, task) => afterAnyTime(startGlobal, delayMs, task),
-  every(periodMs, task) {
-    const clear = globalThis.clearInterval;
-    return timer(globalThis.setInterval(task, periodMs), (handle) => {
-      clear(handle);
-      // The mock timers of Node.js 20 restart an interval that is cleared by its own task.
-      if (typeof handle === "object") Reflect.set(handle, "interval", undefined);
-    });
-  },
-  realNow: real.realNow,
-  fakeNow,
-  fakeMonotonic: () => (real.isDateFake() ? Date.now() - ORIGIN_MS : undefined),
-  members: memberTime(fakeNow),
-};
 
 export const nodeRuntime: Runtime = {
   now: () => Date.now(),
@@ -46,7 +26,7 @@ export const nodeRuntime: Runtime = {
     afterTurn(task);
   },
   watchClock: (task) => every(WATCH_CLOCK_MS, task),
-  application,
+  application: { ...applicationTime(real.performance), members: memberTime(fakeNow) },
   heap() {
     // Bun does not run on V8, and only imitates these statistics.
     if ("bun" in process.versions) return undefined;
@@ -60,15 +40,8 @@ export const nodeRuntime: Runtime = {
 };
 
 function every(periodMs: number, task: () => void): Timer {
-  return timer(real.setInterval(task, periodMs), real.clearInterval);
+  return timerOf(real.setInterval(task, periodMs), real.clearInterval);
 }
 
 const start = (delayMs: number, task: () => void): Timer =>
-  timer(real.setTimeout(task, delayMs), real.clearTimeout);
-
-const startGlobal = (delayMs: number, task: () => void): Timer =>
-  timer(globalThis.setTimeout(task, delayMs), globalThis.clearTimeout);
-
-function timer<Handle>(handle: Handle, clear: (handle: Handle) => void): Timer {
-  return { cancel: () => clear(handle) };
-}
+  timerOf(real.setTimeout(task, delayMs), real.clearTimeout);

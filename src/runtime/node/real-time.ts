@@ -5,7 +5,9 @@
 import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
 import { scheduler } from "node:timers/promises";
+import type { Timer } from "../../base/runtime.ts";
 import { afterTurn, isFake } from "./after-turn.ts";
+import { realTimeOf, schedulerTimer, type WaitOptions, waitWith } from "./fake-timers.ts";
 
 /** Fake timers replace the global, but leave this object unchanged. */
 export { performance };
@@ -22,33 +24,19 @@ interface RealTimers {
   clearInterval(timer: RealTimer | undefined): void;
 }
 
-interface WaitOptions {
-  readonly signal?: AbortSignal | undefined;
-  readonly ref?: boolean;
-}
-
 export const { setTimeout, setInterval, clearTimeout, clearInterval } = realTimers();
 
 /** Like setTimeout() of node:timers/promises. */
 export async function sleep<T = void>(ms: number, value?: T, options?: WaitOptions): Promise<T> {
-  // The mock timers of node:test hide this method with a property of the instance.
-  const { wait = scheduler.wait } = Object.getPrototypeOf(scheduler);
-  await wait.call(scheduler, ms, options);
+  await waitWith(scheduler, ms, options);
   return value as T;
 }
 
 /** Resolves after the event loop has polled all sockets. */
 export const nextTurn = (): Promise<void> => new Promise((resolve) => afterTurn(resolve));
 
-/** Recognizes the Date of Vitest, Jest and Sinon, of node:test, and of vi.setSystemTime() alone. */
-const looksFake = (): boolean => "clock" in Date || "isMock" in Date || Date.name === "MockDate";
-const realDate = looksFake() ? undefined : Date;
-
-export const isDateFake = (): boolean => Date !== realDate && looksFake();
-
 /** Returns the real time in ms since the Unix epoch. */
-export const realNow = (): number =>
-  isDateFake() ? Math.floor(performance.timeOrigin + performance.now()) : Date.now();
+export const realNow = (): number => realTimeOf(performance);
 
 /** Returns the functions of node:timers, or substitutes if these are already fake. */
 function realTimers(): RealTimers {
@@ -63,37 +51,23 @@ function realTimers(): RealTimers {
   };
 }
 
-/** A timer that is built on sleep(). */
+/** A timer that is built on the scheduler. */
 class SleepTimer implements RealTimer {
-  readonly #task: () => void;
-  readonly #delayMs: number;
-  readonly #repeats: boolean;
-  #aborter = new AbortController();
+  readonly #start: (ref: boolean) => Timer;
+  #timer: Timer;
 
   constructor(task: () => void, delayMs: number, repeats: boolean) {
-    this.#task = task;
-    this.#delayMs = delayMs;
-    this.#repeats = repeats;
-    this.#start({ signal: this.#aborter.signal });
+    this.#start = (ref) => schedulerTimer(scheduler, delayMs, task, repeats, ref);
+    this.#timer = this.#start(true);
   }
 
   unref(): this {
     this.cancel();
-    this.#aborter = new AbortController();
-    this.#start({ signal: this.#aborter.signal, ref: false });
+    this.#timer = this.#start(false);
     return this;
   }
 
   cancel(): void {
-    this.#aborter.abort();
-  }
-
-  #start(options: WaitOptions): void {
-    const fire = () => {
-      if (options.signal!.aborted) return;
-      if (this.#repeats) this.#start(options);
-      this.#task();
-    };
-    sleep(this.#delayMs, undefined, options).then(fire, () => {});
+    this.#timer.cancel();
   }
 }

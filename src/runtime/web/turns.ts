@@ -1,5 +1,6 @@
 /** Schedules work for a later turn of the event loop, on any runtime. */
 import { afterTurn } from "../node/after-turn.ts";
+import { realTimer } from "./real-time.ts";
 
 /**
  * Returns an implementation of Runtime.nextTurn(). It uses no timers, which browsers delay in a
@@ -21,6 +22,6 @@ export function turnScheduler(): (task: () => void) => void {
 /** Resolves in a later turn of the event loop. */
 export const laterTurn = (): Promise<void> => new Promise((resolve) => turnScheduler()(resolve));
 
-/** Resolves after `delayMs`. */
+/** Resolves after `delayMs` of real time. */
 export const sleep = (delayMs: number): Promise<void> =>
-  new Promise((resolve) => setTimeout(resolve, delayMs));
+  new Promise((resolve) => realTimer(delayMs, resolve));

@@ -6,6 +6,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { TEXT_PING, TEXT_PONG } from "../../transport/text-ping.ts";
 import { type MessageSocket, WebSocketStream } from "../../transport/web-socket-stream.ts";
+import { realTimer } from "./real-time.ts";
 
 /** The interval for polling `bufferedAmount`, in ms. WebSockets have no drain event. */
 const LOOK_MS = 20;
@@ -72,18 +73,18 @@ export function dialWebSocket(
       socket.send(TEXT_PING);
       return true;
     };
-    const timer = setTimeout(() => {
+    const timer = realTimer(DIAL_TIMEOUT_MS, () => {
       reject(new RingletError("DIAL_TIMEOUT", `${url} does not answer`));
       socket.close();
-    }, DIAL_TIMEOUT_MS);
+    });
     socket.addEventListener("open", () => {
-      clearTimeout(timer);
+      timer.cancel();
       // Ask whether the node accepts text pings.
       socket.send(new Uint8Array(0));
       resolve(stream);
     });
     socket.addEventListener("close", (event) => {
-      clearTimeout(timer);
+      timer.cancel();
       reject(closeError(url, event));
     });
   });
@@ -131,7 +132,7 @@ function messageSocket(socket: WebSocketLike): MessageSocket {
   let waiting: (() => void) | undefined;
   const look = () => {
     if (bufferedBytes() !== 0 && socket.readyState === socket.OPEN) {
-      setTimeout(look, LOOK_MS);
+      realTimer(LOOK_MS, look);
       return;
     }
     const sent = waiting;
@@ -145,7 +146,7 @@ function messageSocket(socket: WebSocketLike): MessageSocket {
     send: (message, sent) => {
       socket.send(message);
       if (bufferedBytes() === 0) return;
-      if (waiting === undefined) setTimeout(look, LOOK_MS);
+      if (waiting === undefined) realTimer(LOOK_MS, look);
       waiting = sent;
     },
     pause: () => {},

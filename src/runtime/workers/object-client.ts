@@ -1,10 +1,12 @@
 /** Implements objectClient(), which calls a node in a Durable Object from a Worker. */
 import { RingletError } from "../../base/errors.ts";
+import type { Timer } from "../../base/runtime.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import { readSignal } from "../../client/call-options.ts";
 import { badArgument } from "../../client/not-sent.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
 import { wayOf } from "../../client/shared-commands.ts";
+import { realTimer } from "../web/real-time.ts";
 import type { NodeObject } from "./object-api.ts";
 import {
   type CallOutcome,
@@ -129,16 +131,16 @@ function sendCancellable(
     abandon = resolve;
   });
   return new Promise((resolve, reject) => {
-    let timer: ReturnType<typeof setTimeout> | undefined;
+    let timer: Timer | undefined;
     const abort = () => {
       abandon();
-      timer = setTimeout(() => reject(aborted(signal!)), CONFIRM_MS);
+      timer = realTimer(CONFIRM_MS, () => reject(aborted(signal!)));
     };
     signal?.addEventListener("abort", abort);
     send(stub, { ...call, whenAbandoned: () => abandoned })
       .finally(() => {
         signal?.removeEventListener("abort", abort);
-        if (timer !== undefined) clearTimeout(timer);
+        timer?.cancel();
         abandon();
       })
       .then(resolve, reject);

@@ -1,5 +1,6 @@
 /** Assembles and starts the node of a Durable Object, with its data in the object's storage. */
 
+import { memberTime } from "../../base/application-time.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
@@ -24,6 +25,8 @@ import { sourceOfLines } from "../../server/users/acl-file.ts";
 import { usersOf } from "../../server/users/users.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ByteStream } from "../../transport/stream.ts";
+import { fakeNow } from "../node/fake-timers.ts";
+import { unfaked } from "../web/real-time.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { adviseInObject } from "./advice.ts";
 import { loadClientCodec } from "./client-codec.ts";
@@ -103,14 +106,15 @@ export async function start(
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.name, log);
   const persistence = new SqlPersistence(storage);
+  const runtime = objectRuntime();
   const wake =
     member === undefined
-      ? await prepareWake(waking, { runtime: RUNTIME, persistence, settings, tickets, log })
+      ? await prepareWake(waking, { runtime, persistence, settings, tickets, log })
       : undefined;
-  const share = ISOLATE.join(isolateMemoryBytes, () => RUNTIME.monotonic(), id.toString());
+  const share = ISOLATE.join(isolateMemoryBytes, webRuntime.monotonic, id.toString());
   const make = () =>
     new RingletNode({
-      runtime: wake?.runtime ?? RUNTIME,
+      runtime: wake?.runtime ?? runtime,
       kernel: instantiate<KernelExports>(kernel),
       log,
       share,
@@ -178,15 +182,20 @@ async function ticketsOf(
   return tickets;
 }
 
-const RUNTIME: Runtime = {
+/**
+ * Returns the runtime of one object. Objects do not share their MemberTime, which would retain the
+ * members that the platform has dropped without closing them.
+ */
+const objectRuntime = (): Runtime => ({
   ...webRuntime,
-  endOfTurn: (task) => {
-    setImmediate(task);
-  },
-  nextTurn: (task) => {
-    setImmediate(task);
-  },
-};
+  application: { ...webRuntime.application, members: memberTime(fakeNow) },
+  endOfTurn: afterTurn,
+  nextTurn: afterTurn,
+});
+
+function afterTurn(task: () => void): void {
+  unfaked("setImmediate")(task);
+}
 
 /** A placeholder listener, because a Durable Object has no listen address. */
 const NOWHERE = { host: "", port: 0, close: async () => {} };

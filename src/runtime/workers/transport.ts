@@ -7,6 +7,7 @@ import { formatHostPort } from "../../base/host-port.ts";
 import { dialByPort } from "../../transport/https-port.ts";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../transport/transport.ts";
+import { realTimer } from "../web/real-time.ts";
 import type { WorkerResponse } from "./platform.ts";
 import { opened } from "./socket.ts";
 
@@ -18,7 +19,7 @@ export class WorkerTransport implements Transport {
   async dial(address: PeerAddress, timeoutMs: number): Promise<ByteStream> {
     const at = formatHostPort(address);
     const given = new AbortController();
-    const timer = setTimeout(() => given.abort(), timeoutMs);
+    const timer = realTimer(timeoutMs, () => given.abort());
     try {
       return await dialByPort(address.port, async (isTls) => {
         const { status, webSocket } = (await fetch(`${isTls ? "https" : "http"}://${at}/`, {
@@ -36,7 +37,7 @@ export class WorkerTransport implements Transport {
         ? new RingletError("DIAL_TIMEOUT", `${at} does not answer`, { cause })
         : new RingletError("DIAL_FAILED", `cannot connect to ${at}: ${cause}`, { cause });
     } finally {
-      clearTimeout(timer);
+      timer.cancel();
     }
   }
 

@@ -9,7 +9,9 @@ it("ready() warns about a second reason for waiting only if that reason also per
   const warnings: string[] = [];
   const never = new Promise(() => {});
   const log = { warn: (text: string) => warnings.push(text) };
-  const node = { traps: { onTrap() {} }, log, runtime: webRuntime };
+  const { after, every } = webRuntime.application;
+  const runtime = { after, every, monotonic: () => performance.now() };
+  const node = { traps: { onTrap() {} }, log, runtime };
   const strict = {
     isReady: false,
     own: {},

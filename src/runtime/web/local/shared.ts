@@ -8,6 +8,7 @@ import { storeError } from "../../../local/stored/errors.ts";
 import type { NodeStorage } from "../../../local/stored/stored-node.ts";
 import { openIndexedDb } from "../offline/indexed-db.ts";
 import { broadcastChannel, localWitness, webLock } from "../offline/tabs.ts";
+import { realTimer } from "../real-time.ts";
 import { webRuntime } from "../web-runtime.ts";
 
 /** The time for which a deletion waits for tabs that have the database open, in ms. */
@@ -51,19 +52,19 @@ export async function deleteStored(name: string): Promise<void> {
   localWitness(stored).write(undefined);
   await new Promise<void>((resolve, reject) => {
     const failed = (cause: unknown) => {
-      clearTimeout(timer);
+      timer.cancel();
       const text = `${subject} was not deleted (${cause}). Check that the browser allows this site to store data, and try again`;
       reject(new RingletError("STORE_FAILED", text, { cause }));
     };
-    const timer = setTimeout(() => {
+    const timer = realTimer(DELETE_TIMEOUT_MS, () => {
       const text = `another tab has ${subject} open and does not respond. The database will be deleted when that tab runs again or closes`;
       reject(new RingletError("STORE_BLOCKED", text));
-    }, DELETE_TIMEOUT_MS);
+    });
     try {
       const request = indexedDB.deleteDatabase(stored);
       request.onerror = () => failed(request.error);
       request.onsuccess = () => {
-        clearTimeout(timer);
+        timer.cancel();
         resolve();
       };
     } catch (error) {

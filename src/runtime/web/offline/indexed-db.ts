@@ -1,6 +1,7 @@
 /** Stores the data and the queued writes of an offline page in IndexedDB. */
 import { RingletError } from "../../../base/errors.ts";
 import type { PageStore, StoreTransaction } from "../../../offline/platform.ts";
+import { realTimer } from "../real-time.ts";
 
 /** The version of the database's layout. */
 const VERSION = 1;
@@ -149,10 +150,10 @@ function connect(name: string, mayCreate: boolean): Promise<IDBDatabase> {
     } catch (error) {
       throw storeError(error);
     }
-    const timer = setTimeout(() => {
+    const timer = realTimer(OPEN_TIMEOUT_MS, () => {
       request.onsuccess = () => request.result.close();
       reject(blocked(name));
-    }, OPEN_TIMEOUT_MS);
+    });
     request.onupgradeneeded = () => {
       if (mayCreate) {
         request.result.createObjectStore(`entries-${crypto.randomUUID()}`);
@@ -162,11 +163,11 @@ function connect(name: string, mayCreate: boolean): Promise<IDBDatabase> {
       }
     };
     request.onsuccess = () => {
-      clearTimeout(timer);
+      timer.cancel();
       resolve(request.result);
     };
     request.onerror = () => {
-      clearTimeout(timer);
+      timer.cancel();
       reject(storeError(request.error));
     };
   });

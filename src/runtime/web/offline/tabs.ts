@@ -1,5 +1,6 @@
 /** Connects the tabs of an offline page with Web Locks, BroadcastChannel and localStorage. */
 import type { PageChannel, PageLock, PageWitness } from "../../../offline/platform.ts";
+import { unfaked } from "../real-time.ts";
 
 export function webLock(name: string): PageLock {
   return {
@@ -12,7 +13,7 @@ export function webLock(name: string): PageLock {
         isHeld = true;
         const released = new Promise((resolve) => signal.addEventListener("abort", resolve));
         // Called outside the lock's callback, where an exception would release the lock.
-        queueMicrotask(() => signal.aborted || granted());
+        unfaked("queueMicrotask")(() => signal.aborted || granted());
         await released;
       };
       // Browsers refuse `signal` together with `steal`. The request rejects if the lock is stolen.

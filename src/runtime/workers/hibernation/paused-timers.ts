@@ -4,7 +4,11 @@
  */
 import type { Runtime, Timer } from "../../../base/runtime.ts";
 
+type Timers = Pick<Runtime, "after">;
+
 interface Periodic {
+  /** The real timers, or those of the application. */
+  readonly timers: Timers;
   readonly periodMs: number;
   readonly task: () => void;
   /** The time of the next call, in ms since the epoch. */
@@ -20,7 +24,15 @@ export class PausedTimers {
 
   constructor(base: Runtime) {
     this.#base = base;
-    this.runtime = { ...base, every: (periodMs, task) => this.#add(periodMs, task) };
+    const { application } = base;
+    this.runtime = {
+      ...base,
+      every: (periodMs, task) => this.#add(base, periodMs, task),
+      application: application && {
+        ...application,
+        every: (periodMs, task) => this.#add(application, periodMs, task),
+      },
+    };
   }
 
   pause(): void {
@@ -42,9 +54,9 @@ export class PausedTimers {
     }
   }
 
-  #add(periodMs: number, task: () => void): Timer {
+  #add(timers: Timers, periodMs: number, task: () => void): Timer {
     const dueAt = this.#base.now() + periodMs;
-    const periodic: Periodic = { periodMs, task, dueAt, timer: undefined };
+    const periodic: Periodic = { timers, periodMs, task, dueAt, timer: undefined };
     this.#all.add(periodic);
     if (!this.#isPaused) this.#schedule(periodic, periodMs);
     return {
@@ -57,7 +69,7 @@ export class PausedTimers {
 
   #schedule(periodic: Periodic, delayMs: number): void {
     periodic.timer?.cancel();
-    periodic.timer = this.#base.after(delayMs, () => this.#run(periodic));
+    periodic.timer = periodic.timers.after(delayMs, () => this.#run(periodic));
   }
 
   #run(periodic: Periodic): void {
