@@ -1,6 +1,7 @@
 // Enforces which globals a runtime-neutral layer may use: ECMAScript and the few web APIs that
 // every runtime has, except those that read a clock, generate random numbers or start timers.
-import { isNeutral } from "./layers.ts";
+// Also keeps the global timers, which tests may fake, out of the other code of the library.
+import { isNeutral, layerOf } from "./layers.ts";
 import { isSyntax, type ParsedSource, type Syntax, type Violation, violation } from "./source.ts";
 
 /** The global values that a neutral layer may use. All other globals are rejected. */
@@ -33,8 +34,41 @@ const PLATFORM_TYPES: ReadonlySet<string> = new Set([
   ...["HTMLElement", "Element", "WebSocket", "Worker", "Storage", "Performance", "Location"],
 ]);
 
+const TIMER = /^(set|clear)(Timeout|Interval|Immediate)$/;
+const TIMER_MODULE = /^node:timers\b/;
+
+/** The platform layers that run inside an application. The CLI and the console do not. */
+const EMBEDDED_LAYERS: ReadonlySet<string> = new Set(["runtime", "migration", "adapters"]);
+
+/** The files of these layers that may use timers which a test can fake. */
+const TIMER_USERS: ReadonlySet<string> = new Set([
+  // This file provides the real timers.
+  "runtime/node/real-time.ts",
+  // Only the simulator uses this file.
+  "runtime/node/turns.ts",
+  // Periodic saves follow fake timers.
+  "migration/save/saves.ts",
+  // An export renews its pause on the clock that ends the pause.
+  "migration/local/transfer.ts",
+  // The application sets these timeouts, in the options of ioredis.
+  "adapters/ioredis.ts",
+  "adapters/ioredis-socket.ts",
+]);
+
+function checkTimers(source: ParsedSource): Violation[] {
+  if (!EMBEDDED_LAYERS.has(layerOf(source.path)) || TIMER_USERS.has(source.path)) return [];
+  const globals = source.scopes
+    .globalScope!.through.map(({ identifier }) => identifier as unknown as Syntax)
+    .filter(({ name }) => TIMER.test(String(name)));
+  const imports = source.imports.filter(({ specifier }) => TIMER_MODULE.test(specifier ?? ""));
+  const message = "uses a timer that tests can fake: use Runtime or real-time.ts";
+  return [...globals, ...imports.map(({ at }) => at)].map((at) =>
+    violation("fakeable-timer", source, at, message),
+  );
+}
+
 export function checkGlobals(source: ParsedSource): Violation[] {
-  if (!isNeutral(source.path)) return [];
+  if (!isNeutral(source.path)) return checkTimers(source);
   const found: Violation[] = [];
   const report = (at: Syntax, message: string) =>
     found.push(violation("global", source, at, message));

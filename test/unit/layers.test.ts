@@ -257,6 +257,16 @@ describe("a source that breaks a rule is reported:", () => {
       },
       "checker-shares-code sim/b.ts:1",
     ],
+    [
+      "a global timer in a runtime",
+      { "runtime/web/a.ts": "export const a = () =>\n  setTimeout(() => {}, 1);" },
+      "fakeable-timer runtime/web/a.ts:2",
+    ],
+    [
+      "a timer of Node.js in the migration",
+      { "migration/a.ts": 'import { setTimeout } from "node:timers/promises";' },
+      "fakeable-timer migration/a.ts:1",
+    ],
     ["let in a module", { "cli/a.ts": "export let a = 1;" }, "module-state cli/a.ts:1"],
     ["var in a module", { "base/a.ts": "var a = 1; export { a };" }, "module-state base/a.ts:1"],
     ["a Map in a module", { "base/a.ts": "const seen = new Map();" }, "module-state base/a.ts:1"],
