@@ -106,7 +106,8 @@ it("recovers from the loss of a majority as the runbook says", async () => {
   );
   await fleet.run("SET", "before", "the loss");
   await fleet.run("WAIT", "2", "30000");
-  for (const lost of owners.slice(1)) await fleet.stop(lost, "SIGKILL");
+  // The owners must die together, because the standby would soon replace a single one.
+  await Promise.all(owners.slice(1).map((lost) => fleet.stop(lost, "SIGKILL")));
   await expect
     .poll(async () => (await fleet.statusOf(standby)).reason)
     .toContain("ringlet recover");
