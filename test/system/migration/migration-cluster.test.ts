@@ -18,6 +18,10 @@ const library = (name: string, result: number) =>
 it("a migration follows a cluster through a flush, a failover and a resharding", async (context) => {
   const { primaries, replica } = await startSourceCluster(context, "redis-server", 3);
   const [first, second, third] = [primaries[0]!, primaries[1]!, primaries[2]!];
+  // The short timeout makes the cluster form quickly. Now a stalled node must not count as failed.
+  for (const { client } of [...primaries, replica]) {
+    await client.config("SET", "cluster-node-timeout", 60_000);
+  }
   for (const { client } of primaries) await client.call("FUNCTION", "LOAD", library("old", 1));
   await runLines(first, `SET ${TAGS[0]}kept 1`);
   await runLines(second, `SET ${TAGS[1]}flushed 1`);

@@ -202,7 +202,8 @@ describe("a replica", () => {
     const process = spawn(program, [`${dir}/sentinel.conf`, "--sentinel"], { stdio: "ignore" });
     onTestFinished(() => void process.kill("SIGKILL"));
     const sentinel = connect(port).client;
-    await sentinel.call("SENTINEL", "DEBUG", "INFO-PERIOD", 200);
+    // By default, a Sentinel that has stalled for 2 s starts no failover for the next 30 s.
+    await sentinel.call("SENTINEL", "DEBUG", "INFO-PERIOD", 200, "TILT-TRIGGER", 600_000);
     const priorities = async () => {
       const replicas = (await sentinel.call("SENTINEL", "REPLICAS", "main")) as string[][];
       return replicas.map((fields) => fields[fields.indexOf("slave-priority") + 1]).sort();
