@@ -166,6 +166,8 @@ describe.concurrent("instances with a home", () => {
     // The former owner keeps running, and never learns that it has been replaced.
     writeFileSync(CUT_OFF, "");
     const roles = () => standbys.map((one) => one.status().role).sort();
+    // The lease expires after 10 s, and the takeover needs another 11 s.
+    await until(() => roles().join() !== "standby,standby");
     await until(() => roles().join() === "owner,standby");
     const fresh = site.client(standbys[0]!.address.port);
     await until(async () => (await fresh.pubsub("NUMSUB", "news"))[1] === 2);
@@ -182,11 +184,17 @@ describe.concurrent("instances with a home", () => {
     const owner = serve(site);
     await owner.port();
     const lines: string[] = [];
-    const objects = () => readdirSync(site.path("my bucket"), { recursive: true });
+    // close() waits only 1 s for its last upload, whose temporary file can outlast it.
+    const objects = () =>
+      readdirSync(site.path("my bucket"), { recursive: true, encoding: "utf8" }).filter(
+        (name) => !name.startsWith(".tmp"),
+      );
     // A process that competed for the bucket would ask or start at once.
     const startWrong = async () => {
       const before = objects();
       const wrong = await site.instance({ secret: OTHER_SECRET, bucketTakeover: true }, lines);
+      // The start resolves after 3 s, even if the instance has not read the bucket by then.
+      await until(() => wrong.status().reason?.includes("secret differs") === true);
       await expect(wrong.ready({ timeoutMs: 700 })).rejects.toThrow(/secret differs .* To change/);
       expect(objects()).toEqual(before);
       return wrong;
