@@ -163,11 +163,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   // back to a READ frame.
   requests.onRequest(REQUEST_KIND.hash, () => Uint8Array.of(3));
   const passOn = (frame: Uint8Array): void => frames.passOn(frame);
-  const beforeLateWrites = (areOwn = false): void => {
-    // Each call restarts the cleanup of lost ranges, and no membership change starts before its end.
-    if (!areOwn && keeper.version !== 0) foreign.expect();
-    ring.claims?.noteLateWrites();
-  };
+  const beforeLateWrites = (): void => ring.claims?.noteLateWrites();
   const omitted: OmittedValues = new OmittedValues({
     ring,
     store,

@@ -111,7 +111,7 @@ export class EmbeddedPages implements RecordPages {
   }
 
   #feedRow(writes: Uint8Array): void {
-    if (writes.length === 0 || this.#feed.apply(writes)) return;
+    if (writes.length === 0 || this.#feed.applyOwn(writes)) return;
     throw new RingletError("BAD_PAGE", "a page of a range copy has an invalid frame");
   }
 

@@ -28,17 +28,13 @@ import { oldestOf } from "./oldest.ts";
 export interface OmittedValuesParts {
   readonly ring: Pick<RingPort, "topology" | "request" | "onRequest"> & {
     readonly isClosed: boolean;
-    holds(key: Uint8Array): boolean;
   };
   readonly store: EmbeddedStore;
   readonly windowOf: WindowOf;
   readonly timeoutMs: number;
   readonly maxFrameBytes: number;
-  /**
-   * Called before writes are applied later than their link has delivered them. `areOwn` is true if
-   * this node is still a replica of all their keys.
-   */
-  beforeLateWrites(areOwn: boolean): void;
+  /** Called before writes are applied later than their link has delivered them. */
+  beforeLateWrites(): void;
   /** Forwards a frame to the other replicas in this datacenter. */
   passOn(frame: Uint8Array): void;
   /** Reports that this node may be missing a write with this stamp. */
@@ -162,20 +158,17 @@ export class OmittedValues {
 
   async #complete(link: number, page: Page, expectedBytes: number): Promise<void> {
     const { ring, windowOf } = this.#parts;
-    const isOwn = (write: Uint8Array) => !ring.isClosed && ring.holds(decodeWrite(write).key);
-    let areOwn = false;
     try {
       await windowOf(link).send(
         expectedBytes,
         () => this.#fetch(link, page),
         (bytes) => bytes,
       );
-      areOwn = page.changes.every(({ writes }) => writes.every(isOwn));
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
     }
     if (ring.isClosed) return;
-    this.#parts.beforeLateWrites(areOwn);
+    this.#parts.beforeLateWrites();
     for (const { stamp, writes } of page.changes) {
       const whole = writes.filter((write) => !isShort(write));
       if (whole.length < writes.length) this.#giveUp(stamp);
@@ -223,7 +216,7 @@ export class OmittedValues {
     const { ring, maxFrameBytes, passOn } = this.#parts;
     const frames = concat(writes);
     try {
-      if (!this.#feed.apply(frames)) throw badFrame("WRITE", frames);
+      if (!this.#feed.applyOwn(frames)) throw badFrame("WRITE", frames);
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       this.#giveUp(since);

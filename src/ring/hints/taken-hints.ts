@@ -29,14 +29,15 @@ export class TakenHints {
 
   /**
    * Applies a sequence of whole frames and returns the response for the sender. Afterwards, this
-   * node holds each record or a newer one, or has reported the record through refused().
+   * node holds each record of its own ranges or a newer one, or has reported the record through
+   * refused().
    *
    * Throws BAD_HINTS if the frames are malformed, and OutOfMemory if memory is full. The frames
    * before the error remain applied.
    */
   apply(frames: Uint8Array): Uint8Array {
     const { writes, spread } = sortOut(frames);
-    if (!this.#feed.apply(writes)) {
+    if (!this.#feed.applyOwn(writes)) {
       throw new RingletError("BAD_HINTS", "the hints of another node are malformed");
     }
     for (const frame of spread) this.#parts.passOn(frame);

@@ -129,6 +129,10 @@ export class TopologyMessenger implements AgreedTopology {
       session.close(isOut ? "this node has left the cluster" : "its topology was too old");
       return false;
     }
+    // A peer that has missed the end of a change still sends writes to the former owners.
+    if (version < this.#keeper.version && this.#keeper.document.change === undefined) {
+      this.#parts.foreign.expect();
+    }
     this.others.heard(session, { version, isReady: false, isClean: false, isLinked: false });
     return true;
   }

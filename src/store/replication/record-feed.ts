@@ -47,6 +47,21 @@ export class RecordFeed {
     return status === PEER_STATUS.done && this.#field(CONTEXT.consumed) === input + frames.length;
   }
 
+  /**
+   * Like apply(), but skips the records of keys that this node neither holds nor will hold. Use it
+   * for frames that may arrive after a membership change. Storing such a record would require
+   * another cleanup of the lost ranges, and the next membership change would have to wait for it.
+   */
+  applyOwn(frames: Uint8Array): boolean {
+    const { kernel } = this.#store;
+    kernel.ringTakeAll(0);
+    try {
+      return this.apply(frames);
+    } finally {
+      kernel.ringTakeAll(1);
+    }
+  }
+
   #applyByHost(frame: Uint8Array): void {
     const outcome = applyFrame(this.#store, frame);
     if (outcome === "noMemory") throw this.#store.outOfMemory();
