@@ -167,6 +167,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const omitted: OmittedValues = new OmittedValues({
     ring,
     store,
+    runtime,
     windowOf,
     timeoutMs: PATIENT_MS,
     maxFrameBytes: settings.get("maxFrameBytes"),
@@ -212,7 +213,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     announce: () => status.sayToAll(),
   });
   if (parts.server === undefined) store.switchRingFormat = () => format.require();
-  const lag = new LagMeter({ ...parts, ring, peers, hints, heldBack, catchingUp });
+  const lag = new LagMeter({ ...parts, ring, peers, hints, heldBack, catchingUp, omitted });
   const status: Status = new Status({
     slowMembers,
     lag,

@@ -10,6 +10,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import { badFrame, decodeBatch, decodeWrite, FRAME_BYTES, view } from "../../link/frame.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
@@ -30,6 +31,7 @@ export interface OmittedValuesParts {
     readonly isClosed: boolean;
   };
   readonly store: EmbeddedStore;
+  readonly runtime: Pick<Runtime, "monotonic">;
   readonly windowOf: WindowOf;
   readonly timeoutMs: number;
   readonly maxFrameBytes: number;
@@ -51,6 +53,9 @@ interface Change {
 
 /** Changes whose values are fetched together. */
 interface Page {
+  readonly link: number;
+  /** When the first change arrived, in ms of Runtime.monotonic(). */
+  readonly arrivedAt: number;
   readonly changes: Change[];
   /** The expected size of the values, and the size of the waiting writes. */
   valueBytes: number;
@@ -72,6 +77,8 @@ export class OmittedValues {
   #waitingBytes = 0;
   /** True if a write was left to catching up, which may not have brought it yet. */
   #hasGivenUp = false;
+  /** For each link, when the oldest write arrived that may have been left to catching up. */
+  readonly #givenUpSince = new Map<number, number>();
 
   constructor(parts: OmittedValuesParts) {
     this.#parts = parts;
@@ -102,12 +109,13 @@ export class OmittedValues {
       if (this.#waitingBytes < MAX_WAITING_BYTES) this.#enqueue(link, change);
       else this.#giveUp(change.stamp);
     }
+    this.#noteGivenUp(link, this.#parts.runtime.monotonic());
     return { batch: ready.length === 0 ? undefined : withWrites(batch, ready), isComplete: false };
   }
 
   /** Implements RingPort.whenValuesFetched(). */
   whenFetched(): Promise<boolean> | undefined {
-    this.#hasGivenUp &&= this.#parts.awaitsRefused();
+    this.#forgetCopied();
     if (this.#fetches.size === 0 && !this.#hasGivenUp) return undefined;
     return Promise.allSettled(this.#fetches.values()).then(() => !this.#hasGivenUp);
   }
@@ -119,6 +127,30 @@ export class OmittedValues {
       for (const { stamp } of changes) oldest = oldestOf(oldest, stamp);
     }
     return oldest;
+  }
+
+  /**
+   * Returns when the oldest write arrived over a link that has not been applied yet, in ms of
+   * Runtime.monotonic(), or Infinity.
+   */
+  unappliedSince(link: number): number {
+    this.#forgetCopied();
+    let since = this.#givenUpSince.get(link) ?? Infinity;
+    for (const page of this.#fetches.keys()) {
+      if (page.link === link) since = Math.min(since, page.arrivedAt);
+    }
+    return since;
+  }
+
+  #noteGivenUp(link: number, arrivedAt: number): void {
+    if (!this.#hasGivenUp) return;
+    this.#givenUpSince.set(link, Math.min(arrivedAt, this.#givenUpSince.get(link) ?? Infinity));
+  }
+
+  /** Forgets the writes that were left to catching up, once it has finished. */
+  #forgetCopied(): void {
+    this.#hasGivenUp &&= this.#parts.awaitsRefused();
+    if (!this.#hasGivenUp) this.#givenUpSince.clear();
   }
 
   #giveUp(stamp: bigint): void {
@@ -140,7 +172,8 @@ export class OmittedValues {
     const { pageBytes } = this.#parts.windowOf(link);
     const open = this.#open.get(link);
     const hasSpace = open !== undefined && open.valueBytes < pageBytes;
-    const page = hasSpace ? open : { changes: [], valueBytes: 0, waitingBytes: 0 };
+    const arrivedAt = this.#parts.runtime.monotonic();
+    const page = hasSpace ? open : { link, arrivedAt, changes: [], valueBytes: 0, waitingBytes: 0 };
     page.changes.push(change);
     for (const write of change.writes) {
       page.valueBytes += isShort(write) ? write.length + omittedBytes(write) : 0;
@@ -152,6 +185,7 @@ export class OmittedValues {
     const done = this.#complete(link, page, Math.max(pageBytes, page.valueBytes)).finally(() => {
       this.#waitingBytes -= page.waitingBytes;
       this.#fetches.delete(page);
+      this.#noteGivenUp(link, page.arrivedAt);
     });
     this.#fetches.set(page, done);
   }

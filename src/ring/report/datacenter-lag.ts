@@ -2,9 +2,10 @@
  * Measures the replication lag between this node's datacenter and each other one.
  *
  * A write that has not arrived is in a link, is stored for later as a hint or a missed stamp, or
- * has to be copied by its receiver. Each member measures these three for itself, and sends the
- * result in its STATUS frames. The lag of two datacenters is the largest that any of their members
- * reports. Members exchange only durations of monotonic clocks, so wall clocks have no effect.
+ * has to be copied by its receiver, which may lack only its value. Each member measures these for
+ * itself, and sends the result in its STATUS frames. The lag of two datacenters is the largest that
+ * any of their members reports. Members exchange only durations of monotonic clocks, so wall clocks
+ * have no effect.
  *
  * At a cut, a member's own measurement takes over only the age of the writes that others have stored
  * for it, not their lag. Otherwise members would pass an old lag on from one cut to the next.
@@ -15,6 +16,7 @@ import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import { oldestOf } from "../catch-up/oldest.ts";
+import type { OmittedValues } from "../catch-up/omitted-values.ts";
 import type { Hints } from "../hints/hints.ts";
 import {
   type DatacenterLag,
@@ -39,6 +41,7 @@ export interface LagMeterParts {
   readonly hints: Pick<Hints, "oldestOf" | "waiting">;
   readonly heldBack: Pick<HeldBack, "oldestMissed">;
   readonly catchingUp: Pick<CatchingUp, "isBusy" | "isCopyingFrom">;
+  readonly omitted: Pick<OmittedValues, "unappliedSince">;
 }
 
 /** The number of consecutive samples from which the growth of a backlog is judged. */
@@ -134,6 +137,7 @@ export class LagMeter {
       track.stalledAt ?? Infinity,
       storedSince,
       ...connected.map((peer) => this.#unreportedSince(peer)),
+      ...members.map(({ member }) => this.#parts.omitted.unappliedSince(member.index)),
     );
     const backlog = this.#backlogOf(connected, now);
     const lagSeconds = Math.max(now - waitingSince, backlog.linkMs) / 1000;

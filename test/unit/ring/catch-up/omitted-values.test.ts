@@ -26,6 +26,14 @@ const ONE = "RINGLET CONSISTENCY DC_ONE";
 const storeOf = ({ served }: SimNode) => served!.node.store;
 const ringOf = ({ served }: SimNode) => served!.node.ring!;
 
+function withResolvers() {
+  let resolve!: (response: Uint8Array) => void;
+  const promise = new Promise<Uint8Array>((settle) => {
+    resolve = settle;
+  });
+  return { promise, resolve };
+}
+
 async function start(settings: Partial<SettingValues> = {}, facts: Partial<ClusterFacts> = {}) {
   const shape = places({ dc1: 2, dc2: 2 });
   const ring = await SimulatedRing.start(
@@ -336,6 +344,37 @@ describe("a replica that does not hold the omitted value", () => {
     await ring.settle(30);
     await expectRemotely("GET k", null);
     expect(await client.run("WAIT 3 3000")).toBe(1);
+  });
+
+  it("counts the write in the lag until it has the value", async () => {
+    const { ring, client, near, expectRemotely } = await start();
+    const lags = () => ring.nodes.map((node) => ringOf(node).datacenterLags[0]!);
+    const expectLag = (seconds: number) => {
+      for (const { state, lagSeconds } of lags()) {
+        expect(state).toBe("catching-up");
+        expect(lagSeconds).toSatisfy((lag) => lag > seconds - 2.5 && lag < seconds + 1);
+      }
+    };
+    // The sender answers late, and as if it had lost the key. The copy that follows is slow too.
+    const { promise: answer, resolve } = withResolvers();
+    for (const node of near) ringOf(node).onRequest(REQUEST_KIND.records, () => answer);
+    await client.run(`SET k ${VALUE} PX 1000`);
+    await ring.settle(980);
+    await client.run("PERSIST k");
+    await ring.settle(30);
+    await expectRemotely("GET k", null);
+    await ring.settle(8000);
+    await expectRemotely("GET k", null);
+    expectLag(8);
+    const { promise: compared, resolve: compare } = withResolvers();
+    for (const node of near) ringOf(node).onRequest(REQUEST_KIND.compareLocally, () => compared);
+    resolve(new FieldWriter().list([]).done());
+    await ring.settle(4000);
+    await expectRemotely("GET k", null);
+    expectLag(12);
+    compare(new Uint8Array(0));
+    await ring.until(() => lags().every(({ state }) => state === "live"));
+    await expectRemotely("GET k", VALUE);
   });
 
   it("copies the value if it restarts during a long fetch, also in a cache", async () => {
