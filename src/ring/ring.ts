@@ -298,6 +298,18 @@ export class Ring implements RingDriver {
     return (this.hints.oldestOf(index) ?? this.#own.heldBack.oldestMissed(index)) !== undefined;
   }
 
+  /** See HoldersRing.mayOweWrites(). */
+  mayOweWrites(member: Member, areRemote: boolean): boolean {
+    const { hints, outboxes, status } = this.#own;
+    const { index } = member;
+    // The kernel may not have reported its latest unsent writes yet.
+    outboxes.flushLink(index);
+    hints.take();
+    if (this.owesWrites(member) || (areRemote && status.hasBroughtFor(index))) return true;
+    // Without a link, only complete hints show that there was no write for the member.
+    return !this.isUp(member) && hints.hintsSince(index) === undefined;
+  }
+
   /**
    * True if this node has just started and has not yet reached a quorum of the replicas of every
    * range. Requests for those ranges would fail, although their replicas may only need to finish

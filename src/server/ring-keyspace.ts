@@ -72,10 +72,10 @@ import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "./messages/eve
 import { RingPipeline } from "./ring-pipeline.ts";
 import { SharedSettings } from "./shared-settings.ts";
 import { runTracked, type TrackedRun } from "./tracking/tracked-run.ts";
-import { WriteHolders } from "./write-holders.ts";
+import { type HoldersRing, WriteHolders } from "./write-holders.ts";
 
 /** The parts of the ring that client commands use. */
-export interface ClientsRing extends VotingRing, Pick<RingLinks, "tell"> {
+export interface ClientsRing extends VotingRing, HoldersRing, Pick<RingLinks, "tell"> {
   /** The capabilities negotiated with each member. */
   readonly capabilities: Pick<MemberCapabilities, "with">;
   /** Writes stored for unavailable members (hinted handoff). */
@@ -165,7 +165,10 @@ export class RingKeyspace extends LocalKeyspace {
     this.crossTag = hasBackend ? undefined : new CrossTagCommands(parts);
     this.growth = this.crossTag && new GrowthSurvey(parts, this.crossTag);
     if (ring.keeper !== undefined) ring.keeper.memberRequests.growth = this.growth;
-    this.holders = new WriteHolders(parts);
+    this.holders = new WriteHolders({
+      ...parts,
+      executorOf: (set) => this.commands.executorOf(set),
+    });
     this.commands = new RingCommands({
       port: ring,
       store: parts.store,

@@ -4,26 +4,38 @@
  * The format of REQUEST_KIND.holds:
  *   request   u8    1 if the write must be on disk
  *             u64   Raft log index for a strict database, 0 for the ring, or ALL_ACKNOWLEDGED
+ *             u16   in the ring: the index of the client's member
+ *             u16   in the ring: the member to check. Another receiver forwards the request to it.
+ *             u16*  in the ring: the lost members (see write-routes.ts)
  *   response  u8    1 if the member has all of the data
  *
- * In a ring, the write travels over the same link before this request. A member that responds
- * therefore has the write, unless this node still holds hints for that member, or a member of its
- * datacenter is still fetching a value that the write has omitted.
+ * Members up to release 0.4.0 neither send nor read the indexes, and answer only for themselves.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { Runtime } from "../base/runtime.ts";
-import type { HintsView } from "../ring/hints/hints-view.ts";
+import type { CatchingUp } from "../ring/catch-up/catch-up-driver.ts";
 import { placeName } from "../ring/placement/member.ts";
 import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler, type RingPort } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState } from "./client-state.ts";
+import { WriteRoutes } from "./write-routes.ts";
+
+export interface HoldersRing extends RingPort {
+  readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf">;
+  /**
+   * Returns false if every write that this node had for a member has been sent to it. `areRemote`
+   * adds the writes that this node has copied from another datacenter.
+   */
+  mayOweWrites(member: Member, areRemote: boolean): boolean;
+}
 
 export interface WriteHoldersParts {
   readonly runtime: Runtime;
-  readonly ring: RingPort & { readonly hints: HintsView };
+  readonly ring: HoldersRing;
+  readonly executorOf: (set: ReplicaSet) => Member | undefined;
   readonly strict: () => StrictKeyspace | undefined;
   readonly persisted: PersistedTable | undefined;
 }
@@ -36,7 +48,13 @@ const PAUSE_MS = 5;
 const LONGEST_PAUSE_MS = 250;
 /** Stands for all writes that the receiver's shard has acknowledged. Each shard has its own log. */
 const ALL_ACKNOWLEDGED = Number.MAX_SAFE_INTEGER;
-const NOTHING = new Uint8Array(0);
+
+/** The body of a request. */
+interface Question {
+  readonly onDisk: boolean;
+  readonly entry: number;
+  readonly route?: { readonly origin: number; readonly target: number; readonly lost: number[] };
+}
 
 export class WriteHolders {
   readonly #parts: WriteHoldersParts;
@@ -56,88 +74,71 @@ export class WriteHolders {
 
   /** Starts polling the other members. `changed` is called after each response. */
   ask(session: ClientState, onDisk: boolean, changed: () => void): ReplicaPoll {
-    const { ring, runtime } = this.#parts;
+    const { ring, runtime, executorOf } = this.#parts;
     const strict = this.#parts.strict();
     const { self, members } = ring.topology;
     if (strict?.covers(session.database) === true) {
       const shards = strict.shards?.map.all;
       const entry = shards ? ALL_ACKNOWLEDGED : (strict.group.status?.applied ?? 0);
       const sets = shards?.map((one) => members.filter((m) => one.members.includes(placeName(m))));
-      const holds: Holds = (member, waitLimitMs) => this.#holds(member, onDisk, entry, waitLimitMs);
+      const holds: Holds = async (member, timeoutMs) =>
+        this.#isReached(member) && this.#request(member, { onDisk, entry }, timeoutMs);
       return new ReplicaPoll(sets ?? [members], self, runtime, holds).begin(changed);
     }
     const written = ring.sets[session.writtenSet];
     const sets = written === undefined ? ring.sets : [written];
-    const owners = new Set(
-      sets.flatMap((set) => [...membersOf(set), ...(set.beside?.flat() ?? [])]),
-    );
-    const holds: Holds = (member, waitLimitMs) =>
-      this.#holds(member, onDisk, 0, waitLimitMs, owners);
+    const routes = new WriteRoutes({
+      self,
+      sets,
+      executorOf,
+      isReached: this.#isReached,
+      confirm: ({ from, to, lost, isLast }, timeoutMs) => {
+        const route = { origin: self.index, target: to.index, lost: lost.map((one) => one.index) };
+        const question = { onDisk: onDisk && isLast, entry: 0, route };
+        if (from !== self) return this.#request(from, question, timeoutMs);
+        return ring.mayOweWrites(to, false)
+          ? Promise.resolve(false)
+          : this.#request(to, question, timeoutMs);
+      },
+    });
+    const mayHold = (member: Member) => this.#isReached(member) && ring.isReadable(member);
+    const holds: Holds = async (member, timeoutMs) =>
+      mayHold(member) && (await routes.hasReached(member, timeoutMs)) && mayHold(member);
     return new ReplicaPoll(sets.map(membersOf), self, runtime, holds).begin(changed);
   }
 
-  /** `owners` are the members that may have been sent the write. Strict databases omit them. */
-  async #holds(
-    member: Member,
-    onDisk: boolean,
-    entry: number,
-    waitLimitMs: number,
-    owners?: ReadonlySet<Member>,
-  ): Promise<boolean> {
-    const { ring } = this.#parts;
-    if (!ring.isUp(member) || ring.dnode(member) !== undefined) return false;
-    const isOfRing = entry === 0;
-    if (isOfRing && (!ring.isReadable(member) || ring.hints.waiting(member.index).hints !== 0)) {
-      return false;
-    }
+  /** Returns true for a connected member, except for a Dynomite node, which cannot be asked. */
+  readonly #isReached = (member: Member): boolean =>
+    this.#parts.ring.isUp(member) && this.#parts.ring.dnode(member) === undefined;
+
+  async #request(member: Member, question: Question, timeoutMs: number): Promise<boolean> {
+    const body = encodeQuestion(question);
     try {
-      if (isOfRing && !(await this.#passOn(member, waitLimitMs, owners))) return false;
-      if (isOfRing && !onDisk) {
-        await ring.request(member, REQUEST_KIND.newestStamp, NOTHING, waitLimitMs);
-        return true;
-      }
-      return await this.#request(member, onDisk, entry, waitLimitMs);
+      const answer = await this.#parts.ring.request(member, REQUEST_KIND.holds, body, timeoutMs);
+      return new FieldReader(answer).u8() === 1;
     } catch (error) {
-      if (error instanceof RingletError) return false;
-      throw error;
+      if (!(error instanceof RingletError)) throw error;
+      // Release 0.1.0 does not know the request, but it has applied the writes before it.
+      return error.code === "UNKNOWN_KIND" && question.entry === 0 && !question.onDisk;
     }
   }
 
-  async #request(
-    member: Member,
-    onDisk: boolean,
-    entry: number,
-    waitLimitMs: number,
-  ): Promise<boolean> {
-    const body = new FieldWriter()
-      .u8(onDisk ? 1 : 0)
-      .u64(BigInt(entry))
-      .done();
-    const answer = await this.#parts.ring.request(member, REQUEST_KIND.holds, body, waitLimitMs);
-    return new FieldReader(answer).u8() === 1;
-  }
-
-  /**
-   * Waits until the write has been forwarded within a remote datacenter. Only one member there
-   * receives the write, and that member forwards it before responding to a later request. Returns
-   * false if a member is still fetching omitted values, or if an owner has not answered in time.
-   */
-  async #passOn(
-    { datacenter }: Member,
-    waitLimitMs: number,
-    owners: ReadonlySet<Member> | undefined,
-  ): Promise<boolean> {
-    const { ring } = this.#parts;
-    const { self, members } = ring.topology;
-    if (datacenter === self.datacenter) return true;
-    const near = members.filter((one) => one.datacenter === datacenter && ring.isUp(one));
-    const answers = await Promise.allSettled(
-      near.map((one) => this.#request(one, false, 0, waitLimitMs)),
-    );
-    return answers.every((answer, i) => {
-      if (answer.status === "fulfilled") return answer.value;
-      return answer.reason.code !== "DEADLINE" || !owners?.has(near[i]!);
-    });
+  /** Confirms a hop of a ring write, as the member at its start or at its end. */
+  async #confirm(question: Question, link: number, deadline: number): Promise<boolean> {
+    const { ring, runtime, persisted } = this.#parts;
+    const { self, memberAt } = ring.topology;
+    const { origin = link, target = self.index, lost = [] } = question.route ?? {};
+    const isRemote = memberAt(origin)?.datacenter !== self.datacenter;
+    if (target !== self.index) {
+      const next = memberAt(target);
+      if (next === undefined || ring.mayOweWrites(next, isRemote)) return false;
+      return !ring.isUp(next) || this.#request(next, question, deadline - runtime.monotonic());
+    }
+    // This member begins to copy the writes of a lost member only when it has lost that member too.
+    if (lost.flatMap((index) => memberAt(index) ?? []).some(this.#isReached)) return false;
+    if (isRemote && !(await this.#hasFetchedValues(deadline))) return false;
+    if (ring.missedWrites.mayLackWritesOf([link, ...lost], isRemote)) return false;
+    return !question.onDisk || (await persisted?.sync()) === true;
   }
 
   /** Waits for the omitted values that are being fetched. Returns false on a failure or a timeout. */
@@ -156,14 +157,13 @@ export class WriteHolders {
   }
 
   /** Replies to another member that asks whether this member has a write. */
-  readonly #answer: RequestHandler = async ({ body, deadline }) => {
-    const { persisted, runtime } = this.#parts;
+  readonly #answer: RequestHandler = async ({ link, body, deadline }) => {
+    const { runtime } = this.#parts;
     const strict = this.#parts.strict();
-    const reader = new FieldReader(body);
-    const [onDisk, entry] = [reader.u8() === 1, Number(reader.u64())];
+    const question = decodeQuestion(body);
+    const { onDisk, entry } = question;
     const answer = (holds: boolean) => new FieldWriter().u8(holds ? 1 : 0).done();
-    if (entry === 0 && !(await this.#hasFetchedValues(deadline))) return answer(false);
-    if (entry === 0) return answer(!onDisk || (await persisted?.sync()) === true);
+    if (entry === 0) return answer(await this.#confirm(question, link, deadline));
     if (entry === ALL_ACKNOWLEDGED && !(await strict?.isCaughtUp())) return answer(false);
     while (entry !== ALL_ACKNOWLEDGED && (strict?.group.status?.applied ?? 0) < entry) {
       if (runtime.monotonic() > deadline) return answer(false);
@@ -174,8 +174,23 @@ export class WriteHolders {
   };
 }
 
+function encodeQuestion({ onDisk, entry, route }: Question): Uint8Array {
+  const writer = new FieldWriter().u8(onDisk ? 1 : 0).u64(BigInt(entry));
+  for (const index of route ? [route.origin, route.target, ...route.lost] : []) writer.u16(index);
+  return writer.done();
+}
+
+function decodeQuestion(body: Uint8Array): Question {
+  const reader = new FieldReader(body);
+  const question = { onDisk: reader.u8() === 1, entry: Number(reader.u64()) };
+  if (reader.isAtEnd) return question;
+  const route = { origin: reader.u16(), target: reader.u16(), lost: [] as number[] };
+  while (!reader.isAtEnd) route.lost.push(reader.u16());
+  return { ...question, route };
+}
+
 /** Asks a member whether it has the write. */
-type Holds = (member: Member, waitLimitMs: number) => Promise<boolean>;
+type Holds = (member: Member, timeoutMs: number) => Promise<boolean>;
 
 /** Polls the replicas of a write and tracks which of them have it. */
 export class ReplicaPoll {

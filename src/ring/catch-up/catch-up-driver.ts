@@ -93,7 +93,7 @@ export class CatchingUp {
   readonly #startedAt: number;
   /** When the latest session opened, in ms of Runtime.monotonic(). */
   #openedAt = Number.NEGATIVE_INFINITY;
-  /** True if a search has needed the writes of lost peers since the latest session opened. */
+  /** True if a search or WAIT has needed the writes of lost peers since the latest session opened. */
   #isHurried = false;
   /**
    * The connected peers that have not reported their hints for this node yet. The value is a stamp
@@ -110,6 +110,8 @@ export class CatchingUp {
    * replicas after that. The times are in ms of Runtime.monotonic().
    */
   readonly #scheduledAt = new Map<number, { all: number; single: Map<number, number> }>();
+  /** The peers whose writes this node may have missed since it last had nothing to copy. */
+  readonly #missedFrom = new Set<number>();
   #lossSaid: Loss | undefined;
   #wasFenced = true;
   #forgotten = 0n;
@@ -122,7 +124,7 @@ export class CatchingUp {
     this.#catchUp = new CatchUp(ring.topology.self, ring.sets, {
       fenced: !parts.isOff && parts.hintsSince === undefined,
       parallel: () => settings.get("copyParallel"),
-      awaitsPeers: () => this.#isReuniting && !this.#isHurried,
+      awaitsPeers: () => this.#defersCopies,
       canCompare: (partner) => this.comparisons.supports(partner),
       isOwnTurn: () => this.turns.isOwnTurn,
     });
@@ -209,6 +211,11 @@ export class CatchingUp {
     return runtime.monotonic() - this.#openedAt < waitMs;
   }
 
+  /** True while the writes of lost peers are not copied, because those peers may bring hints. */
+  get #defersCopies(): boolean {
+    return this.#isReuniting && !this.#isHurried;
+  }
+
   /** See NodeState.hasBacklog. A peer that is about to reconnect may bring hints. */
   get #hasBacklog(): boolean {
     const { peers, isOwed } = this.#parts;
@@ -226,6 +233,7 @@ export class CatchingUp {
   }
 
   #lost(member: Member, since: bigint): void {
+    this.#missedFrom.add(member.index);
     this.#catchUp.peerLost(member.index, since, this.#isRemote(member));
   }
 
@@ -313,6 +321,17 @@ export class CatchingUp {
     return this.#catchUp.awaitsCopyFrom(index);
   }
 
+  /**
+   * Returns true until this node has copied the writes that it may have missed from any of some
+   * peers, and starts those copies. `areRemote` is true for writes from another datacenter. A fenced
+   * node returns false, because it receives and passes on new writes while it copies the older ones.
+   */
+  mayLackWritesOf(links: readonly number[], areRemote: boolean): boolean {
+    if (this.isFenced || !links.some((link) => this.#missedFrom.has(link))) return false;
+    this.#beginDeferred();
+    return areRemote ? this.#catchUp.busy : this.#catchUp.busyLocally;
+  }
+
   #beginDeferred(): void {
     this.#isHurried = true;
     this.begin();
@@ -323,6 +342,7 @@ export class CatchingUp {
     if (this.#stopped || this.#parts.takesRecords?.() === false) return;
     const { topology } = this.#parts.ring;
     this.#catchUp.forgetDeparted((link) => topology.memberAt(link) !== undefined);
+    if (this.#missedFrom.size > 0 && !this.#defersCopies && !this.isBusy) this.#missedFrom.clear();
     const { isOn } = this.comparisons;
     this.turns.update(isOn && this.#catchUp.wantsTurn, isOn && this.#hasBacklog);
     this.#copies.begin();
@@ -374,6 +394,7 @@ export class CatchingUp {
     if (state.brought !== undefined && member.datacenter === self.datacenter) {
       const neighbours = this.#catchUp.partners.filter((partner) => !this.#isRemote(partner));
       this.#catchUp.mayLackRemote(state.brought, neighbours);
+      this.#missedFrom.add(member.index);
     }
     this.#considerFence();
   }
@@ -487,6 +508,7 @@ export class CatchingUp {
     const { since, until } = decodeMissed(body);
     // The writes are stored in the peer's datacenter, on a quorum or on the members it could reach.
     this.#catchUp.mayLack(since, this.#parts.ring.topology.memberAt(link)?.datacenter, until);
+    this.#missedFrom.add(link);
     this.begin();
     return new Uint8Array(0);
   }

@@ -132,6 +132,11 @@ export class Status {
     }
   }
 
+  /** Returns true until a member is known to have received the stamp from noteBrought(). */
+  hasBroughtFor(link: number): boolean {
+    return this.#brought.has(link);
+  }
+
   /** Returns this node's state, including the given fields for a specific recipient. */
   #state({ missed, kept, brought }: Partial<ToldToOne>): NodeState {
     const { ring, store, peers, catchingUp } = this.#parts;

@@ -1,9 +1,12 @@
-// Tests which replicas of another datacenter WAIT counts while a member there is paused.
+// Tests which replicas WAIT and WAITAOF count while members are paused, down or cut off. Periodic
+// repair is off, so that it hides no fault.
 
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
-import { places } from "../../../../src/sim/cluster.ts";
-import { startRing, TWO_PER_RACK } from "./simulated-ring.ts";
+import { places, type SimNode } from "../../../../src/sim/cluster.ts";
+import { recordFrames } from "../../../../src/store/replication/record-frames.ts";
+import { breadth } from "../../../breadth.ts";
+import { type RingOptions, startRing, TWO_PER_RACK } from "./simulated-ring.ts";
 
 const REMOTE = TWO_PER_RACK.slice(0, 4).map((place, i) => ({
   ...place,
@@ -27,4 +30,150 @@ it("counts another datacenter unless the paused member is a replica of the key",
     await world.advance(1000);
   }
   expect(counts).toEqual([2, 0, 0]);
+});
+
+/** Starts a ring in which every member stores every key. */
+async function start(sizes: Record<string, number>, { settings, ...options }: RingOptions = {}) {
+  const ring = await startRing({
+    places: places(sizes),
+    settings: { repairIntervalMs: 0, ...settings },
+    ...options,
+  });
+  const { cluster, nodes, network, world } = ring;
+  const caughtUp = () =>
+    ring.until(() => nodes.every(({ served }) => !served!.node.ring!.isCatchingUp));
+  await caughtUp();
+  const local = ring.replicasOf("k") as [SimNode, SimNode, SimNode];
+  const { remote } = local[0].served!.node.ring!.replicasOf(fromLatin1("k"));
+  let writes = 0;
+  let key = "";
+  return {
+    ...ring,
+    /** The executor comes first. */
+    local,
+    /** The member that receives the writes for its datacenter comes first. */
+    remote: remote.flat().map(({ address }) => cluster.node(address.host)) as typeof local,
+    /** Writes a new key, and returns the client. */
+    async write(node: SimNode) {
+      const client = await ring.connect(node);
+      key = `key${writes++}`;
+      expect(await ring.finish(client(["SET", key, "v"]))).toEqual(["OK"]);
+      return async (line: string) => (await ring.finish(client(line.split(" "))))[0];
+    },
+    /** Returns the number of members that store the last key, minus one as in WAIT. */
+    copies: () =>
+      nodes.filter(
+        ({ served }) => served && recordFrames(served.node.store, 0, fromLatin1(key)).length > 0,
+      ).length - 1,
+    /** Closes the link between two members, and waits for the copies that this starts. */
+    async cut(one: SimNode, other: SimNode) {
+      // Copies are deferred for some seconds after a link has opened.
+      await world.advance(9000);
+      const heal = ring.separate(one, other);
+      await world.advance(100);
+      await caughtUp();
+      return heal;
+    },
+    /** Stops the traffic between two members, whose link stays open until its timeout. */
+    silence(one: SimNode, other: SimNode) {
+      network.block(one.host, other.host);
+      network.block(other.host, one.host);
+      return () => {
+        network.unblock(one.host, other.host);
+        network.unblock(other.host, one.host);
+      };
+    },
+  };
+}
+
+describe("a replica that does not have the write", () => {
+  it("is not counted while the receiver in its datacenter stores a hint for it", async () => {
+    const { local, remote, write, copies, cut } = await start({ dc1: 1, dc2: 3 }, { disks: true });
+    const heal = await cut(remote[0], remote[1]);
+    const run = await write(local[0]);
+    expect([await run("WAIT 3 700"), await run("WAITAOF 1 3 700")]).toEqual([2, [1, 2]]);
+    expect(copies()).toBe(2);
+    heal();
+    expect([await run("WAIT 3 0"), copies()]).toEqual([3, 3]);
+    expect(await run("WAITAOF 1 3 0")).toEqual([1, 3]);
+  });
+
+  it("is not counted while the executor stores a hint for it", async () => {
+    const { local, write, copies, cut } = await start({ dc1: 3 });
+    const heal = await cut(local[0], local[2]);
+    const run = await write(local[1]);
+    expect([await run("WAIT 2 700"), copies()]).toEqual([1, 1]);
+    heal();
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it("is not counted until it has copied a write for which no hint was stored", async () => {
+    const { local, remote, write, copies, cut } = await start(
+      { dc1: 1, dc2: 2 },
+      {
+        settings: { hintBytes: 0 },
+        latencyMs: (from, to) => (from.startsWith("10.9.") || to.startsWith("10.9.") ? 0 : 20),
+      },
+    );
+    const heal = await cut(remote[0], remote[1]);
+    const run = await write(local[0]);
+    expect(await run("WAIT 2 700")).toBeLessThan(2);
+    expect(copies()).toBe(1);
+    heal();
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it("is not counted if the receiver crashes before it has passed the write on", async () => {
+    const { local, remote, write, copies, silence } = await start({ dc1: 1, dc2: 3 });
+    silence(local[0], remote[0]);
+    const run = await write(local[0]);
+    remote[0].crash("process");
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it.each(breadth([{}], [{}, { hintBytes: 0 }]))(
+    "is not counted while a link on its way loses the write, with %j",
+    async (settings) => {
+      const { local, remote, nodes, write, copies, silence, whole } = await start(
+        { dc1: 3, dc2: 2 },
+        { settings },
+      );
+      const route = [
+        [local[0], local[2]],
+        [local[0], remote[0]],
+        [remote[0], remote[1]],
+      ] as const;
+      const all = nodes.flatMap((one, i) =>
+        nodes.slice(0, i).map((other) => [one, other] as const),
+      );
+      // The client's member must reach the executor.
+      const isUsable = (pair: readonly SimNode[]) => pair.some((node) => !local.includes(node));
+      for (const [one, other] of breadth(route, [...route, ...all.filter(isUsable)])) {
+        for (const member of breadth([local[1]], [local[0], local[1]])) {
+          const heal = silence(one, other);
+          const run = await write(member);
+          for (const timeoutMs of [700, 8000]) {
+            expect(await run(`WAIT 4 ${timeoutMs}`)).toBeLessThanOrEqual(copies());
+          }
+          heal();
+          expect([await run("WAIT 4 0"), copies()]).toEqual([4, 4]);
+          await whole();
+        }
+      }
+    },
+  );
+});
+
+it("counts the other replicas while one member of each datacenter is down", async () => {
+  const { local, remote, write, copies } = await start({ dc1: 3, dc2: 3 });
+  for (const node of [local[0], remote[0]]) node.crash("process");
+  const run = await write(local[1]);
+  expect([await run("WAIT 3 0"), copies()]).toEqual([3, 3]);
+});
+
+it("counts a local replica while another one, which is not the executor, is paused", async () => {
+  const { local, write } = await start({ dc1: 3 });
+  local[2].pause();
+  const run = await write(local[1]);
+  expect(await run("WAIT 1 100")).toBe(1);
 });
