@@ -90,8 +90,8 @@ it("names the file and the cause if a PEM file is unusable", async (context) => 
     createPrivateKey(key).export({ type, format: "pem", cipher: "aes-128-cbc", passphrase: "a" });
   const cases: [string, string | Buffer, RegExp][] = [
     ["caFile", "\n", /it is empty/],
-    ["caFile", otherCa + ca.slice(0, -60), /PEM block is incomplete/],
-    ["caFile", `${ca.slice(0, -60)}\n${otherCa}`, /PEM block is incomplete/],
+    ["caFile", ca.slice(0, -60), /PEM block is incomplete/],
+    ["certFile", cert + ca.slice(0, -60), /PEM block is incomplete/],
     ["caFile", otherCa + ca.replace("\nM", "\n"), /certificate 2 is damaged/],
     ["certFile", key, /no certificate, but a private key/],
     ["certFile", new X509Certificate(cert).raw, /binary file/],
@@ -109,6 +109,17 @@ it("names the file and the cause if a PEM file is unusable", async (context) => 
     for (const read of readers) {
       await expectRefusal(() => read({ ...files, [option]: path }), path, cause, key.slice(100));
     }
+  }
+});
+
+it("uses the complete CAs of a bundle, and warns of an incomplete one", (context) => {
+  const { ca, otherCa, files, write } = tlsSetup(context);
+  for (const caFile of [ca + otherCa.slice(0, -60), `${otherCa.slice(0, -60)}\n${ca}`].map(write)) {
+    const warnings = [];
+    const log = { ...SILENT, warn: (message, { file }) => warnings.push([message, file]) };
+    expect(new TlsIdentity({ flags: "--tls", ...files, caFile }, log).options.ca).toBe(ca);
+    expect(warnings).toEqual([[expect.stringContaining("is incomplete"), caFile]]);
+    expect(readTlsFiles({ ...files, caFile }).ca).toBe(ca);
   }
 });
 

@@ -18,7 +18,13 @@ export interface TlsFiles {
 /** Throws CannotAskError if a file cannot be read or used. */
 export function readTlsFiles({ caFile, certFile, keyFile }: TlsPaths): TlsFiles {
   const [caText, certText, keyText] = [caFile, certFile, keyFile].map(read);
-  const ca = parse(caFile, caText, certificatesIn, "the CA's certificate");
+  // If the node's CA is an incomplete one, the connection fails with its own message.
+  const ca = parse(
+    caFile,
+    caText,
+    (text) => certificatesIn(text, () => {}),
+    "the CA's certificate",
+  );
   const cert = parse(certFile, certText, certificatesIn, "the client's certificate");
   const key = parse(keyFile, keyText, privateKeyIn, "the client's private key");
   if (cert && key && !cert.first.checkPrivateKey(key.key)) {

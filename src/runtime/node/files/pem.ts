@@ -16,9 +16,15 @@ const LABELS = {
 
 type Kind = keyof typeof LABELS;
 
-/** Returns the text of all certificates, and the first one. */
-export function certificatesIn(text: string): { pem: string; first: X509Certificate } {
-  const blocks = blocksIn(text, "certificate");
+/**
+ * Returns the text of all certificates, and the first one. A bundle of CAs is usable without its
+ * incomplete blocks: with `onIncomplete`, they are reported and left out.
+ */
+export function certificatesIn(
+  text: string,
+  onIncomplete?: () => void,
+): { pem: string; first: X509Certificate } {
+  const blocks = blocksIn(text, "certificate", onIncomplete);
   const [first] = blocks.map((block, at) => {
     try {
       return new X509Certificate(block);
@@ -43,7 +49,7 @@ export function privateKeyIn(text: string): { pem: string; key: KeyObject } {
 }
 
 /** Returns at least one block. A block whose first line is commented out does not count. */
-function blocksIn(text: string, kind: Kind): string[] {
+function blocksIn(text: string, kind: Kind, onIncomplete?: () => void): string[] {
   // UTF-16 that was not decoded leaves NUL characters, and U+FFFD for its byte order mark.
   const clean = text
     .replace(/[\0\ufffd]/g, "")
@@ -57,7 +63,10 @@ function blocksIn(text: string, kind: Kind): string[] {
   const blocks = all(`^${begin(kind)}\n(?:(?!-----).*\n)+-----END \\1-----$`);
   // Without any block, a marker in the middle of a line is the likely cause too.
   if (all((blocks.length > 0 ? "^" : "") + begin(kind)).length > blocks.length) {
-    throw new Error("a PEM block is incomplete, or has lost its line breaks (copy it again)");
+    if (blocks.length === 0 || onIncomplete === undefined) {
+      throw new Error("a PEM block is incomplete, or has lost its line breaks (copy it again)");
+    }
+    onIncomplete();
   }
   if (blocks.length > 0) return blocks.map((block) => `${block}\n`);
   if (clean === "") throw new Error("it is empty");

@@ -88,12 +88,8 @@ export class TlsIdentity {
         `the key in ${keyFile} does not match the certificate in ${certFile}: set ${flags}-cert-file and ${flags}-key-file to a matching pair`,
       );
     }
-    const caText = caFile === "" ? undefined : this.#read("ca-cert-file", caFile);
     // An undefined `ca` would trust the public root CAs.
-    const ca =
-      caText === undefined
-        ? []
-        : this.#certificates("TLS_BAD_CA", "ca-cert-file", caFile, caText).pem;
+    const ca = caFile === "" ? [] : this.#authorities(caFile);
     this.#warnOfTime(cert.first);
     const options: SecureContextOptions = {
       cert: cert.pem,
@@ -124,9 +120,9 @@ export class TlsIdentity {
   }
 
   /** Parses the certificates in a file. Throws if there are none. */
-  #certificates(code: string, name: string, path: string, text: string) {
+  #certificates(code: string, name: string, path: string, text: string, onIncomplete?: () => void) {
     try {
-      return certificatesIn(text);
+      return certificatesIn(text, onIncomplete);
     } catch (error) {
       throw new RingletError(
         code,
@@ -134,6 +130,17 @@ export class TlsIdentity {
         { cause: error },
       );
     }
+  }
+
+  /** Returns the text of the trusted CAs. */
+  #authorities(file: string): string {
+    const warn = () =>
+      this.#log.warn(
+        "A certificate in the CA file is incomplete, so this node trusts only the other CAs in it. Copy the file again.",
+        { file },
+      );
+    const text = this.#read("ca-cert-file", file);
+    return this.#certificates("TLS_BAD_CA", "ca-cert-file", file, text, warn).pem;
   }
 
   #privateKey(text: string) {
