@@ -67,6 +67,12 @@ describe("two racing writes at DC_QUORUM", () => {
       expect(report.sometimes.of("two writes were merged")).toBeGreaterThan(0);
     });
 
+    it("count from zero if the other datacenter has replaced the key with another type", async () => {
+      const report = await race({ seed: "25", datacenters: 2, only: ["ZINCRBY", "HINCRBY"] });
+      expect(textsOf(report)).toBe("");
+      expect(report.sometimes.of("two writes were merged")).toBeGreaterThan(0);
+    });
+
     it.each(["GETEX", "HGETEX"])("let %s undo a write in the format of 0.3.0", async (name) => {
       const ringFormat = RING_FORMAT.orderedWrites;
       await expectDetected("pairs", (seed) =>

@@ -16,13 +16,18 @@ export interface References {
   /** For each request, its outcomes without the other request. A command such as SPOP has several. */
   readonly alone: readonly [Outcome[], Outcome[]];
   readonly serial: Outcome[];
+  /**
+   * The outcomes of an increment on keys that the other request has replaced with another type. The
+   * replacement has removed the counter's base, so the increment counts from zero.
+   */
+  readonly fromZero: Outcome[];
   /** For each request, true if it has no writes but expiry commands. */
   readonly isExpiry: readonly boolean[];
 }
 
 /** Returns the rule that an outcome breaks, or undefined if it follows from the rules. */
 export function brokenRule(found: Outcome, references: References): string | undefined {
-  const { before, alone, serial, isExpiry } = references;
+  const { before, alone, serial, fromZero, isExpiry } = references;
   for (const [i, reply] of found.replies.entries()) {
     if (!serial.some(({ replies }) => isEqual(replies[i], reply)))
       return "a request replies as if it ran first or second";
@@ -30,7 +35,7 @@ export function brokenRule(found: Outcome, references: References): string | und
   for (const [at, key] of found.keys.entries()) {
     const keysOf = (outcomes: readonly Outcome[]) => outcomes.map(({ keys }) => keys[at]!);
     const hasValueOf = (other: KeyContents) => isSameValue(key, other);
-    const all = keysOf([...alone.flat(), ...serial]);
+    const all = keysOf([...alone.flat(), ...serial, ...fromZero]);
     // An expiry in the past changes the value, and counts as a deletion.
     const expiring = alone.findIndex(
       (outcomes, i) => isExpiry[i] && isSameValue(keysOf(outcomes)[0]!, before[at]!),

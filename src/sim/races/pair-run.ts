@@ -17,7 +17,14 @@ import { EXPIRY_STEP_MS, initialContents, LIBRARY, SCRIPT, TYPED_GROUPS } from "
 import type { Connection, Words } from "./connection.ts";
 import { FAR_MS, HealthyRing, type RaceOptions, type RaceReport } from "./healthy-ring.ts";
 import { brokenRule, type Outcome, type References } from "./merge-rules.ts";
-import { allRacers, isExpiry, OVERWRITES, type Racer, type Request } from "./racers.ts";
+import {
+  allRacers,
+  isExpiry,
+  isIncrement,
+  OVERWRITES,
+  type Racer,
+  type Request,
+} from "./racers.ts";
 
 /** The rows of earlier releases have these fields in `redisServer`. Races do not depend on them. */
 interface EarlierRow {
@@ -246,6 +253,7 @@ class PairRun {
       before: parse(outcomeOf([], before)).keys,
       alone: [[], []],
       serial: [],
+      fromZero: [],
       isExpiry: race.requests.map(isExpiry),
     };
     let rule: string | undefined;
@@ -254,13 +262,27 @@ class PairRun {
         const serial = await this.#serially(race, first);
         if (serial === found) return undefined;
         references.serial.push(parse(serial));
-        references.alone[first].push(parse(await this.#serially(race, first, true)));
+        const alone = parse(await this.#serially(race, first, true));
+        references.alone[first].push(alone);
+        const second = race.requests[1 - first]!;
+        const retyped = race.keys.filter((_, at) => hasOtherType(before[at]!, alone.keys[at]!));
+        if (retyped.length > 0 && isIncrement(second)) {
+          references.fromZero.push(await this.#afterDeleting(race, retyped, second));
+        }
       }
       rule = brokenRule(parse(found), references);
       if (rule === undefined) break;
     }
     this.#ring.world.sometimes.hit("two writes were merged");
     return rule;
+  }
+
+  /** Deletes keys on the standalone node, and returns the outcome of a request that follows. */
+  async #afterDeleting(race: Race, keys: readonly string[], request: Request): Promise<Outcome> {
+    const [client] = this.#standalone as [Client];
+    await client.main.ask("DEL", ...keys);
+    const send = await request.prepare(client.main);
+    return parse(outcomeOf([await send()], await contentsOf(client, race)));
   }
 
   /**
@@ -278,6 +300,9 @@ class PairRun {
     return outcomeOf(replies, await contentsOf(client, race));
   }
 }
+
+const hasOtherType = (before: KeyContents, after: KeyContents): boolean =>
+  before.type !== "none" && after.type !== "none" && before.type !== after.type;
 
 /** Returns the index of a request that deletes a missing key which the other request watches. */
 function indexOfDeleteUnderWatch({ requests, setUp }: Race): number | undefined {

@@ -59,6 +59,15 @@ export function isExpiry({ commands, text }: Request): boolean {
   return commands.every(([name]) => EXPIRY_COMMAND.test(name!));
 }
 
+const INCREMENT_COMMAND = /^[HZ]?(INCR|DECR)/;
+
+/** Returns true if a request increments a string, a hash field or a score. */
+export const isIncrement = ({ commands }: Request): boolean =>
+  commands.some(
+    ([name, ...words]) =>
+      INCREMENT_COMMAND.test(name!) || (name === "ZADD" && words.includes("INCR")),
+  );
+
 function plain(name: string, group: string, choose: (side: Side) => Words): Racer {
   const draw = (side: Side): Request => {
     const words = choose(side);
