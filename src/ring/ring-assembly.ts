@@ -183,6 +183,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     outboxes,
     quorums,
     refused,
+    failed: () => catchingUp.noteRefusal(),
     knowsParts,
     restore: (link, batch) => omitted.restore(link, batch),
   });

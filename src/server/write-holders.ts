@@ -6,10 +6,11 @@
  *             u64   Raft log index for a strict database, 0 for the ring, or ALL_ACKNOWLEDGED
  *             u16   in the ring: the index of the client's member
  *             u16   in the ring: the member to check. Another receiver forwards the request to it.
+ *             u64   in the ring: the refusals of the member that forwards (CatchingUp.refusals)
  *             u16*  in the ring: the lost members (see write-routes.ts)
  *   response  u8    1 if the member has all of the data
  *
- * Members up to release 0.4.0 neither send nor read the indexes, and answer only for themselves.
+ * Members up to release 0.4.0 neither send nor read the ring's fields, and answer only for themselves.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -24,7 +25,7 @@ import type { ClientState } from "./client-state.ts";
 import { WriteRoutes } from "./write-routes.ts";
 
 export interface HoldersRing extends RingPort {
-  readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf">;
+  readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf" | "mayLackRefused" | "refusals">;
   /**
    * Returns false if every write that this node had for a member has been sent to it. `areRemote`
    * adds the writes that this node has copied from another datacenter.
@@ -54,6 +55,7 @@ interface Question {
   readonly onDisk: boolean;
   readonly entry: number;
   readonly route?: { readonly origin: number; readonly target: number; readonly lost: number[] };
+  readonly refusals?: number;
 }
 
 export class WriteHolders {
@@ -132,12 +134,14 @@ export class WriteHolders {
     if (target !== self.index) {
       const next = memberAt(target);
       if (next === undefined || ring.mayOweWrites(next, isRemote)) return false;
-      return !ring.isUp(next) || this.#request(next, question, deadline - runtime.monotonic());
+      const forwarded = { ...question, refusals: isRemote ? ring.missedWrites.refusals : 0 };
+      return !ring.isUp(next) || this.#request(next, forwarded, deadline - runtime.monotonic());
     }
     // This member begins to copy the writes of a lost member only when it has lost that member too.
     if (lost.flatMap((index) => memberAt(index) ?? []).some(this.#isReached)) return false;
     if (isRemote && !(await this.#hasFetchedValues(deadline))) return false;
     if (ring.missedWrites.mayLackWritesOf([link, ...lost], isRemote)) return false;
+    if (ring.missedWrites.mayLackRefused(link, question.refusals)) return false;
     return !question.onDisk || (await persisted?.sync()) === true;
   }
 
@@ -174,9 +178,10 @@ export class WriteHolders {
   };
 }
 
-function encodeQuestion({ onDisk, entry, route }: Question): Uint8Array {
+function encodeQuestion({ onDisk, entry, route, refusals = 0 }: Question): Uint8Array {
   const writer = new FieldWriter().u8(onDisk ? 1 : 0).u64(BigInt(entry));
-  for (const index of route ? [route.origin, route.target, ...route.lost] : []) writer.u16(index);
+  if (route !== undefined) writer.u16(route.origin).u16(route.target).integer(refusals);
+  for (const index of route?.lost ?? []) writer.u16(index);
   return writer.done();
 }
 
@@ -185,8 +190,9 @@ function decodeQuestion(body: Uint8Array): Question {
   const question = { onDisk: reader.u8() === 1, entry: Number(reader.u64()) };
   if (reader.isAtEnd) return question;
   const route = { origin: reader.u16(), target: reader.u16(), lost: [] as number[] };
+  const refusals = reader.integer();
   while (!reader.isAtEnd) route.lost.push(reader.u16());
-  return { ...question, route };
+  return { ...question, route, refusals };
 }
 
 /** Asks a member whether it has the write. */

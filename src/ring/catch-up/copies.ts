@@ -15,7 +15,7 @@ import { decodeWrite, FRAME } from "../../link/frame.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { Applied } from "../../store/replication/apply.ts";
 import type { Peers } from "../peers/peers.ts";
-import { takersOf } from "../placement/topology.ts";
+import { type Member, takersOf } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
 import type { CatchUp, Copy } from "./catch-up.ts";
@@ -116,17 +116,22 @@ export class Copies {
     );
   }
 
-  async #copy({ from, since, until, by }: Copy): Promise<void> {
-    const { ring, peers, pages, timeoutMs, windowOf } = this.#parts;
-    const session = peers.of(from.index)?.session;
-    const isLocal = from.datacenter === ring.topology.self.datacenter;
+  #copy({ from, since, until, by }: Copy): Promise<void> {
     const body = new Uint8Array(PAGE_FORMAT.request);
     const data = new DataView(body.buffer);
     data.setBigUint64(8, since, true);
     data.setBigUint64(16, until, true);
     data.setUint16(2, by === undefined ? 0 : by + 1, true);
+    return this.fetch(from, body, this.#parts.brought);
+  }
+
+  /** Applies all pages from the request `first` on. For `brought`, see CopiesParts. */
+  async fetch(from: Member, first: Uint8Array, brought?: CopiesParts["brought"]): Promise<void> {
+    const { ring, peers, pages, timeoutMs, windowOf } = this.#parts;
+    const session = peers.of(from.index)?.session;
+    const isLocal = from.datacenter === ring.topology.self.datacenter;
     await fetchPages(windowOf(from.index), {
-      first: body,
+      first,
       request: (request) =>
         // While a request waits for the window, its source may restart without data.
         peers.of(from.index)?.session === session
@@ -139,7 +144,7 @@ export class Copies {
           this.records += pages.applyRow(page.subarray(PAGE_FORMAT.header));
         } else {
           const oldest = await this.#apply(page);
-          if (oldest !== undefined && !isLocal) this.#parts.brought(oldest);
+          if (oldest !== undefined && !isLocal) brought?.(oldest);
         }
       },
     });

@@ -10,6 +10,7 @@ import { RingletError } from "../../base/errors.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import { FORMAT } from "../../link/ringlet-capabilities.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { LeafSet } from "../placement/leaf-set.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { Copy } from "./catch-up.ts";
@@ -21,6 +22,8 @@ export interface RangeComparer {
    * `divergedAt` is the approximate stamp after which they have missed each other's writes.
    */
   equalize(member: Member, divergedAt?: bigint): Promise<boolean>;
+  /** Returns the leaves in which a member differs from this node, or undefined if that is unknown. */
+  leavesApart(member: Member, inAllRanges: boolean): Promise<LeafSet | undefined>;
 }
 
 export interface RemoteComparisonsParts {

@@ -47,6 +47,8 @@ export interface HostFramesParts {
   readonly quorums: QuorumRequests;
   /** Reports a refused stamp. This node may now be missing that write. */
   refused(stamp: bigint): void;
+  /** Reports that a write was not applied, for any reason other than a newer record. */
+  failed(): void;
   /** Returns true if a member can be asked for single elements of a collection. */
   knowsParts(member: Member): boolean;
   /** Restores the values that a BATCH omits. See catch-up/omitted-values.ts. */
@@ -288,9 +290,12 @@ export class HostFrames {
   /** Applies a WRITE or FLOOR frame that another node has sent. */
   apply(frame: Uint8Array): Outcome {
     try {
-      return applyFrame(this.#store, frame);
+      const outcome = applyFrame(this.#store, frame);
+      if (outcome === "noMemory" || outcome === "refused") this.#parts.failed();
+      return outcome;
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
+      this.#parts.failed();
       this.#parts.log.error("A record from another node was not applied.", {
         code: error.code,
         reason: error.message,

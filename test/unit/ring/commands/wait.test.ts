@@ -1,5 +1,5 @@
-// Tests which replicas WAIT and WAITAOF count while members are paused, down or cut off. Periodic
-// repair is off, so that it hides no fault.
+// Tests which replicas WAIT and WAITAOF count while members are paused, down, full or cut off.
+// Periodic repair is off, so that it hides no fault.
 
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
@@ -162,6 +162,115 @@ describe("a replica that does not have the write", () => {
       }
     },
   );
+});
+
+describe("a replica that has refused the write", () => {
+  const nodeOf = ({ served }: SimNode) => served!.node;
+  const ONE = { writeConsistency: "dc_one" } as const;
+  /** These functions make a member refuse writes, and return a function that ends the refusals. */
+  function fillMemory(member: SimNode) {
+    nodeOf(member).settings.set("maxMemoryBytes", 1);
+    return () => nodeOf(member).settings.set("maxMemoryBytes", 0);
+  }
+  function fillDisk(member: SimNode) {
+    nodeOf(member).store.refuseWrites("MISCONF the disk is full");
+    return () => nodeOf(member).store.refuseWrites(undefined);
+  }
+
+  it.each([
+    ["memory", {}, fillMemory],
+    ["disk", ONE, fillDisk],
+    ["disk", { cache: true }, fillDisk],
+  ])("is not counted while its %s is full, with %j", async (_, settings, fill) => {
+    const { local, nodes, write, copies, world } = await start({ dc1: 3 }, { settings });
+    const pages = () => nodes.reduce((sum, node) => sum + nodeOf(node).ring!.servedPages, 0);
+    const pagesAtStart = pages();
+    const free = fill(local[2]);
+    const run = await write(local[1]);
+    expect([await run("WAIT 2 700"), copies(), pages()]).toEqual([1, 1, pagesAtStart]);
+    free();
+    // Only WAIT starts the copy.
+    await world.advance(1000);
+    expect(pages()).toBe(pagesAtStart);
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+    const pagesWhenEqual = pages();
+    expect([await run("SET other v"), await run("WAIT 2 50")]).toEqual(["OK", 2]);
+    expect(pages()).toBe(pagesWhenEqual);
+  });
+
+  it("tries only every few seconds to copy a value that does not fit", async () => {
+    const { local, write } = await start({ dc1: 3 }, { settings: ONE });
+    const { settings, ring } = nodeOf(local[2]);
+    settings.set("maxMemoryBytes", 200_000);
+    const run = await write(local[0]);
+    expect([await run(`SET large ${"v".repeat(300_000)}`), await run("WAIT 2 700")]).toEqual([
+      "OK",
+      1,
+    ]);
+    const { refusals } = ring!.missedWrites;
+    expect([await run("WAIT 2 3000"), ring!.missedWrites.refusals]).toEqual([1, refusals]);
+    settings.set("maxMemoryBytes", 0);
+    expect(await run("WAIT 2 0")).toBe(2);
+    expect(nodeOf(local[2]).store.databases[0]!.size).toBe(2);
+  });
+
+  it("is not counted while the stamp is too far ahead", async () => {
+    const { local, write, copies } = await start({ dc1: 3 }, { settings: ONE });
+    for (const { store } of local.slice(0, 2).map(nodeOf)) {
+      for (const ms of [9000, 18_000]) store.kernel.hostObserve(BigInt(store.now + ms) << 16n);
+    }
+    const run = await write(local[0]);
+    expect([await run("WAIT 2 700"), copies()]).toEqual([1, 1]);
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it("is not counted if it refused a command that the host applies", async () => {
+    const { local, write } = await start({ dc1: 3 }, { settings: ONE });
+    const run = await write(local[0]);
+    expect(await run("WAIT 2 0")).toBe(2);
+    const free = fillMemory(local[2]);
+    expect([await run("MSET a 1 b 2"), await run("WAIT 2 700")]).toEqual(["OK", 1]);
+    free();
+    expect(await run("WAIT 2 0")).toBe(2);
+    expect(nodeOf(local[2]).store.databases[0]!.size).toBe(3);
+  });
+
+  it("is counted again while another replica stays full or is down", async () => {
+    const { local, write, copies } = await start({ dc1: 4 }, { settings: ONE });
+    const [free] = local.slice(1).map(fillMemory);
+    const run = await write(local[0]);
+    expect([await run("WAIT 1 700"), copies()]).toEqual([0, 0]);
+    local[2].crash("process");
+    free!();
+    expect([await run("WAIT 1 0"), copies()]).toEqual([1, 1]);
+  });
+
+  it("is not counted after a restart until it has the write", async () => {
+    const { local, write, copies, world, whole, ask } = await start(
+      { dc1: 3 },
+      { disks: true, settings: { maxStampAheadMs: 500, requestTimeoutMs: 500 } },
+    );
+    fillMemory(local[2]);
+    const run = await write(local[1]);
+    expect(await run("WAITAOF 1 2 700")).toEqual([1, 1]);
+    // Catching up after the restart covers only the most recent stamps.
+    await world.advance(2000);
+    expect(await ask(local[1], ["SET", "other", "v"])).toEqual(["OK"]);
+    await world.advance(3000);
+    local[2].crash("process");
+    local[2].start();
+    await whole();
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it("does not let the replicas count to which it should have forwarded the write", async () => {
+    const { local, remote, write, copies } = await start({ dc1: 1, dc2: 3 }, { settings: ONE });
+    const free = fillMemory(remote[0]);
+    const run = await write(local[0]);
+    expect([await run("WAIT 3 700"), copies()]).toEqual([0, 0]);
+    free();
+    expect([await run("WAIT 3 0"), copies()]).toEqual([3, 3]);
+  });
 });
 
 it("counts the other replicas while one member of each datacenter is down", async () => {

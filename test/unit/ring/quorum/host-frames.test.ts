@@ -31,7 +31,8 @@ function forgetful(forgotten: bigint) {
     return 1;
   };
   const store = openStore({ tombstones: true }, { ...kernel, peerAnswer });
-  const parts = { store, log: SILENT, ring: { forgotten }, outboxes: { flushLink: () => {} } };
+  const outboxes = { flushLink: () => {} };
+  const parts = { store, log: SILENT, ring: { forgotten }, outboxes, failed: () => {} };
   const frames = new HostFrames(parts as unknown as HostFramesParts);
   return {
     answerTo(frame: Uint8Array): string | undefined {
