@@ -389,6 +389,11 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     repairRanges: async () =>
       typeof antiEntropy === "string" ||
       (await antiEntropy.repair()).every(({ failure }) => failure === undefined),
+    isOwed,
+    // A copy that is postponed until the change has completed does not count as busy.
+    isFetchingFrom: (member) =>
+      omitted.unappliedSince(member.index) !== Infinity ||
+      (catchingUp.awaitsCopyFrom(member) && catchingUp.isBusy),
     held: () => heldBy(store, placement),
     install: (document, before) => installation.install(document, before),
   });

@@ -18,7 +18,7 @@ import type { TopologyDocument } from "./document.ts";
 import type { ForeignRecords } from "./foreign.ts";
 import { haveSameOwners, isSameRing, topologyFrom } from "./from-document.ts";
 import type { MovingCopies } from "./moving.ts";
-import { repairingIn } from "./rack-changes.ts";
+import { isClosing, repairingIn } from "./rack-changes.ts";
 
 export interface InstallParts {
   readonly placement: Placement;
@@ -92,10 +92,11 @@ export class Installation {
     store.afterCommand();
   }
 
-  /** Starts the range copies that a document requires of this node. */
+  /** Starts the work that a document requires of this node, such as range copies. */
   begin(document: TopologyDocument): void {
     const { change, version } = document;
     const { self } = this.#parts.placement.topology;
+    this.#parts.readiness.isDatacenterClosing = isClosing(document, self.datacenter);
     const repairs = repairingIn(document).some(({ index }) => index === self.index);
     this.#parts.copies().begin(change?.step === "copying" ? version : 0, change?.givenUp, repairs);
   }

@@ -54,6 +54,10 @@ export interface TopologyKeeperParts {
   held(): HeldData;
   /** Repairs this node's ranges. Resolves to false if a replica could not be compared. */
   repairRanges(): Promise<boolean>;
+  /** Returns true if this node has hints for a member, or has yet to report writes that it missed. */
+  isOwed(member: Member): boolean;
+  /** Returns true while this node has to fetch missed writes or omitted values from a member. */
+  isFetchingFrom(member: Member): boolean;
   /** Called when this node is no longer a member. */
   left(): void;
   /** Switches the ring to a new topology document. */

@@ -21,6 +21,7 @@ import {
   type TopologyKeeperParts,
   underWay,
 } from "./keeper-parts.ts";
+import { waitForLastWrites } from "./last-writes.ts";
 import { MemberRequests } from "./member-requests.ts";
 import type { Progress, TopologyMessage } from "./messages.ts";
 import { type SpokenForKeeper, TopologyMessenger } from "./messenger.ts";
@@ -162,14 +163,21 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   /** The progress that this node reports to other members. */
   get progress(): Progress {
     const { isLinked } = this.#steps;
+    const { lastWritesWait } = this;
     return {
       version: this.version,
       isReady: this.isReady,
       isClean: this.#parts.foreign.isClean,
       isLinked,
       leftMs: this.copies.leftMs,
-      waitsFor: this.followers.waitFor(this.document),
+      awaitsWrites: lastWritesWait !== undefined || undefined,
+      waitsFor: this.followers.waitFor(this.document) ?? lastWritesWait,
     };
+  }
+
+  /** Describes the writes of a leaving rack that this node waits for. Undefined if there are none. */
+  get lastWritesWait(): string | undefined {
+    return waitForLastWrites(this, this.#parts);
   }
 
   /**
@@ -180,6 +188,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     const { change } = this.document;
     const goes = change?.goes.includes(this.#parts.ring.topology.self.index) === true;
     if (goes && change!.step === "settling") return this.#hasLetGo;
+    // A leader of an older release ignores Progress.awaitsWrites, but waits for leaving members.
+    if (goes && this.lastWritesWait !== undefined) return false;
     if (change?.movesVotesLate === true) {
       return holdsVotes(change) ? this.copies.isDone : this.followers.haveLetGo(this.document);
     }

@@ -332,6 +332,7 @@ const isForAll = (now: Progress, told: Progress | undefined): boolean =>
   now.version !== told?.version ||
   now.isClean !== told.isClean ||
   now.leftMs !== told.leftMs ||
+  now.awaitsWrites !== told.awaitsWrites ||
   now.waitsFor !== told.waitsFor;
 
 function isSame(one: Uint8Array, other: Uint8Array): boolean {

@@ -33,13 +33,34 @@ export function spareFor(
 }
 
 /** Returns the members that stay in a datacenter which loses a rack, during the "copying" step. */
-export function repairingIn({ members, change }: TopologyDocument): DocumentMember[] {
+export function repairingIn(document: TopologyDocument): DocumentMember[] {
+  const { members, change } = document;
   if (change?.step !== "copying") return [];
+  const last = leavingWithRack(document);
+  return members.filter(
+    (one) =>
+      !change.goes.includes(one.index) &&
+      last.some(({ datacenter }) => datacenter === one.datacenter),
+  );
+}
+
+/** Returns the leaving members whose rack the change removes. */
+export function leavingWithRack({ members, change }: TopologyDocument): DocumentMember[] {
+  if (change === undefined) return [];
+  // From the "reading" step on, `change.racks` holds the former racks.
+  const nextRacks = change.step === "reading" || change.step === "settling" ? {} : change.racks;
   const staying = members.filter(({ index }) => !change.goes.includes(index));
   const isKept = ({ datacenter, rack }: DocumentMember) =>
     staying.some(
-      (one) => one.datacenter === datacenter && (change.racks?.[one.index] ?? one.rack) === rack,
+      (one) => one.datacenter === datacenter && (nextRacks?.[one.index] ?? one.rack) === rack,
     );
-  const last = members.filter((member) => change.goes.includes(member.index) && !isKept(member));
-  return staying.filter((one) => last.some(({ datacenter }) => datacenter === one.datacenter));
+  return members.filter((member) => change.goes.includes(member.index) && !isKept(member));
 }
+
+/**
+ * Returns true if a datacenter refuses its clients, so that its last writes can be delivered. If
+ * members join in the same change, it may be the only one that serves clients until they have copied.
+ */
+export const isClosing = ({ members, change }: TopologyDocument, datacenter: string): boolean =>
+  change?.comes.length === 0 &&
+  members.every((one) => one.datacenter !== datacenter || change.goes.includes(one.index));

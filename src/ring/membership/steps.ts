@@ -14,6 +14,8 @@ export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
   readonly mayLag: boolean;
   /** True if this node has finished its work for the current step. */
   readonly isReady: boolean;
+  /** Defined while this node delivers or awaits the writes of a leaving rack. */
+  readonly lastWritesWait: string | undefined;
   /** How long this node has been using the current document, in ms. */
   readonly presentForMs: number;
   hasVersion(member: Member, version: number): boolean;
@@ -47,6 +49,7 @@ export class Steps {
     if (this.#keeper.mayLag) return false;
     if (!this.#areAllHeard && !ring.sets.every((set) => this.#isHeard(set))) return false;
     if (change.step === "waiting") return this.isLinked && this.#othersAreLinked;
+    if (this.#awaitsWrites) return false;
     if (change.step === "copying") return this.#concerned.every((member) => this.#isReady(member));
     if (change.step === votingStepOf(change) && change.goes.length > 0) {
       return ring.topology.members.every((one) => !this.#isUp(one.index) || this.#isReady(one));
@@ -80,6 +83,14 @@ export class Steps {
     const members = new Set(this.#parts.ring.topology.members);
     return peers.open.every(
       ({ member }) => !members.has(member) || this.#keeper.toldBy(member)?.isLinked === true,
+    );
+  }
+
+  /** True while any connected member delivers or awaits the writes of a leaving rack. */
+  get #awaitsWrites(): boolean {
+    return (
+      this.#keeper.lastWritesWait !== undefined ||
+      this.#parts.peers.open.some(({ member }) => this.#keeper.toldBy(member)?.awaitsWrites)
     );
   }
 

@@ -14,6 +14,7 @@ import { repairingIn } from "./rack-changes.ts";
 export interface WaitingKeeper {
   readonly document: TopologyDocument;
   readonly followers: Followers;
+  readonly lastWritesWait: string | undefined;
   /** Returns the progress that a member last reported. */
   toldBy(member: Member): Progress | undefined;
 }
@@ -54,7 +55,7 @@ export function waitOf(
     return `it waits for ${namesOf(down)}, which ${down.length === 1 ? "is" : "are"} down: start ${down.length === 1 ? "it" : "them"} again${orCancel}`;
   }
   const told = members.flatMap((member) => keeper.toldBy(member)?.waitsFor ?? []);
-  return followers.waitFor(document) ?? told[0];
+  return followers.waitFor(document) ?? keeper.lastWritesWait ?? told[0];
 }
 
 const namesOf = (members: readonly Member[]): string =>

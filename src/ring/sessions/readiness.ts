@@ -32,6 +32,8 @@ export interface ReadinessParts {
 const NOT_ALLOWED = "Dynomite: Dynomite's current state does not allow this request";
 
 export class Readiness {
+  /** True while a membership change removes this node's datacenter. Call publish() after a change. */
+  isDatacenterClosing = false;
   readonly #parts: ReadinessParts;
   #hasMajority = false;
   #isMeeting = true;
@@ -48,7 +50,7 @@ export class Readiness {
     const { reason } = this.#parts.clock;
     if (reason !== undefined) return `ERR ${NOT_ALLOWED}: ${reason}`;
     if (this.#parts.hasLeft()) return `LOADING ${NOT_ALLOWED}: it has left the cluster`;
-    if (this.#parts.ring.sets.some(({ local }) => local.length === 0)) {
+    if (this.isDatacenterClosing || this.#parts.ring.sets.some(({ local }) => local.length === 0)) {
       return `LOADING ${NOT_ALLOWED}: its datacenter joins or leaves the cluster, and no member of it answers reads`;
     }
     if (this.#hasMajority) return undefined;

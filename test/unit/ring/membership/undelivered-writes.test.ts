@@ -1,0 +1,193 @@
+// Removes a running datacenter or rack that holds the only copy of acknowledged writes.
+import { describe, expect, it, vi } from "vitest";
+import { FieldWriter } from "../../../../src/base/fields.ts";
+import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
+import { PEER_PORT, places, type SimNode } from "../../../../src/sim/cluster.ts";
+import { CALM_PATH } from "../../../../src/sim/network.ts";
+import { breadth } from "../../../breadth.ts";
+import { QUORUM, SimulatedRing } from "../simulated-ring.ts";
+import { begin, outcomeOf, placeOf, ringOf } from "./changing-ring.ts";
+
+const VALUE = "v".repeat(10_000);
+const HINTS = [
+  ["writes without hints", { hintBytes: 0 }],
+  ["hints that are waiting", {}],
+  ["writes beyond the hint limit", { hintBytesPerMember: 65_536 }],
+] as const;
+
+/** Starts a ring in which the last two members (a datacenter) or the last member (a rack) leave. */
+async function start(copy: "dc2" | "dc1/rack3", settings: Partial<SettingValues> = {}) {
+  const ring = await SimulatedRing.start(places(copy === "dc2" ? { dc1: 3, dc2: 2 } : { dc1: 3 }), {
+    ...(copy === "dc2" && QUORUM),
+    maxLinkQueueBytes: 1024 * 1024,
+    ...settings,
+  });
+  const leaving = ring.nodes.slice(copy === "dc2" ? 3 : 2);
+  const staying = ring.nodes.filter((node) => !leaving.includes(node));
+  const { keeper } = ringOf(staying[0]!);
+  /** The path of each connection from a leaving member to a staying member. */
+  const link = { ...CALM_PATH, latencyMs: 20, windowBytes: 16_384 };
+  const isIn = (nodes: SimNode[], host: string) => nodes.some((node) => node.host === host);
+  vi.spyOn(ring.network, "path").mockImplementation((from, to) =>
+    (isIn(leaving, from) && isIn(staying, to)) || (isIn(staying, from) && isIn(leaving, to))
+      ? link
+      : CALM_PATH,
+  );
+  const writer = await ring.connect(leaving[0]!);
+  if (copy !== "dc2") await writer.run("RINGLET CONSISTENCY DC_ONE");
+  const acknowledged: string[] = [];
+  const write = async (count: number) => {
+    for (let i = 0; i < count; i++) {
+      const key = `key${acknowledged.length}`;
+      if ((await writer.run(`SET ${key} ${VALUE}`)) === "OK") acknowledged.push(key);
+    }
+  };
+  /** Writes during a cut, which also moves the connections to `link`. */
+  const cut = async (writes: number) => {
+    await ring.settle(1000);
+    ring.partition("block", ...leaving);
+    await ring.settle(7000);
+    await write(writes);
+    ring.partition("unblock", ...leaving);
+    await ring.until(() => ring.cluster.isWhole);
+  };
+  /** Makes a leaving member exit as soon as it may, as `ringlet serve` does. */
+  const exitWhenLeft = (node: SimNode) => {
+    const { keeper } = ringOf(node);
+    void new Promise<void>((resolve) => keeper.onLeave(resolve))
+      .then(() => keeper.letGo())
+      .then(() => ring.cluster.letGo(node));
+  };
+  const remove = async () => {
+    for (const node of leaving) exitWhenLeft(node);
+    await begin(ring, { adds: [], removes: leaving.map(placeOf), accepts: { copies: [copy] } });
+  };
+  const expectNoLoss = async () => {
+    await ring.until(() => keeper.document.members.length === staying.length);
+    await ring.settle(3000);
+    const reader = await ring.connect(staying[0]!);
+    await reader.run("RINGLET CONSISTENCY DC_QUORUM");
+    expect(await reader.run(`EXISTS ${acknowledged.join(" ")}`)).toBe(acknowledged.length);
+  };
+  const waitsFor = (text: RegExp) => ring.until(() => text.test(keeper.underWay?.waitsFor ?? ""));
+  return {
+    ring,
+    leaving,
+    staying,
+    keeper,
+    link,
+    writer,
+    acknowledged,
+    write,
+    cut,
+    exitWhenLeft,
+    remove,
+    expectNoLoss,
+    waitsFor,
+  };
+}
+
+describe.each(["dc2", "dc1/rack3"] as const)("the removal of %s", (copy) => {
+  it.each(HINTS.slice(0, breadth(copy === "dc2" ? 1 : 0, 3)))(
+    "waits for %s after a cut",
+    async (_, settings) => {
+      const { link, acknowledged, cut, remove, expectNoLoss } = await start(copy, settings);
+      link.bandwidth = 100;
+      await cut(100);
+      expect(acknowledged).toHaveLength(100);
+      await remove();
+      await expectNoLoss();
+    },
+  );
+
+  it.each(HINTS.slice(0, breadth(0, 2)))("waits for %s on a narrow link", async (_, settings) => {
+    const { ring, link, acknowledged, write, cut, remove, expectNoLoss } = await start(
+      copy,
+      settings,
+    );
+    await cut(0);
+    await ring.settle(5000);
+    link.bandwidth = 400;
+    await write(400);
+    expect(acknowledged).toHaveLength(400);
+    await remove();
+    await expectNoLoss();
+  });
+
+  it("keeps the writes that are acknowledged during the change", async () => {
+    const { ring, keeper, link, write, cut, remove, expectNoLoss } = await start(copy);
+    await cut(1);
+    await ring.settle(5000);
+    link.bandwidth = 400;
+    await remove();
+    for (let i = 0; i < 20 && keeper.document.change?.step.match(/writing|copying/); i++) {
+      await write(20);
+      await ring.settle(10);
+    }
+    await expectNoLoss();
+  });
+});
+
+describe("the removal of a datacenter", () => {
+  it("waits for a value that is being fetched", async () => {
+    const { ring, leaving, staying, link, writer, acknowledged, cut, remove, expectNoLoss } =
+      await start("dc2", { repairIntervalMs: 0 });
+    link.latencyMs = 100;
+    await cut(0);
+    await ring.settle(15_000);
+    const noRecords = new FieldWriter().list([]).done();
+    // The fetch takes 10 seconds and fails, so the value has to be copied.
+    for (const node of leaving) {
+      ringOf(node).onRequest(
+        REQUEST_KIND.records,
+        () => new Promise((resolve) => node.process!.after(10_000, () => resolve(noRecords))),
+      );
+    }
+    await writer.run(`SET key ${VALUE} PX 1000`);
+    await ring.settle(980);
+    expect(await writer.run("EXPIRE key 600")).toBe(1);
+    acknowledged.push("key");
+    await ring.settle(30);
+    // Reading the key frees its expired value.
+    for (const node of staying) {
+      const reader = await ring.connect(node);
+      expect(await reader.run("RINGLET CONSISTENCY DC_ONE", "GET key")).toBe(null);
+    }
+    await remove();
+    await expectNoLoss();
+  });
+
+  it("waits for a leaving member that restarts", async () => {
+    const { ring, leaving, link, cut, remove, expectNoLoss, waitsFor, exitWhenLeft } =
+      await start("dc2");
+    link.bandwidth = 100;
+    await cut(100);
+    await remove();
+    await waitsFor(/to deliver its writes/);
+    // The member loses its data and its hints, so the writes must come from its neighbour.
+    leaving[0]!.crash("process");
+    leaving[0]!.start();
+    await ring.until(() => leaving[0]!.served !== undefined);
+    exitWhenLeft(leaving[0]!);
+    await expectNoLoss();
+  });
+
+  it("reports what it waits for, and can be cancelled or forced", async () => {
+    const { ring, leaving, keeper, link, writer, cut, remove, waitsFor } = await start("dc2");
+    link.bandwidth = 50;
+    await cut(200);
+    await remove();
+    await waitsFor(/^it waits for 10\.0\.2\.\d:8101 to deliver its writes to 10\.0\.1\.\d:8101/);
+    expect(JSON.stringify(await writer.run("SET key value"))).toContain("LOADING");
+    await outcomeOf(ring, keeper.memberRequests.cancel());
+    await ring.until(() => leaving.every((node) => !ringOf(node).keeper.document.change));
+    expect(await writer.run("SET key value")).toBe("OK");
+
+    const removes = leaving.map(({ host }) => `${host}:${PEER_PORT}`);
+    for (const node of leaving) ring.cluster.letGo(node);
+    await ring.settle(7000);
+    await begin(ring, { adds: [], removes, accepts: { copies: ["dc2"], writes: removes } });
+    await ring.until(() => keeper.document.members.length === 3);
+  });
+});
