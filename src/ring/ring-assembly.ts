@@ -183,7 +183,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     outboxes,
     quorums,
     refused,
-    failed: () => catchingUp.noteRefusal(),
+    failed: () => catchingUp.refusals.note(),
     knowsParts,
     restore: (link, batch) => omitted.restore(link, batch),
   });

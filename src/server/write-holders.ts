@@ -6,7 +6,7 @@
  *             u64   Raft log index for a strict database, 0 for the ring, or ALL_ACKNOWLEDGED
  *             u16   in the ring: the index of the client's member
  *             u16   in the ring: the member to check. Another receiver forwards the request to it.
- *             u64   in the ring: the refusals of the member that forwards (CatchingUp.refusals)
+ *             u64   in the ring: the refusals of the member that forwards (RefusedWrites.count)
  *             u16*  in the ring: the lost members (see write-routes.ts)
  *   response  u8    1 if the member has all of the data
  *
@@ -25,7 +25,7 @@ import type { ClientState } from "./client-state.ts";
 import { WriteRoutes } from "./write-routes.ts";
 
 export interface HoldersRing extends RingPort {
-  readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf" | "mayLackRefused" | "refusals">;
+  readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf" | "refusals">;
   /**
    * Returns false if every write that this node had for a member has been sent to it. `areRemote`
    * adds the writes that this node has copied from another datacenter.
@@ -134,14 +134,14 @@ export class WriteHolders {
     if (target !== self.index) {
       const next = memberAt(target);
       if (next === undefined || ring.mayOweWrites(next, isRemote)) return false;
-      const forwarded = { ...question, refusals: isRemote ? ring.missedWrites.refusals : 0 };
+      const forwarded = { ...question, refusals: isRemote ? ring.missedWrites.refusals.count : 0 };
       return !ring.isUp(next) || this.#request(next, forwarded, deadline - runtime.monotonic());
     }
     // This member begins to copy the writes of a lost member only when it has lost that member too.
     if (lost.flatMap((index) => memberAt(index) ?? []).some(this.#isReached)) return false;
     if (isRemote && !(await this.#hasFetchedValues(deadline))) return false;
     if (ring.missedWrites.mayLackWritesOf([link, ...lost], isRemote)) return false;
-    if (ring.missedWrites.mayLackRefused(link, question.refusals)) return false;
+    if (ring.missedWrites.refusals.mayLack(link, question.refusals)) return false;
     return !question.onDisk || (await persisted?.sync()) === true;
   }
 

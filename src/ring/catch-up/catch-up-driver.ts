@@ -3,9 +3,7 @@
  * missed writes that they announce, refused stamps, completed copies) and runs the copies that it
  * asks for.
  */
-import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
-import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -20,8 +18,8 @@ import { CatchUp, type Copy, type Loss } from "./catch-up.ts";
 import { Copies, type RecordPages } from "./copies.ts";
 import { EmbeddedPages } from "./embedded-pages.ts";
 import { decodeMissed } from "./missed-message.ts";
-import { movingRequest } from "./moving-request.ts";
 import { oldestOf } from "./oldest.ts";
+import { RefusedWrites } from "./refused-writes.ts";
 import { type RangeComparer, RemoteComparisons } from "./remote-comparisons.ts";
 import { RemoteTurns } from "./remote-turns.ts";
 
@@ -65,8 +63,6 @@ export interface CatchingUpParts {
 export const PATIENT_MS = 600_000;
 /** The interval at which records whose stamps were refused are copied again, in ms. */
 export const REFUSED_RETRY_MS = 5000;
-/** With less free memory than this, the node is still full and copies no refused writes for WAIT. */
-const MIN_FREE_BYTES = 64 * 1024;
 /**
  * Once one peer has reconnected, the others get this long, in ms, on top of the reconnect delay and
  * the dial timeout.
@@ -83,6 +79,7 @@ export class CatchingUp {
   readonly pages: RecordPages;
   readonly comparisons: RemoteComparisons;
   readonly turns: RemoteTurns;
+  readonly refusals: RefusedWrites;
   #stopped = false;
   #startedWith: readonly string[] = [];
   /**
@@ -92,14 +89,6 @@ export class CatchingUp {
   #refused: bigint | undefined;
   #refusedCount = 0;
   #refusedRetryAt = 0;
-  /** The refusals that the kernel has not counted. */
-  #hostRefusals = 0;
-  /** The `refusals` of the members that forward writes from other datacenters to this node. */
-  readonly #receiverRefusals = new Map<number, number>();
-  /** For each partner, all counts of refusals when its differences were last copied. */
-  readonly #copiedAtRefusals = new Map<number, string>();
-  /** When differences may be copied again, in ms of Runtime.monotonic(). */
-  #differencesRetryAt = 0;
   /** The longest request timeout that has been configured since this node started, in ms. */
   #longestTimeoutMs: number;
   /** When this node started, in ms of Runtime.monotonic(). */
@@ -172,8 +161,14 @@ export class CatchingUp {
       refused: (stamp) => this.noteRefusedStamp(stamp),
       changed: () => this.#considerFence(),
     });
+    this.refusals = new RefusedWrites({
+      ...parts,
+      copies: this.#copies,
+      retryMs: REFUSED_RETRY_MS,
+      partners: () => this.#catchUp.partners,
+    });
     // The previous process may have refused writes. A cache would have to copy all of its keys.
-    if (hintsSince !== undefined && !settings.get("cache")) this.noteRefusal();
+    if (hintsSince !== undefined && !settings.get("cache")) this.refusals.note();
     ring.onRequest(REQUEST_KIND.missed, ({ link, body }) => this.#missed(link, body));
     settings.onChange("requestTimeoutMs", (timeoutMs) => {
       this.#longestTimeoutMs = Math.max(this.#longestTimeoutMs, timeoutMs);
@@ -503,61 +498,7 @@ export class CatchingUp {
   /** Records that this node has refused a write because its stamp is too far ahead. */
   noteRefusedStamp(stamp: bigint): void {
     this.#refused = oldestOf(this.#refused, stamp);
-    this.noteRefusal();
-  }
-
-  /** Records that the host has refused a write for any reason. */
-  noteRefusal(): void {
-    this.#hostRefusals++;
-  }
-
-  /** A number that grows whenever this node refuses a write. */
-  get refusals(): number {
-    const { kernel } = this.#parts.store;
-    const { refusedAhead, refusedMemory } = RING_COUNTER;
-    return (
-      this.#hostRefusals + kernel.ringCounter(refusedAhead) + kernel.ringCounter(refusedMemory)
-    );
-  }
-
-  /**
-   * Returns true while this node may lack a refused write, and starts to copy it. Neither its key nor
-   * its stamp is known, so the differences of all readable partners must be copied without a further
-   * refusal. `forwarded` is the `refusals` of the peer `link` if that peer forwards writes from
-   * another datacenter, because it may not forward those that it refuses.
-   */
-  mayLackRefused(link: number, forwarded = 0): boolean {
-    const { ring, runtime, store } = this.#parts;
-    if (forwarded > 0) this.#receiverRefusals.set(link, forwarded);
-    const counts = [this.refusals, ...this.#receiverRefusals.values()].join();
-    const due = this.#catchUp.partners.filter(
-      (one) => ring.isReadable(one) && (this.#copiedAtRefusals.get(one.index) ?? "0") !== counts,
-    );
-    if (due.length === 0) return false;
-    const mayCopy = runtime.monotonic() >= this.#differencesRetryAt;
-    if (mayCopy && store.makeRoom(MIN_FREE_BYTES)) void this.#copyDifferences(due, counts);
-    return true;
-  }
-
-  /** Copies the leaves in which members differ, or everything if they cannot be compared. */
-  async #copyDifferences(sources: readonly Member[], counts: string): Promise<void> {
-    const { runtime, store, comparer } = this.#parts;
-    const { refusals } = this;
-    this.#differencesRetryAt = Number.POSITIVE_INFINITY;
-    try {
-      for (const from of sources) {
-        const compares = store.ringFormat >= RING_FORMAT.datacenters;
-        const leaves = compares ? await comparer()?.leavesApart(from, true) : undefined;
-        await this.#copies.fetch(from, movingRequest(leaves, "refused"));
-        this.#copiedAtRefusals.set(from.index, counts);
-      }
-    } catch (error) {
-      if (!(error instanceof RingletError)) throw error;
-      // A failed copy counts as a refusal, which delays the next attempt.
-      this.noteRefusal();
-    }
-    const delayMs = this.refusals === refusals ? 0 : REFUSED_RETRY_MS;
-    this.#differencesRetryAt = runtime.monotonic() + delayMs;
+    this.refusals.note();
   }
 
   /** Copies refused writes again periodically, until the wrong clock has been corrected. */

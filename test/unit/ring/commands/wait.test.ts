@@ -208,7 +208,8 @@ describe("a replica that has refused the write", () => {
       1,
     ]);
     const { refusals } = ring!.missedWrites;
-    expect([await run("WAIT 2 3000"), ring!.missedWrites.refusals]).toEqual([1, refusals]);
+    const { count } = refusals;
+    expect([await run("WAIT 2 3000"), refusals.count]).toEqual([1, count]);
     settings.set("maxMemoryBytes", 0);
     expect(await run("WAIT 2 0")).toBe(2);
     expect(nodeOf(local[2]).store.databases[0]!.size).toBe(2);
