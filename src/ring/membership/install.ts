@@ -98,7 +98,7 @@ export class Installation {
     const { self } = this.#parts.placement.topology;
     this.#parts.readiness.isDatacenterClosing = isClosing(document, self.datacenter);
     const repairs = repairingIn(document).some(({ index }) => index === self.index);
-    this.#parts.copies().begin(change?.step === "copying" ? version : 0, change?.givenUp, repairs);
+    this.#parts.copies().begin(change?.step === "copying" ? version : 0, change, repairs);
   }
 
   /** Writes the kernel's routing tables for the current placement. */

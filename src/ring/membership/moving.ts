@@ -3,7 +3,8 @@
  *
  * Writes made before all members began to write to the next owners are held by a majority of the
  * current replicas. Each range is therefore copied from a majority of its replicas, after those
- * replicas have stopped accepting members that do not write to the next owners.
+ * replicas have stopped accepting members that do not write to the next owners. A leaving replica is
+ * always among the sources unless it fails, because it may hold the only copy of a write at DC_ONE.
  *
  * If a datacenter loses a rack, its remaining replicas repair their own ranges in the same way.
  * Otherwise the removal of two racks in turn could leave only the replica that missed a write.
@@ -30,6 +31,7 @@ import { besideOf, type Member, type ReplicaSet, type Topology } from "../placem
 import { isMajority } from "../quorum/levels.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
+import type { TopologyDocument } from "./document.ts";
 
 export interface MovingCopiesParts {
   readonly ring: Pick<RingPort, "sets" | "request"> & {
@@ -83,6 +85,8 @@ export class MovingCopies {
   #retryAt = 0;
   #noRoomAt = Number.NEGATIVE_INFINITY;
   #givenUp: readonly number[] = [];
+  /** The leaving members that have been connected, with their data, since the copy began. */
+  #leaving: readonly Member[] = [];
   /** The replica sets of this node that lose a replica. */
   #shrinking: readonly ReplicaSet[] = [];
   #startedAt = 0;
@@ -119,14 +123,16 @@ export class MovingCopies {
   }
 
   /**
-   * Starts copying for a topology version. Version 0 means that there is nothing to copy. `givenUp`
-   * lists the indexes of members that are not waited for. `repairs` is true if this node stays in a
-   * datacenter that loses a rack.
+   * Starts copying for a topology version. Version 0 means that there is nothing to copy. `repairs`
+   * is true if this node stays in a datacenter that loses a rack.
    */
-  begin(version: number, givenUp: readonly number[] = [], repairs = false): void {
+  begin(version: number, change?: TopologyDocument["change"], repairs = false): void {
     const { sets, topology } = this.#parts.ring;
     this.#shrinking = repairs ? sets.filter(({ local }) => local.includes(topology.self)) : [];
-    this.#givenUp = givenUp;
+    this.#givenUp = change?.givenUp ?? [];
+    this.#leaving = topology.members.filter(
+      (member) => version !== 0 && change?.goes.includes(member.index) && this.#hasData(member),
+    );
     this.#startedAt = this.#parts.runtime.monotonic();
     this.#part = 0;
     this.#version = version;
@@ -140,6 +146,10 @@ export class MovingCopies {
     const { runtime, store } = this.#parts;
     // The disk is full.
     if (store.refusal !== undefined) this.#lacksRoom(store.refusal);
+    if (!this.#leaving.every(this.#hasData) && !this.isDone) {
+      this.#leaving = this.#leaving.filter(this.#hasData);
+      if (this.isDone) this.#parts.done();
+    }
     if (this.#version === 0 || this.#running !== undefined || this.isDone) return;
     if (runtime.monotonic() < this.#retryAt) return;
     const from = this.#nextSource();
@@ -234,9 +244,13 @@ export class MovingCopies {
   #has(set: ReplicaSet): boolean {
     const relay = this.#relayOf(set);
     if (relay !== undefined && this.#copied.has(relay)) return true;
-    return this.#sourcesOf(set).every((replicas) =>
-      isMajority(replicas.filter((member) => this.#copied.has(member)).length, replicas.length),
-    );
+    return this.#sourcesOf(set).every((replicas) => {
+      const others = replicas.filter((member) => !this.#copied.has(member));
+      return (
+        isMajority(replicas.length - others.length, replicas.length) &&
+        !others.some((member) => this.#leaving.includes(member))
+      );
+    });
   }
 
   /** Returns true if this node has merged a majority of a set's replicas, or all that are left. */
@@ -276,15 +290,16 @@ export class MovingCopies {
    * and accepts writes only from members that also write to this node.
    */
   #canServe(member: Member): boolean {
-    const { peers, hasVersion } = this.#parts;
-    const state = peers.of(member.index)?.state;
     return (
       !this.#copied.has(member) &&
-      peers.isUp(member) &&
-      state?.fenced === false &&
-      hasVersion(member, this.#version)
+      this.#hasData(member) &&
+      this.#parts.hasVersion(member, this.#version)
     );
   }
+
+  /** Returns true if a member is connected, and holds every write that it has acknowledged. */
+  readonly #hasData = (member: Member): boolean =>
+    this.#parts.peers.isUp(member) && this.#parts.peers.of(member.index)?.state?.fenced === false;
 
   async #copy(from: Member, version: number): Promise<void> {
     const { ring, store, peers, windowOf, bytesPerSecond } = this.#parts;

@@ -130,7 +130,7 @@ export class KeeperMember {
         Object.assign(ring, this.#viewOf(next));
         this.#peers.setMembers(ring.topology.members, 0);
         const { change, version } = next;
-        copies.begin(change?.step === "copying" ? version : 0, change?.givenUp);
+        copies.begin(change?.step === "copying" ? version : 0, change);
         if (!haveSameOwners(next, before)) writeTables(this.store, ring, this.#peers);
         if (change === undefined) foreign.expect();
         world.noteVersion(version);

@@ -1,4 +1,4 @@
-// Removes a running datacenter or rack that holds the only copy of acknowledged writes.
+// Removes a running member, rack or datacenter that holds the only copy of acknowledged writes.
 import { describe, expect, it, vi } from "vitest";
 import { FieldWriter } from "../../../../src/base/fields.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
@@ -6,8 +6,8 @@ import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import { PEER_PORT, places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { CALM_PATH } from "../../../../src/sim/network.ts";
 import { breadth } from "../../../breadth.ts";
-import { QUORUM, SimulatedRing } from "../simulated-ring.ts";
-import { begin, outcomeOf, placeOf, ringOf } from "./changing-ring.ts";
+import { QUORUM, SIX, SimulatedRing } from "../simulated-ring.ts";
+import { begin, dismiss, outcomeOf, placeOf, ringOf } from "./changing-ring.ts";
 
 const VALUE = "v".repeat(10_000);
 const HINTS = [
@@ -189,5 +189,48 @@ describe("the removal of a datacenter", () => {
     await ring.settle(7000);
     await begin(ring, { adds: [], removes, accepts: { copies: ["dc2"], writes: removes } });
     await ring.until(() => keeper.document.members.length === 3);
+  });
+});
+
+describe("a member that leaves its rack", () => {
+  /** Starts the change while the leaving member has the only copy of writes at DC_ONE. */
+  async function startLeaving(at: number, settings: Partial<SettingValues> = {}) {
+    const ring = await SimulatedRing.start(SIX, { hintBytesPerSecond: 65_536, ...settings });
+    const leaving = ring.nodes[at]!;
+    const writer = await ring.connect(leaving);
+    await writer.run("RINGLET CONSISTENCY DC_ONE");
+    await ring.settle(2000);
+    ring.partition("block", leaving);
+    await ring.settle(7000);
+    const keys: string[] = [];
+    for (let i = 0; i < 200; i++) {
+      if ((await writer.run(`SET key${i} ${VALUE}`)) === "OK") keys.push(`key${i}`);
+    }
+    expect(keys.length).toBeGreaterThan(50);
+    ring.partition("unblock", leaving);
+    await ring.until(() => ring.cluster.isWhole);
+    await begin(ring, { adds: [], removes: [placeOf(leaving)] });
+    return { ring, leaving, keys };
+  }
+
+  it.each(breadth([1], [1, 3, 5]))(
+    "hands over writes that only it holds (member %i)",
+    async (at) => {
+      const { ring, leaving, keys } = await startLeaving(at);
+      await dismiss(ring, leaving);
+      const reader = await ring.connect(ring.nodes[at - 1]!);
+      expect(await reader.run("RINGLET CONSISTENCY DC_ONE", `EXISTS ${keys.join(" ")}`)).toBe(
+        keys.length,
+      );
+    },
+  );
+
+  it("does not block the change if it fails while it is being copied", async () => {
+    const { ring, leaving } = await startLeaving(5, { moveBytesPerSecond: 65_536 });
+    const { keeper } = ringOf(ring.nodes[4]!);
+    await ring.until(() => keeper.copies.records > 0);
+    expect(keeper.copies.isDone).toBe(false);
+    ring.cluster.letGo(leaving);
+    await ring.until(() => keeper.document.members.length === 5);
   });
 });
