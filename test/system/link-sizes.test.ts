@@ -50,6 +50,8 @@ describe.each([
       outcomes.push(await outcomeOf(work(client, "key")));
       isDone = true;
       await writing.finally(() => other.disconnect());
+      // A write needs only a quorum, so the next one could find this one still in a link's queue.
+      await cluster.equal();
     }
     for (const { log } of cluster.members) expect(log).not.toMatch(/not a frame|overflow|too late/);
     return outcomes;
@@ -76,7 +78,6 @@ describe.each([
   it("a short script can write more than a link can queue", async () => {
     const code = "for i = 1, 50 do redis.call('RPUSH', KEYS[1], ARGV[1]) end return 1";
     expect(await atEachMember((client, key) => client.eval(code, 1, key, PART))).toEqual([1, 1, 1]);
-    await cluster.equal();
   });
 
   it("a script cannot write a value that is too long for a frame", async () => {
