@@ -6,7 +6,7 @@
  * every link, after its writes. A staying member waits for that report, and then for the copies and
  * values that it still has to fetch.
  */
-import { formatHostPort } from "../../base/host-port.ts";
+import { nameOf } from "../placement/peer-list.ts";
 import type { Member } from "../placement/topology.ts";
 import type { TopologyDocument } from "./document.ts";
 import type { TopologyKeeperParts } from "./keeper-parts.ts";
@@ -59,5 +59,3 @@ export function waitForLastWrites(
 
 const deliveryText = (from: Member, to: Member): string =>
   `it waits for ${nameOf(from)} to deliver its writes to ${nameOf(to)}`;
-
-const nameOf = ({ address }: Member): string => formatHostPort(address);

@@ -8,6 +8,7 @@ import { addressKey, formatHostPort, type HostPort } from "../../base/host-port.
 import { shellWord } from "../../base/shell-word.ts";
 import type { HashName } from "../../codec/hash.ts";
 import { digestOf } from "../placement/digest.ts";
+import { nameOf } from "../placement/peer-list.ts";
 import { lastPosition } from "../placement/position.ts";
 import { balanced } from "./balance.ts";
 import {
@@ -317,7 +318,6 @@ function describeChange(
   going: readonly DocumentMember[],
   heirs: ReadonlyMap<number, number>,
 ): string {
-  const nameOf = ({ address }: DocumentMember) => formatHostPort(address);
   const ofOwners = isPiloted({ members: [...come, ...going] });
   const at = ({ rack, datacenter }: DocumentMember) =>
     ofOwners ? "the owners" : `rack ${rack} of ${datacenter}`;

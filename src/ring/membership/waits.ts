@@ -2,7 +2,7 @@
  * Explains to operators what a membership change is waiting for, as seen from this member, and what
  * they can do about it.
  */
-import { formatHostPort } from "../../base/host-port.ts";
+import { namesOf } from "../placement/peer-list.ts";
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";
 import { isPiloted, type TopologyDocument } from "./document.ts";
@@ -57,6 +57,3 @@ export function waitOf(
   const told = members.flatMap((member) => keeper.toldBy(member)?.waitsFor ?? []);
   return followers.waitFor(document) ?? keeper.lastWritesWait ?? told[0];
 }
-
-const namesOf = (members: readonly Member[]): string =>
-  members.map(({ address }) => formatHostPort(address)).join(", ");
