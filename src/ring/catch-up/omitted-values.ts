@@ -77,7 +77,7 @@ export class OmittedValues {
   #waitingBytes = 0;
   /** True if a write was left to catching up, which may not have brought it yet. */
   #hasGivenUp = false;
-  /** For each link, when the oldest write arrived that may have been left to catching up. */
+  /** For each link, the arrival time of the oldest write that may have been left to catching up. */
   readonly #givenUpSince = new Map<number, number>();
 
   constructor(parts: OmittedValuesParts) {
@@ -130,8 +130,8 @@ export class OmittedValues {
   }
 
   /**
-   * Returns when the oldest write arrived over a link that has not been applied yet, in ms of
-   * Runtime.monotonic(), or Infinity.
+   * Returns the arrival time of the oldest unapplied write from a link, in ms of Runtime.monotonic().
+   * Returns Infinity if all of its writes have been applied.
    */
   unappliedSince(link: number): number {
     this.#forgetCopied();
@@ -169,11 +169,13 @@ export class OmittedValues {
   }
 
   #enqueue(link: number, change: Change): void {
-    const { pageBytes } = this.#parts.windowOf(link);
+    const { runtime, windowOf } = this.#parts;
+    const { pageBytes } = windowOf(link);
     const open = this.#open.get(link);
     const hasSpace = open !== undefined && open.valueBytes < pageBytes;
-    const arrivedAt = this.#parts.runtime.monotonic();
-    const page = hasSpace ? open : { link, arrivedAt, changes: [], valueBytes: 0, waitingBytes: 0 };
+    const page = hasSpace
+      ? open
+      : { link, arrivedAt: runtime.monotonic(), changes: [], valueBytes: 0, waitingBytes: 0 };
     page.changes.push(change);
     for (const write of change.writes) {
       page.valueBytes += isShort(write) ? write.length + omittedBytes(write) : 0;
