@@ -28,8 +28,9 @@ export function readMaterial(what: "key" | "IV", path: string, file: Uint8Array)
 }
 
 /**
- * Returns true if a file is text, and its material includes bytes that an editor does not show.
- * They cannot be dropped, because other engines use them, and existing snapshots need them.
+ * Returns true if the key or IV in a text file includes invisible bytes, such as a byte order mark or
+ * leading white space. These bytes stay part of the key, because other implementations of the channel
+ * use them, and existing snapshots were encrypted with them.
  */
 export function hasInvisibleMaterial(file: Uint8Array): boolean {
   const text = latin1(file);

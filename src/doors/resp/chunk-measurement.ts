@@ -10,7 +10,7 @@ import {
   type Span,
 } from "./chunk-requests.ts";
 
-/** A chunk of up to this size is copied whole while its replies are awaited. */
+/** Input that waits for its replies is copied for the slow log. Up to this size, it is copied whole. */
 const MAX_COPY_BYTES = 16 * 1024;
 /** The limit for the copy of a longer chunk. The margin lets its last request fit the same buffer. */
 const LONG_COPY_BYTES = MAX_COPY_BYTES - MAX_WHOLE_WORD_BYTES;

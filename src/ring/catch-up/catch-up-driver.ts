@@ -332,7 +332,7 @@ export class CatchingUp {
   }
 
   /**
-   * Returns true until this node has copied the writes that it may have missed from any of some
+   * Returns true until this node has copied the writes that it may have missed from the given
    * peers, and starts those copies. `areRemote` is true for writes from another datacenter. A fenced
    * node returns false, because it receives and passes on new writes while it copies the older ones.
    */

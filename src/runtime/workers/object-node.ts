@@ -189,11 +189,11 @@ async function ticketsOf(
 const objectRuntime = (): Runtime => ({
   ...webRuntime,
   application: { ...webRuntime.application, members: memberTime(fakeNow) },
-  endOfTurn: afterTurn,
-  nextTurn: afterTurn,
+  endOfTurn: setRealImmediate,
+  nextTurn: setRealImmediate,
 });
 
-function afterTurn(task: () => void): void {
+function setRealImmediate(task: () => void): void {
   unfaked("setImmediate")(task);
 }
 

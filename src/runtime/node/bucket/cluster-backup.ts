@@ -95,7 +95,8 @@ export class ClusterBackup {
     served.node.onTick(() => this.#tick());
     this.#strict.machine.onStore(() => this.#followTable());
     this.#followTable();
-    // A member without a bucket must learn of a shut gate before it can pass a write to the leader.
+    // Report on every new link, so that a member without a bucket learns that it must refuse clients
+    // before it can forward a write to the leader.
     served.node.agreeing.links.onLink(() => this.#report());
     this.#report();
   }

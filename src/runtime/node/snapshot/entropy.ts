@@ -20,7 +20,7 @@ type Given = Omit<
  * or key.
  */
 export function entropyOf(settings: Settings, given: Given): ReturnType<typeof entropyChannel> {
-  // The files are checked before the node exists, and the node has the log.
+  // The key files are read before the node and its logger exist, so their warnings are logged later.
   const warnings: string[] = [];
   const log = { warn: (message: string) => void warnings.push(message) };
   const open = entropyChannel({
