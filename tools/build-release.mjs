@@ -25,6 +25,7 @@ const BUILD_SCRIPTS = {
   b8d9a48f: "tools/build.mjs",
   d12fcb36: "tools/build.mjs",
   "14b285cd": "tools/build.mjs",
+  fb668d00: "tools/build.mjs",
 };
 
 for (const commit of process.argv.slice(2)) {

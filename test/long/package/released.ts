@@ -18,12 +18,13 @@ export const FORMATS = {
   b8d9a48f: { ringFormat: 3, logVersion: 4 },
   d12fcb36: { ringFormat: 4, logVersion: 5 },
   "14b285cd": { ringFormat: 5, logVersion: 5 },
+  fb668d00: { ringFormat: 6, logVersion: 6 },
 } as const;
 
 export type Release = keyof typeof FORMATS;
 
-/** The release before this build (0.4.0). Only breadth tests may run an older release. */
-export const PREVIOUS = { release: "14b285cd", ...FORMATS["14b285cd"] } as const;
+/** The release before this build (0.5.0). Only breadth tests may run an older release. */
+export const PREVIOUS = { release: "fb668d00", ...FORMATS.fb668d00 } as const;
 
 export const RELEASES = Object.keys(FORMATS) as Release[];
 
