@@ -121,6 +121,19 @@ export class SimDisk {
   readonly files = (): Readonly<Record<string, Uint8Array>> =>
     Object.fromEntries([...this.#files].map(([name, file]) => [name, file.content()]));
 
+  /** Replaces all files with the result of files(), as if they had been synced. */
+  restore(files: Readonly<Record<string, Uint8Array>>): void {
+    this.#files = new Map();
+    for (const [name, content] of Object.entries(files)) {
+      const file = new StoredFile();
+      file.append(content);
+      file.noteSynced(content.length);
+      this.#files.set(name, file);
+    }
+    this.#safeNames = new Map(this.#files);
+    this.#changes = [];
+  }
+
   /** Flips bits in one byte of a file. By default, all eight bits are flipped. */
   damage(name: string, at: number, bits = 0xff): void {
     this.#file(name).damage(at, bits);

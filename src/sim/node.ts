@@ -23,7 +23,7 @@ import { keepTopology, readTopology, readVotes } from "../ring/membership/persis
 import { Ring } from "../ring/ring.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
-import type { Persistence } from "../store/persistence.ts";
+import type { Entry, Persistence } from "../store/persistence.ts";
 import { strictNameOf } from "../store/strict-setting.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { MembersView } from "./checkers/members.ts";
@@ -52,8 +52,14 @@ interface NodeCluster {
   beforeEnd(node: SimNode): void;
 }
 
+/** The contents of a data directory at one moment, like a snapshot of its volume. */
+export interface DiskImage {
+  readonly files: Readonly<Record<string, Uint8Array>>;
+  readonly records: readonly Entry[];
+}
+
 export class SimNode {
-  readonly place: NodePlace;
+  place: NodePlace;
   readonly #cluster: NodeCluster;
   readonly disk: SimDisk | undefined;
   #process: SimProcess | undefined;
@@ -183,6 +189,26 @@ export class SimNode {
     this.#cluster.lastLossMs = this.#cluster.world.nowMs;
     this.disk?.empty();
     if (this.#records !== undefined) this.#records = new MemoryPersistence();
+  }
+
+  /** Copies the data directory. The node must have a disk, and may be running. */
+  async copyDisk(): Promise<DiskImage> {
+    const files = this.disk!.files();
+    const records = await this.#records?.scan(Uint8Array.of(0), Uint8Array.of(0xff));
+    return { files, records: records ?? [] };
+  }
+
+  /** Stops the node, and replaces its data directory with a copy. */
+  async restoreDisk({ files, records }: DiskImage): Promise<void> {
+    this.empty();
+    this.disk!.restore(files);
+    await this.#records?.write(records.map((entry) => ({ kind: "put", ...entry })));
+  }
+
+  /** Stops the node, and gives it another address for its next start. */
+  moveTo(host: string): void {
+    this.end();
+    this.place = { ...this.place, host };
   }
 
   /** Powers off the node's machine permanently. */
