@@ -1,5 +1,6 @@
 // Rings whose members are partly release 0.3.0 or 0.2.0.
 import { testMixedRing } from "./package/mixed-ring.ts";
 
+testMixedRing("14b285cd");
 testMixedRing("d12fcb36");
 testMixedRing("b8d9a48f");
