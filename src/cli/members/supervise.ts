@@ -4,7 +4,7 @@
 import { Settings } from "../../base/settings/settings.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { MAX_PEERS } from "../../ring/placement/peer-list.ts";
-import { requireSecret } from "../../runtime/node/cluster/meet-peers.ts";
+import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
 import { listenWithStatsSettings } from "../../runtime/node/net/http-doors.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { doorTls } from "../../runtime/node/tls/settings.ts";

@@ -5,31 +5,23 @@
 import type { OwnerStart } from "../../../autopilot/parts.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
-import { askSeeds } from "../../../conf/ask-seeds.ts";
-import { findOwnPeer, type ListenSource } from "../../../conf/own-peer.ts";
-import type { SeedSource } from "../../../conf/seed-source.ts";
+import { findMembers, type MemberSources } from "../../../conf/find-members.ts";
 import type { PeerSecurity } from "../../../link/dnode/peer-security.ts";
+import type { PeersStart } from "../../../node/start/meet-parts.ts";
 import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
-import { readPeerList } from "../../../ring/placement/peer-list.ts";
 import { checkSecret } from "../../../ring/placement/topology.ts";
 import { readNamedFile } from "../files/named-file.ts";
 import { loadPemKey } from "../files/pem-key.ts";
 import { nodeHostLookup } from "../net/host-lookup.ts";
 import { nodeRuntime } from "../node-runtime.ts";
-import type { PeersStart } from "./meet-parts.ts";
 import { nodeSeedLookup } from "./seed-lookup.ts";
 
 /** Cluster options whose external sources have not been read yet. */
-export interface IncompleteCluster {
-  readonly options: ClusterOptions;
+export interface IncompleteCluster extends MemberSources {
   /** The file that holds the cluster secret. */
   readonly secretFile: string | undefined;
   /** Dynomite-compatible encryption and its key file. Undefined if it is not used. */
   readonly security: SecurityFile | undefined;
-  /** The seed provider to ask for more members, if any. */
-  readonly seedSource: SeedSource | undefined;
-  /** With `peers`, the option that set `options.listen`. The node's entry supplies the rest. */
-  readonly listenSource?: ListenSource;
   /** With `peers`, the hooks of startWithPeers(). */
   readonly peersStart?: PeersStart;
   /** Set for a member that the autopilot starts. */
@@ -42,41 +34,15 @@ export interface SecurityFile extends Omit<PeerSecurity, "key"> {
 
 /**
  * Reads the files, and queries the seed provider or finds this node in `peers`. Throws RingletError
- * SECRET_UNREADABLE, PEM_*, or any error of askSeeds(), readPeerList() and findOwnPeer().
+ * SECRET_UNREADABLE, PEM_*, or any error of findMembers().
  */
 export async function completeCluster(
   cluster: IncompleteCluster,
   log: Logger,
 ): Promise<ClusterOptions> {
   const options = readClusterFiles(cluster);
-  if (options.peers !== undefined) return withOwnAddresses(options, cluster, log);
-  if (options.replicas !== undefined) {
-    throw new RingletError("BAD_PEERS", "replicas applies only with peers: also set peers");
-  }
-  if (cluster.seedSource === undefined) return options;
-  const asked = await askSeeds(cluster.seedSource, {
-    lookup: nodeSeedLookup,
-    runtime: nodeRuntime,
-    log,
-  });
-  log.info("Received the member list from the seed provider.", { members: asked.length });
-  return { ...options, seeds: [...new Set([...(options.seeds ?? []), ...asked])] };
-}
-
-async function withOwnAddresses(
-  options: ClusterOptions,
-  { seedSource, listenSource = "default" }: IncompleteCluster,
-  log: Logger,
-): Promise<ClusterOptions> {
-  if (seedSource !== undefined) {
-    throw new RingletError(
-      "BAD_PEERS",
-      "--peers and --dyn-seed-provider cannot be combined: remove one of them",
-    );
-  }
-  const { peers } = readPeerList(options);
-  const parts = { lookup: nodeHostLookup(), runtime: nodeRuntime, log };
-  return { ...options, ...(await findOwnPeer(peers, { ...options, listenSource }, parts)) };
+  const parts = { seeds: nodeSeedLookup, hosts: nodeHostLookup(), runtime: nodeRuntime, log };
+  return findMembers({ ...cluster, options }, parts);
 }
 
 /**

@@ -16,12 +16,15 @@ import { buildTopology } from "../../../ring/placement/topology.ts";
 import { Conversions } from "../../../server/conversion/conversions.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 import type { Transport } from "../../../transport/transport.ts";
+import { localHostTowards } from "../net/own-address.ts";
 import { tcpTransport } from "../net/tcp-transport.ts";
+import { nodeRuntime } from "../node-runtime.ts";
 import { peerTls } from "../tls/settings.ts";
 import { type TlsOptions, tlsTransport } from "../tls/tls.ts";
+import { warnVisibly } from "../visible-warning.ts";
 import { completeCluster, type IncompleteCluster } from "./complete-cluster.ts";
 import { nodeLinkCrypto } from "./link-crypto.ts";
-import { requireSecret } from "./meet-peers.ts";
+import { requireSecret } from "./require-secret.ts";
 
 // A stopping member must not load further files, because a deployment may have replaced them.
 export { handOverBeforeStop } from "../../../ring/membership/leaving.ts";
@@ -89,12 +92,15 @@ export async function memberOf(
     meet: async (persistence, explicit) => {
       const isFromSeeds = (piloted ?? options.join ?? options.peers ?? persistence) === undefined;
       if (isFromSeeds) return {};
-      const { meetCluster } = await import("./meet-cluster.ts");
+      const { meetCluster } = await import("../../../node/start/meet-cluster.ts");
       const { peersStart } = cluster;
       const met = await meetCluster({
         ...common,
         given: explicit,
+        runtime: nodeRuntime,
         log,
+        warnVisibly: (code, message) => warnVisibly(log, code, message),
+        localHostTowards,
         persistence,
         peersStart,
         joined: piloted?.joined,

@@ -6,9 +6,9 @@
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { unlessAborted } from "../../../base/unless-aborted.ts";
+import type { PeersStart, PendingFounding } from "../../../node/start/meet-parts.ts";
 import type { Ring } from "../../../ring/ring.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
-import type { PeersStart, PendingFounding } from "./meet-parts.ts";
 
 /** The properties of a node that must span a restart. */
 interface Node extends AsyncDisposable {

@@ -2,33 +2,34 @@
  * Determines the topology of a node with `--peers` that has no stored membership. The node joins
  * the cluster that runs at the listed addresses, or founds one with the other listed nodes.
  */
-import { capitalised } from "../../../base/capitalised.ts";
-import { RingletError } from "../../../base/errors.ts";
-import { formatHostPort, type HostPort, isLoopback } from "../../../base/host-port.ts";
-import type { Logger } from "../../../base/logger.ts";
-import { Settings } from "../../../base/settings/settings.ts";
-import type { TopologyDocument } from "../../../ring/membership/document.ts";
+import { capitalised } from "../../base/capitalised.ts";
+import { RingletError } from "../../base/errors.ts";
+import type { HostPort } from "../../base/host-port.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import { Settings } from "../../base/settings/settings.ts";
+import type { TopologyDocument } from "../../ring/membership/document.ts";
 import {
   foundingTopology,
   racksPerDatacenter,
   type Verdict,
   verdictOn,
-} from "../../../ring/membership/founding.ts";
-import { isRefusedForNow, type Joined } from "../../../ring/membership/joiner.ts";
-import { PeerSurvey } from "../../../ring/membership/peer-survey.ts";
+} from "../../ring/membership/founding.ts";
+import { isRefusedForNow, type Joined } from "../../ring/membership/joiner.ts";
+import { PeerSurvey } from "../../ring/membership/peer-survey.ts";
 import {
   keepSharedSettings,
   keepTopology,
   type PersistedTopology,
-} from "../../../ring/membership/persisted.ts";
-import type { SharedSettings } from "../../../ring/membership/shared-settings.ts";
-import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
+} from "../../ring/membership/persisted.ts";
+import type { SharedSettings } from "../../ring/membership/shared-settings.ts";
+import type { ClusterOptions } from "../../ring/placement/cluster-options.ts";
 import {
   layoutWarnings,
   misplacedIn,
   placeToJoin,
   rackOfMachine,
-} from "../../../ring/placement/peer-layout.ts";
+} from "../../ring/placement/peer-layout.ts";
 import {
   findAt,
   type ListedPeer,
@@ -36,11 +37,9 @@ import {
   namesOf,
   type PeerList,
   readPeerList,
-} from "../../../ring/placement/peer-list.ts";
-import type { Ring } from "../../../ring/ring.ts";
-import { AREA, type Persistence } from "../../../store/persistence.ts";
-import { secretCommand } from "../local-shell.ts";
-import { nodeRuntime } from "../node-runtime.ts";
+} from "../../ring/placement/peer-list.ts";
+import type { Ring } from "../../ring/ring.ts";
+import { AREA, type Persistence } from "../../store/persistence.ts";
 import type { MeetClusterParts, PendingFounding } from "./meet-parts.ts";
 
 /** The settings of a cluster that was founded with `--peers`, unless the user sets them. */
@@ -69,18 +68,6 @@ export interface MetPeers extends Joined {
 }
 
 type Join = (options: ClusterOptions, through: readonly HostPort[]) => Promise<Joined>;
-
-/** Throws RingletError SECRET_REQUIRED if any machine could link with this node as a member. */
-export function requireSecret(options: ClusterOptions, settings: Settings): void {
-  const hasCertificates =
-    settings.get("peerTlsCertFile") !== "" && settings.get("peerTlsAuthClients") === "yes";
-  const hasSecret = options.secret !== undefined || options.security !== undefined;
-  if (hasSecret || hasCertificates || isLoopback(options.listen.host)) return;
-  throw new RingletError(
-    "SECRET_REQUIRED",
-    `with --peers, a node needs a cluster secret to listen on ${formatHostPort(options.listen)}, because anyone who reaches that address could read and change the data. Create a secret with \`${secretCommand()}\`, and give it to all members in RINGLET_CLUSTER_SECRET or --cluster-secret-file; in createNode(), set cluster.secret`,
-  );
-}
 
 /** Logs how `--peers` differs from the membership that the node uses instead. */
 export function compareWithList(options: ClusterOptions, document: TopologyDocument, log: Logger) {
@@ -125,7 +112,7 @@ export function compareWithList(options: ClusterOptions, document: TopologyDocum
  * DUPLICATE_PEER, PEER_REFUSED or CANNOT_JOIN.
  */
 export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<MetPeers> {
-  const { options, persistence, log } = parts;
+  const { options, persistence, runtime, log } = parts;
   const list = readPeerList(options);
   const topology = foundingTopology(options, list, options.advertise!);
   // An earlier start with a provisional topology may have stored its address under another's ID.
@@ -160,7 +147,7 @@ export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<Me
         waitedFor = error.message;
       }
     }
-    await sleep(RETRY_MS);
+    await sleep(runtime, RETRY_MS);
     parts.peersStart?.signal.throwIfAborted();
   }
 }
@@ -218,9 +205,9 @@ export class Founding implements PendingFounding {
   }
 
   async #watch(ring: Ring): Promise<"found" | "join" | undefined> {
-    const { log } = this.#parts;
+    const { runtime, log } = this.#parts;
     const survey = surveyOf(this.#parts, this.#topology);
-    let reportAt = nodeRuntime.monotonic() + FIRST_REPORT_MS;
+    let reportAt = runtime.monotonic() + FIRST_REPORT_MS;
     let lastConflict = "";
     try {
       while (!ring.isClosed) {
@@ -228,12 +215,12 @@ export class Founding implements PendingFounding {
         if (verdict.kind === "found" || verdict.kind === "join") return verdict.kind;
         this.waitsFor = verdict.reason;
         const isNewConflict = verdict.kind === "conflict" && verdict.reason !== lastConflict;
-        if (isNewConflict || nodeRuntime.monotonic() >= reportAt) {
+        if (isNewConflict || runtime.monotonic() >= reportAt) {
           log[verdict.kind === "wait" ? "warn" : "error"](`${capitalised(verdict.reason)}.`);
-          reportAt = nodeRuntime.monotonic() + REPORT_MS;
+          reportAt = runtime.monotonic() + REPORT_MS;
         }
         if (isNewConflict) lastConflict = verdict.reason;
-        await sleep(CHECK_MS);
+        await sleep(runtime, CHECK_MS);
       }
       return undefined;
     } finally {
@@ -244,11 +231,12 @@ export class Founding implements PendingFounding {
 
 /** Resolves to the verdict when every listed node has answered or failed, or after SURVEY_MS. */
 async function surveyOnce(parts: MeetClusterParts, topology: PersistedTopology): Promise<Verdict> {
+  const { runtime } = parts;
   const survey = surveyOf(parts, topology);
-  const deadline = nodeRuntime.monotonic() + SURVEY_MS;
+  const deadline = runtime.monotonic() + SURVEY_MS;
   const isPending = () => survey.sightings.some(({ hello, failure }) => !hello && !failure);
   try {
-    while (isPending() && nodeRuntime.monotonic() < deadline) await sleep(CHECK_MS);
+    while (isPending() && runtime.monotonic() < deadline) await sleep(runtime, CHECK_MS);
     return verdictOn(topology.document, survey.sightings);
   } finally {
     await survey.close();
@@ -256,14 +244,14 @@ async function surveyOnce(parts: MeetClusterParts, topology: PersistedTopology):
 }
 
 function surveyOf(
-  { options, transport, codec, crypto, given }: MeetClusterParts,
+  { options, runtime, transport, codec, crypto, given }: MeetClusterParts,
   { document, self }: PersistedTopology,
 ): PeerSurvey {
   const { security, secret = security?.key.secret } = options;
   const requireEncryption = new Settings(given).get("requireEncryption");
   return new PeerSurvey(
     {
-      runtime: nodeRuntime,
+      runtime,
       transport,
       codec,
       crypto,
@@ -274,5 +262,5 @@ function surveyOf(
   );
 }
 
-const sleep = (ms: number): Promise<void> =>
-  new Promise((resolve) => nodeRuntime.after(ms, resolve));
+const sleep = (runtime: Runtime, ms: number): Promise<void> =>
+  new Promise((resolve) => runtime.after(ms, resolve));

@@ -1,15 +1,25 @@
 /** The dependencies of the code that determines a member's topology at startup. */
-import type { Logger } from "../../../base/logger.ts";
-import type { SettingValues } from "../../../base/settings/setting-table.ts";
-import type { ClusterParts } from "../../../node/membership.ts";
-import type { Joined } from "../../../ring/membership/joiner.ts";
-import type { Ring } from "../../../ring/ring.ts";
-import type { Persistence } from "../../../store/persistence.ts";
+import type { HostPort } from "../../base/host-port.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
+import type { Joined } from "../../ring/membership/joiner.ts";
+import type { Ring } from "../../ring/ring.ts";
+import type { Persistence } from "../../store/persistence.ts";
+import type { ClusterParts } from "../membership.ts";
 
 export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
   /** The settings that the user has set explicitly. */
   readonly given: Partial<SettingValues>;
+  readonly runtime: Runtime;
   readonly log: Logger;
+  /** Reports a problem that the user must see even without a logger. The default is `log`. */
+  readonly warnVisibly?: (code: string, message: string) => void;
+  /** Finds the host by which `members` reach a node that listens on the wildcard `anywhere`. */
+  readonly localHostTowards?: (
+    members: readonly HostPort[],
+    anywhere: string,
+  ) => Promise<string | undefined>;
   readonly persistence: Persistence | undefined;
   readonly peersStart?: PeersStart | undefined;
   /** The membership that the autopilot has obtained, if any. */

@@ -3,21 +3,20 @@
  * the cluster supplies. Both are read from the data directory, or obtained by joining a running
  * cluster.
  */
-import { capitalised } from "../../../base/capitalised.ts";
-import { RingletError } from "../../../base/errors.ts";
+import { capitalised } from "../../base/capitalised.ts";
+import { RingletError } from "../../base/errors.ts";
 import {
   formatHostPort,
   type HostPort,
   isAnywhere,
   isLoopback,
   parseHostPort,
-} from "../../../base/host-port.ts";
-import { requiresAuth } from "../../../base/settings/requires-auth.ts";
-import type { SettingValues } from "../../../base/settings/setting-table.ts";
-import { Settings } from "../../../base/settings/settings.ts";
-import type { ClusterParts } from "../../../node/membership.ts";
-import { HOW_TO_JOIN } from "../../../ring/membership/agreed-members.ts";
-import { type Joined, joinCluster } from "../../../ring/membership/joiner.ts";
+} from "../../base/host-port.ts";
+import { requiresAuth } from "../../base/settings/requires-auth.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
+import { Settings } from "../../base/settings/settings.ts";
+import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
+import { type Joined, joinCluster } from "../../ring/membership/joiner.ts";
 import {
   forgetTopology,
   keepSharedSettings,
@@ -26,25 +25,23 @@ import {
   readSharedSettings,
   readTopology,
   readVotes,
-} from "../../../ring/membership/persisted.ts";
-import { rackOf } from "../../../ring/membership/plans.ts";
+} from "../../ring/membership/persisted.ts";
+import { rackOf } from "../../ring/membership/plans.ts";
 import {
   type AgreedOptions,
   agreedAmong,
   conflictOf,
   type SharedSettings,
-} from "../../../ring/membership/shared-settings.ts";
+} from "../../ring/membership/shared-settings.ts";
 import {
   type ClusterOptions,
   DEFAULT_CLUSTER_NAME,
   DEFAULT_PEER_PORT,
-} from "../../../ring/placement/cluster-options.ts";
-import { checkName } from "../../../ring/placement/topology.ts";
-import type { Persistence } from "../../../store/persistence.ts";
-import { strictNameOf } from "../../../store/strict-setting.ts";
-import { localHostTowards } from "../net/own-address.ts";
-import { nodeRuntime } from "../node-runtime.ts";
-import { warnVisibly } from "../visible-warning.ts";
+} from "../../ring/placement/cluster-options.ts";
+import { checkName } from "../../ring/placement/topology.ts";
+import type { Persistence } from "../../store/persistence.ts";
+import { strictNameOf } from "../../store/strict-setting.ts";
+import type { ClusterParts } from "../membership.ts";
 import type { MeetClusterParts } from "./meet-parts.ts";
 import {
   compareWithList,
@@ -140,7 +137,8 @@ async function storedTopology(
 }
 
 async function join(parts: MeetClusterParts, members: readonly HostPort[]): Promise<Joined> {
-  const { options, transport, crypto, codec, given, log } = parts;
+  const { options, transport, crypto, codec, given, runtime, log } = parts;
+  const { warnVisibly = (_, message) => log.warn(message) } = parts;
   // Validate the names locally, because the cluster's error message would be less specific.
   for (const what of ["datacenter", "rack"] as const) {
     const name = options[what];
@@ -155,7 +153,7 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
     codec,
     log,
     cluster: options.name,
-    runtime: nodeRuntime,
+    runtime,
     ...(secret === undefined ? {} : { secret }),
     requireEncryption: settings.get("requireEncryption"),
     members,
@@ -170,15 +168,15 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
     },
   });
   const { texts = [], isWarning } = joined.growth ?? {};
-  if (isWarning) warnVisibly(log, "RINGLET_GROWTH", texts.join(" "));
+  if (isWarning) warnVisibly("RINGLET_GROWTH", texts.join(" "));
   else for (const text of texts) log.info(text);
   // A member of an older release does not report its consistency levels.
   const fallback = options.peers === undefined ? {} : defaultsOf(options);
   for (const warning of warningsAbout(joined, given, agreed, fallback)) {
-    warnVisibly(log, "RINGLET_JOIN", warning);
+    warnVisibly("RINGLET_JOIN", warning);
   }
   const choseLayout = (options.rack ?? options.replicas ?? options.machine) !== undefined;
-  if (!choseLayout && addsNoCopy(joined.topology)) warnVisibly(log, "RINGLET_ONE_COPY", ONE_COPY);
+  if (!choseLayout && addsNoCopy(joined.topology)) warnVisibly("RINGLET_ONE_COPY", ONE_COPY);
   return { ...joined, settings: { ...fallback, ...joined.settings } };
 }
 
@@ -194,12 +192,12 @@ function addsNoCopy({ document, self }: PersistedTopology): boolean {
 
 /** Returns the address at which the other members will reach this node. */
 async function ownAddress(
-  { options }: MeetClusterParts,
+  { options, localHostTowards }: MeetClusterParts,
   members: readonly HostPort[],
 ): Promise<HostPort> {
   const address = options.advertise ?? options.listen;
   const host = isAnywhere(address.host)
-    ? await localHostTowards(members, address.host)
+    ? await localHostTowards?.(members, address.host)
     : address.host;
   if (host !== undefined && address.port !== 0) return { host, port: address.port };
   throw new RingletError(
