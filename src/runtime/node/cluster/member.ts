@@ -75,7 +75,8 @@ export async function memberOf(
   const { codec, log, capabilities } = given;
   const options = await completeCluster(cluster, log);
   if (options.peers !== undefined) requireSecret(options, settings);
-  const tls = peerTls(settings, log);
+  // An instance has loaded its certificates before it runs a member.
+  const tls = cluster.piloted ? undefined : peerTls(settings, log);
   const { piloted } = cluster;
   const transport = piloted?.transport ?? (await transportOf(settings, tls));
   let persisted: ClusterParts["persisted"];
