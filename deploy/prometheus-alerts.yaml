@@ -17,6 +17,20 @@ groups:
           severity: critical
         annotations:
           summary: "Member {{ $labels.local_member }} of {{ $labels.instance }} is down or keeps restarting. See /readyz."
+      - alert: RingletCertificateNeedsRenewal
+        expr: ringlet_certificate_needs_renewal == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate in --{{ $labels.setting }} of {{ $labels.instance }} expires soon or is not valid. If you have renewed it, see the log."
+      - alert: RingletCertificateExpired
+        expr: ringlet_certificate_expiry_timestamp_seconds < time()
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The certificate in --{{ $labels.setting }} of {{ $labels.instance }} has expired, so new connections fail."
       - alert: RingletHighLatency
         expr: histogram_quantile(0.99, rate(ringlet_command_duration_seconds_bucket[5m])) > 0.1
         for: 10m

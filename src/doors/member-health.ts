@@ -11,6 +11,7 @@ import type { RingletNode } from "../node/node.ts";
 import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
+import { certificateProblem } from "../server/certificate-status.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import type { SummarySource } from "./member-summaries.ts";
@@ -78,6 +79,7 @@ function conditionOf(served: HealthSource): MemberCondition {
     levels: isAllStrict ? [] : [settings.get("readConsistency"), settings.get("writeConsistency")],
     hasDiskFailure: store.refusal !== undefined || strict?.group.hasDiskFailure === true,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
+    certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp,
     lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
     shards: strict?.shards?.map.all.length ?? 0,

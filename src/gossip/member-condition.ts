@@ -9,6 +9,8 @@ export interface MemberCondition {
   readonly hasDiskFailure: boolean;
   /** True if the last attempt to write the RDB file failed. */
   readonly hasSaveFailure?: boolean | undefined;
+  /** Set if a TLS certificate is not valid: a clause that continues "The member …". */
+  readonly certificateProblem?: string | undefined;
   readonly isCatchingUp: boolean;
   /** True after a restart, until the member may vote on the topology and knows the ACL users. */
   readonly lacksVotes: boolean;

@@ -5,6 +5,7 @@
 import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { CommandRow } from "../engine/command-table.ts";
+import type { CertificateStatus } from "./certificate-status.ts";
 import type { SettableParameter } from "./config-parameters.ts";
 import type { Machine } from "./machine.ts";
 import type { NodeBucket } from "./node-bucket.ts";
@@ -72,6 +73,8 @@ export class ServingState {
   rdbDownloads: RdbDownloads | undefined;
   /** Undefined without a bucket. A home sets it before the first client connects. */
   bucket: NodeBucket | undefined;
+  /** Returns the TLS certificates in use. Undefined without TLS. */
+  certificates: (() => readonly CertificateStatus[]) | undefined;
   #primary: Primary | undefined;
   #loading: Loading | undefined;
   /** Resolves when a REPLICAOF that has already been confirmed takes effect. */

@@ -54,6 +54,24 @@ export class Authority {
     return pair;
   }
 
+  /** Issues a certificate whose validity starts and ends the given numbers of seconds from now. */
+  issueFor(name: string, fromSeconds: number, toSeconds: number): Pair {
+    const pair = this.issue(name);
+    const [config, index] = [`${pair.key}.cnf`, `${pair.key}.index`.replaceAll("\\", "/")];
+    const lines = [`database=${index}`, `serial=${index}.serial`, "policy=names"];
+    writeFileSync(index, "");
+    writeFileSync(config, ["[own]", ...lines, "[names]", "commonName=supplied", ""].join("\n"));
+    const date = (seconds: number) =>
+      new Date(Date.now() + seconds * 1000).toISOString().replace(/[-:T]|\.\d+/g, "");
+    openssl(
+      ...["ca", "-batch", "-notext", "-rand_serial", "-md", "sha256"],
+      ...["-config", config, "-name", "own", "-cert", this.#own.cert, "-keyfile", this.#own.key],
+      ...["-startdate", date(fromSeconds), "-enddate", date(toSeconds)],
+      ...["-in", `${pair.key}.csr`, "-outdir", this.#directory, "-out", pair.cert],
+    );
+    return pair;
+  }
+
   #paths(name: string): Pair {
     const path = join(this.#directory, name);
     return { cert: `${path}.pem`, key: `${path}.key` };

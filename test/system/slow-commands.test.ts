@@ -11,6 +11,8 @@ import { parse } from "yaml";
 import { mergeMetrics } from "../../src/cli/members/merge-metrics.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
+import { Authority } from "./certificates.ts";
+import { requireProgram } from "./programs.ts";
 import { startNodes } from "./strict/targets.ts";
 
 type Entry = [id: number, time: number, value: number, words: string[], from: string, name: string];
@@ -114,12 +116,15 @@ describe.each([
   });
 });
 
-it("exports every metric that the dashboard and the alert rules use", async () => {
+it("exports every metric that the dashboard and the alert rules use", async (context) => {
+  requireProgram(context, "openssl");
   const data = mkdtempSync(join(tmpdir(), "ringlet-monitoring-"));
   const bucket = pathToFileURL(join(data, "bucket")).href;
+  const { cert, key } = new Authority(data, "ca").issue("node");
+  const tls = { tlsCertFile: cert, tlsKeyFile: key, tlsAuthClients: "no" } as const;
   const nodes = [
     ...(await startNodes(3, { strict: "1", statsListen })),
-    await joinCluster({ data: join(data, "instance"), statsListen }),
+    await joinCluster({ data: join(data, "instance"), statsListen, ...tls }),
     await createNode({ listen: false, bucket, logLevel: "warn", statsListen }),
   ];
   onTestFinished(async () => {

@@ -16,6 +16,7 @@ const SECTIONS: readonly (readonly [heading: string, exportedBy: string, words: 
   ["Pub/Sub, change streams and the map", "Every node", "subscribers messages changes map"],
   ["Persistence", "Nodes with `--data`", "disk"],
   ["Bucket", "Nodes with `--bucket`", "bucket"],
+  ["Certificates", "Nodes and instances with TLS", "certificate"],
   ["Cluster health", "Members of any cluster", "cluster members link"],
   ["Ring", "Members of any cluster", "ring repair"],
   ["Strict databases", "Nodes with `--strict`. The label `group` is the shard, or 0", "strict"],

@@ -21,7 +21,9 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
   const log = openLog(options.logLevel, options.logFile);
   const stop = new StopRequest();
   process.on("SIGHUP", () =>
-    log.warn("SIGHUP has no effect on an instance. Deploy new instances to apply changed files."),
+    log.warn(
+      "SIGHUP has no effect on an instance. It loads renewed certificates by itself. Deploy new instances to apply other changed files.",
+    ),
   );
   for (const warning of unknownVariables(process.env, "serve")) log.warn(warning);
   for (const warning of options.warnings) logDiagnostic(log, options.confFile?.path ?? "", warning);

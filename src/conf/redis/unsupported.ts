@@ -89,7 +89,7 @@ export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
   "tls-auto-reload-interval": {
     severity: "warning",
     harmless: /^0$/,
-    advice: "send SIGHUP to reload the certificates, or on Windows, restart the node",
+    advice: "changed certificate files are always loaded within a few seconds",
   },
   daemonize: {
     severity: "warning",

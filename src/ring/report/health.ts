@@ -109,6 +109,9 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
   if (ofBucket === undefined && info.get("loading") === "1") {
     return ["Unavailable", `${node} has only a part of its data, and replies LOADING`];
   }
+  if (info.has("certificate_problem") && verdict !== "Unavailable") {
+    return ["Degraded", `${node} ${info.get("certificate_problem")}`];
+  }
   // A home that refuses writes reports that in the same field as a disk does.
   if (ofBucket !== undefined && info.get("bucket_role") === "home") return ofBucket;
   if (info.get("aof_last_write_status") === "err") {
@@ -163,7 +166,7 @@ function unavailable(ring: RingDescription): Health | undefined {
   if (servingState === "standby") effects.push("an operator has put this member on standby");
   return effects.length === 0
     ? undefined
-    : ["Unavailable", listed([...absences(ring), ...effects])];
+    : ["Unavailable", listed([...absences(ring), ...effects, ...certificateProblems(ring)])];
 }
 
 /** Returns the clause about the backup, if the backup has the given verdict. */
@@ -172,6 +175,15 @@ function backupProblems(ring: RingDescription, verdict: Health[0]): string[] {
   if (backup?.verdict !== verdict) return [];
   const subject = backup.member === null ? "the cluster" : clientAddressOf(ring, backup.member);
   return [`${subject} ${backup.problem}`];
+}
+
+/** Returns one clause at most, because the certificates of members usually expire together. */
+function certificateProblems(ring: RingDescription): string[] {
+  const affected = ring.members.filter(({ certificateProblem }) => certificateProblem);
+  const [first] = affected;
+  if (first === undefined) return [];
+  const all = affected.length > 1 ? ` (${affected.length} ${nounOf(ring)}s are affected)` : "";
+  return [`${clientAddressOf(ring, first.address)} ${first.certificateProblem}${all}`];
 }
 
 function strictOutage({ leader, waits, votersPresent, votersNeeded }: DescribedGroup) {
@@ -202,6 +214,7 @@ function degraded(ring: RingDescription): Health | undefined {
       : failures.map(({ member, text }) => `${member} ${text}`)),
     ring.autopilot?.conflict !== undefined && "discovery has found a second cluster",
     unsaved !== undefined && `${clientAddressOf(ring, unsaved.address)} ${SAVE_FAILED}`,
+    ...certificateProblems(ring),
     writeRefusal !== "" && `this ${nounOf(ring)} is not accepting writes`,
     servingState !== "normal" && "an operator has restricted this member to writes",
     ...backupProblems(ring, "Degraded"),

@@ -301,6 +301,8 @@ export interface MemberDescription {
   readonly handover?: Handover | undefined;
   /** True if the member could not write its RDB file. Omitted otherwise. */
   readonly saveFailed?: boolean;
+  /** Describes a TLS certificate of the member that is not valid. Omitted if there is none. */
+  readonly certificateProblem?: string;
   readonly epoch: string | null;
   /** The lifecycle state that the member reports. */
   readonly life: MemberLifeState | null;
@@ -401,6 +403,7 @@ export function describeRing(view: RingView): RingDescription {
         ...(isSlow && { slow: true }),
         ...(handover && { handover }),
         ...(condition?.hasSaveFailure && { saveFailed: true }),
+        ...(condition?.certificateProblem && { certificateProblem: condition.certificateProblem }),
         epoch: epoch ?? null,
         life: life ?? null,
         health: finding?.health ?? null,

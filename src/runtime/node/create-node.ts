@@ -119,7 +119,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         capabilities: given.capabilities,
       }),
     ));
-  const clientTls = await tlsOf(wanted, log);
+  const clientTls = given.tls?.clients ?? (await tlsOf(wanted, log));
+  const tls = { clients: clientTls, members: given.tls?.members ?? member?.tls };
   checkTlsPort(listeners, clientTls);
   const audiences = member?.audiences ?? [DEFAULT_CLUSTER_NAME];
   const ticketKeys = await ticketKeysOf(wanted, audiences, backend, log);
@@ -324,6 +325,9 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     return leaving;
   };
   try {
+    if (tls.clients || tls.members) {
+      (await import("./tls/node-tls.ts")).attachCertificates(served, tls);
+    }
     const { scripts } = served.dispatcher;
     const ofUsers = (await bucket?.restore(served, data?.persistence)) ?? data?.persistence;
     if (scripts) await data?.persistFunctions(scripts);
@@ -437,7 +441,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         served,
         reloadCertificates: () => {
           // Load all certificates before switching to any of them.
-          const uses = [clientTls, member?.tls].map((tls) => tls?.identity.reload());
+          const uses = [tls.clients, tls.members].map((one) => one?.identity.reload());
           for (const use of uses) use?.();
         },
         reloadTicketKeys: async () => {

@@ -49,6 +49,7 @@ import type { BucketHooks } from "./bucket/bucket-hooks.ts";
 import type { IncompleteCluster } from "./cluster/complete-cluster.ts";
 import { type RedisFiles, redisFilesOption } from "./redis-files-option.ts";
 import { REDIS_READERS, type RedisOptions } from "./redis-options.ts";
+import type { NodeTls } from "./tls/node-tls.ts";
 
 /** The host and port of a listener. */
 export type ListenAddress = HostPort;
@@ -159,6 +160,8 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly isCommand?: boolean;
   /** True if a listener that outlives the node serves its HTTP endpoints. */
   readonly hasInstanceStats?: boolean;
+  /** Certificates that outlive the node. The node uses them instead of reading the files. */
+  readonly tls?: NodeTls;
 }
 
 /** The configuration file that a node was started with. */

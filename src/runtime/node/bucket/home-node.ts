@@ -39,7 +39,7 @@ export async function startHome(
   let keeper: HomeKeeper<Node> | undefined;
   const status = () => keeper?.status ?? link.status({ state: "starting" });
   const route = probeRoutes(status, () => keeper?.node);
-  const tls = statsListen && doorTls(wanted, log);
+  const tls = doorTls(wanted, log);
   const stats =
     statsListen && (await listenAcrossNodes(statsListen, { settings: wanted, tls, route }));
   const cancel = () => void keeper?.close();
@@ -50,7 +50,12 @@ export async function startHome(
       await importIntoHome(link, { files, settings, log, signal });
     }
     signal?.throwIfAborted();
-    let options: NodeOptions = { ...given, statsListen: undefined, hasInstanceStats: !!stats };
+    let options: NodeOptions = {
+      ...given,
+      statsListen: undefined,
+      hasInstanceStats: !!stats,
+      tls: { clients: tls },
+    };
     let changed!: () => void;
     const started = new Promise<void>((resolve) => (changed = resolve));
     const kept = new HomeKeeper<Node>({
@@ -105,7 +110,7 @@ interface LastingParts {
   readonly keeper: HomeKeeper<Node>;
   readonly client: HomeClient;
   readonly stats: Listener | undefined;
-  /** The TLS configuration of `stats`. */
+  /** The TLS configuration of `stats` and of every node. */
   readonly tls: TlsOptions | undefined;
   readonly isCommand: boolean;
 }
@@ -170,11 +175,7 @@ function lastingNode({ link, keeper, client, stats, tls, isCommand }: LastingPar
     capability: (member, name) => serving().capability(member, name),
     onCapability: () => () => {},
     groupOf: noGroups,
-    reloadCertificates() {
-      const use = tls?.identity.reload();
-      keeper.node?.reloadCertificates();
-      use?.();
-    },
+    reloadCertificates: () => tls?.identity.reload()(),
     reloadTicketKeys: async () => keeper.node?.reloadTicketKeys(),
     async drain() {
       client.isDraining = true;

@@ -17,22 +17,22 @@ const LABELS = {
 type Kind = keyof typeof LABELS;
 
 /**
- * Returns the text of all certificates, and the first one. A bundle of CAs is usable without its
+ * Returns all certificates, as text and parsed. A bundle of CAs is usable without its
  * incomplete blocks: with `onIncomplete`, they are reported and left out.
  */
 export function certificatesIn(
   text: string,
   onIncomplete?: () => void,
-): { pem: string; first: X509Certificate } {
+): { pem: string; first: X509Certificate; all: X509Certificate[] } {
   const blocks = blocksIn(text, "certificate", onIncomplete);
-  const [first] = blocks.map((block, at) => {
+  const all = blocks.map((block, at) => {
     try {
       return new X509Certificate(block);
     } catch (cause) {
       throw new Error(`its certificate ${at + 1} is damaged (copy it again)`, { cause });
     }
   });
-  return { pem: blocks.join(""), first: first! };
+  return { pem: blocks.join(""), first: all[0]!, all };
 }
 
 /** Returns the first private key, and its text. */

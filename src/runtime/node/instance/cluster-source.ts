@@ -21,7 +21,6 @@ import { localHostTowards } from "../net/own-address.ts";
 import { type NodeOptions, usesBucket } from "../node-options.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { performance } from "../real-time.ts";
-import { peerTls } from "../tls/settings.ts";
 import { warnVisibly } from "../visible-warning.ts";
 import { loadCodec } from "../wasm/whole-codec.ts";
 import { type HostingNode, startHostingNode } from "./hosting-node.ts";
@@ -204,7 +203,7 @@ export class ClusterSource implements Source {
       ...options,
       runtime: nodeRuntime,
       log,
-      transport: await transportOf(settings, peerTls(settings, log)),
+      transport: await transportOf(settings, this.#options.tls?.members),
       codec: loadCodec(),
       crypto: nodeLinkCrypto,
       secret: cluster.secret,

@@ -7,6 +7,8 @@ import { SILENT } from "../../../base/logger.ts";
 import { SettingError, Settings } from "../../../base/settings/settings.ts";
 import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
 import { refuseClient } from "../../../doors/open-connections.ts";
+import { withFinding } from "../../../ring/report/health.ts";
+import { certificateProblem } from "../../../server/certificate-status.ts";
 import type { ByteStream, Listener, RefusedStream } from "../../../transport/stream.ts";
 import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
@@ -14,7 +16,8 @@ import { listenUnix } from "../net/unix-socket.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { withReadyTimeout } from "../ready-timeout.ts";
 import { performance, sleep } from "../real-time.ts";
-import { doorTls } from "../tls/settings.ts";
+import { certificatesOf, type NodeTls } from "../tls/node-tls.ts";
+import { doorTls, peerTls } from "../tls/settings.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
 import { warnVisibly } from "../visible-warning.ts";
 import { loadClientCodec } from "../wasm/client-codec.ts";
@@ -24,6 +27,7 @@ import { startStandalone } from "./hosting-node.ts";
 import type {
   ClusterInstance,
   InstanceCloseOptions,
+  InstanceHealth,
   InstanceStatus,
   JoinClusterOptions,
 } from "./instance-api.ts";
@@ -69,6 +73,7 @@ async function start(options: InstanceOptions): Promise<ClusterInstance> {
 class Instance implements Stoppable {
   readonly #options: InstanceOptions;
   readonly #settings: Settings;
+  readonly #tls: NodeTls;
   readonly #clients: InstanceClients;
   readonly #listeners: Listener[] = [];
   #source: Source | undefined;
@@ -83,11 +88,16 @@ class Instance implements Stoppable {
   constructor(options: InstanceOptions) {
     this.#options = options;
     this.#settings = new Settings(options.node.settings);
+    const { node, autopilot, home } = options;
+    this.#tls = {
+      clients: doorTls(this.#settings, node.log),
+      members: (autopilot ?? home) && peerTls(this.#settings, node.log),
+    };
     this.#clients = new InstanceClients({
       runtime: nodeRuntime,
       settings: this.#settings,
       codec: loadClientCodec(),
-      log: options.node.log,
+      log: node.log,
       route: {
         open: () => this.#source?.open() ?? Promise.reject(notReady(this.#status)),
         whyNot: () => this.#status.reason ?? "all owners are down or unreachable",
@@ -127,7 +137,7 @@ class Instance implements Stoppable {
       statsAddress: stats && { host: stats.host, port: stats.port },
       status: () => this.#status,
       ready: (options) => this.#ready(options),
-      health: () => source.health(),
+      health: async () => this.#withCertificates(await source.health()),
       closed,
       handleSignals: (shutdown, options) => signalStop().add(this, shutdown, options),
       close: (options) => this.close(options),
@@ -167,11 +177,18 @@ class Instance implements Stoppable {
     return this.#exiting === undefined ? status : { ...status, ...stopping };
   }
 
+  /** Adds the certificates of a standby, which the owners do not know. */
+  #withCertificates(health: InstanceHealth): InstanceHealth {
+    const problem = certificateProblem(certificatesOf(this.#tls));
+    if (problem === undefined) return health;
+    return { ...health, ...withFinding(health, ["Degraded", `this instance ${problem}`]) };
+  }
+
   async #listen() {
     const settings = this.#settings;
     const { listeners, statsListen, log } = this.#options.node;
     const { ports, unixSocket } = listeners;
-    const tls = doorTls(settings, log);
+    const tls = this.#tls.clients;
     checkTlsPort(listeners, tls);
     const accept = (stream: ByteStream) => this.#clients.accept(stream);
     const refused = ({ stream, reason }: RefusedStream) =>
@@ -192,6 +209,7 @@ class Instance implements Stoppable {
       tls,
       status: () => this.#status,
       node: () => this.#source?.node,
+      certificates: () => certificatesOf(this.#tls),
       bucket: () => this.#source?.bucket,
     };
     const stats =
@@ -201,7 +219,8 @@ class Instance implements Stoppable {
   }
 
   async #startSource(events: SourceEvents): Promise<Source> {
-    const { node, autopilot, home } = this.#options;
+    const { autopilot, home } = this.#options;
+    const node = { ...this.#options.node, tls: this.#tls };
     if (home !== undefined) {
       return (await import("./home/home-source.ts")).startHomeSource(node, home, events);
     }

@@ -4,7 +4,9 @@ import type { BucketStatus } from "../../../bucket/status.ts";
 import { OPEN_METRICS_TYPE, openMetrics } from "../../../doors/http/open-metrics.ts";
 import { respond, text } from "../../../doors/http/responses.ts";
 import { addBucketMetrics } from "../../../doors/metrics/bucket-metrics.ts";
+import { addCertificateMetrics } from "../../../doors/metrics/certificate-metrics.ts";
 import { addInstanceMetrics } from "../../../doors/metrics/instance-metrics.ts";
+import type { CertificateStatus } from "../../../server/certificate-status.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { Node } from "../create-node.ts";
 import { type LastingStatsParts, listenAcrossNodes } from "../net/lasting-stats.ts";
@@ -14,6 +16,7 @@ import type { InstanceStatus } from "./instance-api.ts";
 export interface ProbeParts extends Pick<LastingStatsParts, "settings" | "tls"> {
   status(): InstanceStatus;
   node(): Node | undefined;
+  certificates(): readonly CertificateStatus[];
   bucket(): BucketStatus | undefined;
 }
 
@@ -24,6 +27,7 @@ export function listenForProbes(address: ListenAddress, parts: ProbeParts): Prom
     const bucket = parts.bucket();
     addInstanceMetrics(metrics, parts.status);
     if (bucket !== undefined) addBucketMetrics(metrics, () => bucket);
+    if (parts.certificates().length > 0) addCertificateMetrics(metrics, parts.certificates);
     return openMetrics(metrics);
   };
   return listenAcrossNodes(address, {

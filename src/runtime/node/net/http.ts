@@ -1,7 +1,7 @@
 /** Serves a `fetch`-style handler over HTTP or HTTPS with node:http. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { createServer as createSecureServer } from "node:https";
+import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { isLoopback } from "../../../base/host-port.ts";
@@ -74,7 +74,7 @@ export async function listenHttp(
 ): Promise<Listener> {
   const { tls, maxBodyBytes = 0, maxConnections = MAX_CONNECTIONS } = options;
   const { refuse = refuseAsText, responses } = options;
-  const { server, release } = makeServer(options);
+  const server = makeServer(options);
   const budget = { freeBytes: Math.max(LARGE_BODIES_BYTES, 2 * maxBodyBytes) };
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse) => {
     const parts = { tls, maxBodyBytes, refuse, budget, responses };
@@ -101,10 +101,11 @@ export async function listenHttp(
   });
   await new Response("first").arrayBuffer();
   const opened = await listenOn(server, address);
+  const release = tls?.identity.attach(server as SecureServer);
   return {
     ...opened,
     close: () => {
-      release();
+      release?.();
       const closed = opened.close();
       server.closeIdleConnections();
       // A closing server no longer times out requests, so an incomplete request would stay open
@@ -115,14 +116,13 @@ export async function listenHttp(
   };
 }
 
-/** Creates the server, and a function that unsubscribes it from certificate reloads. */
 function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
   const limits = {
     ...LIMITS,
     keepAliveTimeout: nextRequestMs,
     requestTimeout: maxBodyBytes === 0 ? HEAD_TIMEOUT_MS : BODY_TIMEOUT_MS,
   };
-  if (tls === undefined) return { server: createServer(limits), release: () => {} };
+  if (tls === undefined) return createServer(limits);
   const { identity, authentication, handshakeTimeoutMs } = tls;
   const options = {
     ...limits,
@@ -132,8 +132,7 @@ function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
     requestCert: authentication !== "no",
     rejectUnauthorized: false,
   };
-  const server = createSecureServer(options);
-  return { server, release: identity.onReload((loaded) => server.setSecureContext(loaded)) };
+  return createSecureServer(options);
 }
 
 /** Closes idle keep-alive connections whenever a new connection brings the total above `most`. */

@@ -1,11 +1,18 @@
 /** Loads, validates and reloads a node's TLS certificate, private key and trusted CAs. */
-import type { X509Certificate } from "node:crypto";
+import { resolve } from "node:path";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
+import {
+  type CertificateStatus,
+  certificateProblem,
+  certificateState,
+} from "../../../server/certificate-status.ts";
 import { readNamedFile } from "../files/named-file.ts";
 import { certificatesIn, privateKeyIn } from "../files/pem.ts";
 import { realNow } from "../real-time.ts";
+import { Renewal } from "./renewal.ts";
+import { authorityValidity, chainValidity } from "./validity.ts";
 
 /** The oldest supported TLS version. */
 export const MIN_TLS_VERSION = "TLSv1.2";
@@ -17,28 +24,58 @@ export interface TlsFiles {
   readonly keyFile: string;
   /** Empty if peers are not asked for a certificate. */
   readonly caFile: string;
+  /** True if no certificate is verified with the CAs, so that their dates do not matter. */
+  readonly isCaUnused?: boolean;
 }
 
 /** The validated contents of the files. */
 interface Loaded {
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
+  readonly validities: readonly Omit<CertificateStatus, "state">[];
+  readonly hasIncompleteCa: boolean;
+}
+
+/** Bun's HTTPS server lacks the method. */
+interface SecureServer {
+  setSecureContext?(options: SecureContextOptions): void;
 }
 
 export class TlsIdentity {
   readonly #files: TlsFiles;
   readonly #log: Logger;
-  readonly #listeners = new Set<(options: SecureContextOptions) => void>();
+  /** The files that each server uses. */
+  readonly #servers = new Map<SecureServer, Loaded>();
+  readonly #renewal: Renewal;
   #loaded: Loaded;
 
   /**
    * Loads the files. Throws RingletError TLS_FILE_MISSING, TLS_FILE_UNREADABLE, TLS_BAD_CERT,
-   * TLS_BAD_KEY, TLS_KEY_MISMATCH or TLS_BAD_CA.
+   * TLS_BAD_KEY, TLS_KEY_MISMATCH or TLS_BAD_CA. An expired certificate is accepted, because the
+   * node can serve clients that do not verify it.
    */
   constructor(files: TlsFiles, log: Logger) {
-    this.#files = files;
+    // The application may change its working directory later.
+    const certFile = resolve(files.certFile);
+    const keyFile = resolve(files.keyFile);
+    const caFile = files.caFile && resolve(files.caFile);
+    this.#files = { ...files, certFile, keyFile, caFile };
     this.#log = log;
-    this.#loaded = this.#load();
+    this.#renewal = new Renewal({
+      paths: [certFile, keyFile, caFile].filter((path) => path !== ""),
+      log,
+      renew: () => this.#renew(),
+      status: () => this.status,
+    });
+    this.#loaded = this.#load(files);
+    this.#warnOfIncompleteCa();
+  }
+
+  /** The validity of the certificate and of its CA. Empty while no server uses them. */
+  get status(): CertificateStatus[] {
+    if (this.#servers.size === 0) return [];
+    const outdated = [...this.#servers.values()].find((loaded) => loaded !== this.#loaded);
+    return statusOf(outdated ?? this.#loaded);
   }
 
   /** The context for new connections. */
@@ -60,45 +97,86 @@ export class TlsIdentity {
    * affected. Throws the same errors as the constructor.
    */
   reload(): () => void {
-    const loaded = this.#load();
-    return () => {
-      this.#loaded = loaded;
-      for (const listener of this.#listeners) listener(loaded.options);
-    };
+    const loaded = this.#load(this.#files);
+    return () => this.#use(loaded);
   }
 
   /**
-   * Calls `listener` when reloaded files are activated. Returns a function that removes the
-   * listener.
+   * Passes reloaded files to a server. The files are watched for as long as a server is attached.
+   * Returns a function that detaches the server.
    */
-  onReload(listener: (options: SecureContextOptions) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+  attach(server: SecureServer): () => void {
+    // The files may have been reloaded since the server was created.
+    server.setSecureContext?.(this.options);
+    this.#servers.set(server, this.#loaded);
+    if (this.#servers.size === 1) this.#renewal.start();
+    return () => {
+      this.#servers.delete(server);
+      if (this.#servers.size === 0) this.#renewal.stop();
+    };
   }
 
-  #load(): Loaded {
-    const { certFile, keyFile, caFile, flags } = this.#files;
+  /** Unlike reload(), refuses files that are worse than those in use, because nobody asked for it. */
+  #renew(): boolean {
+    const before = this.#loaded;
+    const loaded = this.#load(this.#files);
+    if (JSON.stringify(loaded.options) === JSON.stringify(before.options)) return false;
+    if (loaded.hasIncompleteCa && !before.hasIncompleteCa) {
+      throw new RingletError("TLS_BAD_CA", `a certificate in ${this.#files.caFile} is incomplete`);
+    }
+    const problem = certificateProblem(statusOf(loaded));
+    if (problem !== undefined && certificateProblem(statusOf(before)) === undefined) {
+      throw new RingletError("TLS_BAD_CERT", `the new version ${problem}`);
+    }
+    this.#use(loaded);
+    return true;
+  }
+
+  #use(loaded: Loaded): void {
+    for (const server of this.#servers.keys()) {
+      if (server.setSecureContext === undefined) {
+        this.#log.warn(
+          "This runtime cannot replace the certificates of an HTTPS listener. Restart the node to use the new ones there.",
+        );
+        continue;
+      }
+      server.setSecureContext(loaded.options);
+      this.#servers.set(server, loaded);
+    }
+    this.#loaded = loaded;
+    this.#warnOfIncompleteCa();
+  }
+
+  #load({ certFile, keyFile, caFile, flags, isCaUnused }: TlsFiles): Loaded {
     const certText = this.#read("cert-file", certFile);
     const keyText = this.#read("key-file", keyFile);
     const cert = this.#certificates("TLS_BAD_CERT", "cert-file", certFile, certText);
-    const key = this.#privateKey(keyText);
+    const key = this.#privateKey(keyFile, keyText);
     if (!cert.first.checkPrivateKey(key.key)) {
       throw new RingletError(
         "TLS_KEY_MISMATCH",
         `the key in ${keyFile} does not match the certificate in ${certFile}: set ${flags}-cert-file and ${flags}-key-file to a matching pair`,
       );
     }
-    // An undefined `ca` would trust the public root CAs.
-    const ca = caFile === "" ? [] : this.#authorities(caFile);
-    this.#warnOfTime(cert.first);
+    const ca = caFile === "" ? undefined : this.#authorities(caFile);
+    const prefix = flags.slice("--".length);
+    const validities = [{ setting: `${prefix}-cert-file`, ...chainValidity(cert.all) }];
+    if (ca !== undefined && !isCaUnused) {
+      validities.push({
+        setting: `${prefix}-ca-cert-file`,
+        ...authorityValidity(cert.all, ca.all),
+      });
+    }
     const options: SecureContextOptions = {
       cert: cert.pem,
       key: key.pem,
-      ca,
+      // An undefined `ca` would trust the public root CAs.
+      ca: ca?.pem ?? [],
       minVersion: MIN_TLS_VERSION,
     };
     try {
-      return { options, context: createSecureContext(options) };
+      const context = createSecureContext(options);
+      return { options, context, validities, hasIncompleteCa: ca?.isIncomplete === true };
     } catch (error) {
       throw new RingletError(
         "TLS_BAD_CERT",
@@ -132,19 +210,26 @@ export class TlsIdentity {
     }
   }
 
-  /** Returns the text of the trusted CAs. */
-  #authorities(file: string): string {
-    const warn = () =>
-      this.#log.warn(
-        "A certificate in the CA file is incomplete, so this node trusts only the other CAs in it. Copy the file again.",
-        { file },
-      );
+  /** Parses the trusted CAs, and leaves out incomplete ones. */
+  #authorities(file: string) {
+    let isIncomplete = false;
     const text = this.#read("ca-cert-file", file);
-    return this.#certificates("TLS_BAD_CA", "ca-cert-file", file, text, warn).pem;
+    const found = this.#certificates("TLS_BAD_CA", "ca-cert-file", file, text, () => {
+      isIncomplete = true;
+    });
+    return { ...found, isIncomplete };
   }
 
-  #privateKey(text: string) {
-    const { flags, keyFile } = this.#files;
+  #warnOfIncompleteCa(): void {
+    if (!this.#loaded.hasIncompleteCa) return;
+    this.#log.warn(
+      "A certificate in the CA file is incomplete, so this node trusts only the other CAs in it. Copy the file again.",
+      { file: this.#files.caFile },
+    );
+  }
+
+  #privateKey(keyFile: string, text: string) {
+    const { flags } = this.#files;
     try {
       return privateKeyIn(text);
     } catch (error) {
@@ -155,17 +240,9 @@ export class TlsIdentity {
       );
     }
   }
+}
 
-  /**
-   * Warns if the certificate is expired or not yet valid. The node still starts, because it can
-   * serve clients that do not verify the certificate.
-   */
-  #warnOfTime({ validFrom, validTo }: X509Certificate): void {
-    const now = realNow();
-    if (now >= Date.parse(validFrom) && now <= Date.parse(validTo)) return;
-    this.#log.warn(
-      "The certificate of this node is expired or not yet valid, so clients and members that verify it will reject the node. Renew it, or correct the clock.",
-      { file: this.#files.certFile, from: validFrom, to: validTo },
-    );
-  }
+function statusOf({ validities }: Loaded): CertificateStatus[] {
+  const now = realNow();
+  return validities.map((one) => ({ ...one, state: certificateState(one, now) }));
 }

@@ -80,8 +80,9 @@ function read(
 ): TlsOptions | undefined {
   const [certFile, keyFile, caFile] = [settings.get(cert), settings.get(key), settings.get(ca)];
   if (certFile === "" && keyFile === "" && caFile === "") return undefined;
+  const isCaUnused = flags === DOORS.flags && settings.get(authentication) === "no";
   return {
-    identity: new TlsIdentity({ flags, certFile, keyFile, caFile }, log),
+    identity: new TlsIdentity({ flags, certFile, keyFile, caFile, isCaUnused }, log),
     authentication: settings.get(authentication),
     handshakeTimeoutMs: settings.get("handshakeTimeoutMs"),
   };

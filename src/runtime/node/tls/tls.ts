@@ -138,7 +138,7 @@ async function listenSecured(
     socket.destroy();
     if (reason !== undefined) refused({ remoteAddress, reason });
   });
-  const unsubscribe = identity.onReload((options) => server.setSecureContext(options));
+  const unsubscribe = identity.attach(server);
   try {
     const listener = await listenOn(server, address);
     return {

@@ -2,6 +2,7 @@
 
 import { uptimeMs } from "../../../base/application-time.ts";
 import { REDIS_VERSION } from "../../../engine/versions.ts";
+import { certificateProblem } from "../../certificate-status.ts";
 import type { Section } from "./section.ts";
 
 const withoutLineBreaks = (path = ""): string => path.replace(/[\r\n]/g, " ");
@@ -13,6 +14,7 @@ export const server: Section = {
     const { facts, runtime } = host;
     const mode = host.clustering.modeOf(session);
     const uptime = Math.floor(uptimeMs(host) / 1000);
+    const problem = certificateProblem(host.state.certificates?.());
     return [
       // Clients check this version to decide which commands they can use.
       ["redis_version", REDIS_VERSION],
@@ -43,6 +45,7 @@ export const server: Section = {
       ["executable", withoutLineBreaks(facts.executable)],
       ["config_file", withoutLineBreaks(host.state.confFile?.path)],
       ["io_threads_active", 0],
+      ...(problem === undefined ? [] : [["certificate_problem", problem] as const]),
     ];
   },
 };
