@@ -31,10 +31,12 @@ export const LOG_VERSION = {
    * that grows gets one stamp, whether or not its record moves.
    */
   waitInScripts: 6,
+  /** An entry can set the time back, and the state includes the sum of these steps. */
+  rewinds: 7,
 } as const;
 
 /** The newest log version that this release can apply. */
-export const LATEST_LOG_VERSION: number = LOG_VERSION.waitInScripts;
+export const LATEST_LOG_VERSION: number = LOG_VERSION.rewinds;
 
 /** The log version with which a shard begins. Every release that has shards supports it. */
 export const SHARD_LOG_VERSION: number = LOG_VERSION.trimPolicies;

@@ -2,6 +2,7 @@
  * The Raft group of the strict databases, as seen by operators and by Cluster and Sentinel clients.
  */
 import type { GroupStatus } from "../group/status/status.ts";
+import type { TimeOffset } from "../group/status/time-offset.ts";
 
 /** The size of a Raft log and the time of its last compaction. */
 export interface LogCounters {
@@ -43,7 +44,10 @@ export interface GroupView {
   readonly takenStates: number;
   /** Undefined until the group has been founded. */
   readonly checks: DataCheckCounters | undefined;
-  manage(action: "add" | "remove" | "lead", member: string): Promise<void>;
+  /** Undefined until a leader has compared the time with the clocks. */
+  readonly timeOffset?: TimeOffset | undefined;
+  /** `reason` is logged if the leader changes. By default, it names an operator. */
+  manage(action: "add" | "remove" | "lead", member: string, reason?: string): Promise<void>;
   recover(): void;
 }
 

@@ -30,6 +30,7 @@ import { DELAY_CHANNEL } from "./slowness/report.ts";
 import { SlowLeader } from "./slowness/slow-leader.ts";
 import { VoterDelays } from "./slowness/voter-delays.ts";
 import type { WrittenEntry } from "./state/written-entry.ts";
+import { LeaderLog, TRANSFER_CHANNEL } from "./status/leader-log.ts";
 import type { GroupStatus } from "./status/status.ts";
 import type { PersistedGroup } from "./storage/group-store.ts";
 import { findGroup, type MemberStore } from "./storage/persisted-group.ts";
@@ -37,6 +38,8 @@ import { findGroup, type MemberStore } from "./storage/persisted-group.ts";
 export interface OwnMemberParts {
   /** The name of the group in messages. */
   readonly name: string;
+  /** Returns the number of the group's shard, for messages. */
+  readonly shard?: () => number | undefined;
   /** The name under which the group's packets are sent over the links. */
   readonly linkName: string;
   /** The prefix of the group's other channels. Defaults to `linkName`. */
@@ -118,6 +121,7 @@ export class OwnMember {
   readonly delays: VoterDelays;
   readonly labelOf: MemberLabel;
   readonly #slowLeader: SlowLeader;
+  readonly #leaderLog: LeaderLog;
   readonly #parts: OwnMemberParts;
   readonly #owner: MemberOwner;
   readonly #founding: Founding;
@@ -178,7 +182,7 @@ export class OwnMember {
       touch,
       present: () => founding.present,
     });
-    const channel = delayChannelOf(parts);
+    const channel = channelOf(parts, DELAY_CHANNEL);
     this.delays = new VoterDelays({
       links,
       channel,
@@ -186,6 +190,12 @@ export class OwnMember {
       isOccupied: () => owner.isOccupied(),
     });
     this.#slowLeader = new SlowLeader(parts, this.delays);
+    this.#leaderLog = new LeaderLog({
+      ...parts,
+      raft,
+      labelOf: this.labelOf,
+      channel: channelOf(parts, TRANSFER_CHANNEL),
+    });
     this.#received = new Received({
       log,
       founding,
@@ -194,6 +204,7 @@ export class OwnMember {
       touch,
       standstill: this.#standstill,
       operator: this.#operator,
+      leaderLog: this.#leaderLog,
       foreign: (node) => texts.foreign(node),
       append: (batch, from) => owner.append(batch, from),
       written: (entry) => owner.written?.(entry),
@@ -217,7 +228,8 @@ export class OwnMember {
       if (!this.#isClosed) this.#owner.guard(() => this.#received.packet(from, packet));
     };
     links.onPacket(linkName, take, memory !== undefined);
-    links.onPacket(delayChannelOf(this.#parts), (from, packet) =>
+    this.#leaderLog.start();
+    links.onPacket(channelOf(this.#parts, DELAY_CHANNEL), (from, packet) =>
       this.delays.received(from, packet),
     );
     links.onLink((peer, isUp) => {
@@ -304,10 +316,17 @@ export class OwnMember {
 
   /**
    * Adds or removes a voter, or transfers leadership, and resolves when the change is complete.
-   * Rejects like Operator.manage().
+   * Rejects like Operator.manage(). All members log `reason` if the leader changes.
    */
-  manage(action: Management, node: string): Promise<void> {
+  manage(action: Management, node: string, reason = "an operator requested it"): Promise<void> {
+    if (action !== "add") this.#leaderLog.explainTransfer(action === "lead" ? node : "", reason);
     return this.#operator.manage({ action, node }, this.#parts.settings.get("groupTimeoutMs"));
+  }
+
+  /** On the leader, starts a transfer of leadership. All members log `reason` if it succeeds. */
+  transfer(to: NodeId, reason: string): void {
+    this.#leaderLog.explainTransfer(nodeOf(to), reason);
+    this.#raft?.transfer(to);
   }
 
   /**
@@ -435,6 +454,7 @@ export class OwnMember {
       return;
     }
     raft.tick();
+    this.#leaderLog.observe("tick");
     if (newLog !== undefined) {
       this.#owner.beginEmpty(newLog.after);
       raft.startNewLog(newLog);
@@ -450,17 +470,17 @@ export class OwnMember {
     const present = this.present.map((id): Present => ({ id, matches: raft.matchOf(id) }));
     const { committed } = raft.log;
     const who = this.#parts.who();
-    const successor =
-      successorOf(raft.configuration, present, committed, who) ??
-      this.#slowLeader.successor(raft, present);
+    const staying = successorOf(raft.configuration, present, committed, who);
+    const faster = staying === undefined ? this.#slowLeader.successor(raft, present) : undefined;
     const membership = membershipFor(raft.configuration, present, committed, who);
-    if (successor !== undefined) raft.transfer(successor);
+    if (staying !== undefined) this.transfer(staying, "the previous leader is leaving the group");
+    else if (faster !== undefined) this.transfer(faster, "the previous leader was slow");
     else if (membership !== undefined) raft.change(membership);
   }
 }
 
-const delayChannelOf = ({ linkName, fullName = linkName }: OwnMemberParts): string =>
-  fullName + DELAY_CHANNEL;
+const channelOf = ({ linkName, fullName = linkName }: OwnMemberParts, suffix: string): string =>
+  fullName + suffix;
 
 function limitsOf(settings: GroupSettings): Partial<RaftLimits> {
   const heartbeatMs = settings.get("groupHeartbeatMs");

@@ -71,6 +71,7 @@ export function describeStrict(
     matchedSlices: group.checks?.matches ?? 0,
     fullScanMs: group.checks?.fullScanMs ?? null,
     staleMs: staleMs ?? null,
+    timeOffset: group.timeOffset,
     ...(backup && { backup }),
   };
 }

@@ -24,6 +24,8 @@ export interface MemberParts {
   readonly labelOf?: MemberLabel | undefined;
   /** Returns true while this node is in no shard, and so has no group. */
   readonly isSpare?: () => boolean;
+  /** Returns the number of this member's shard. Omitted without shards. */
+  readonly shard?: () => number | undefined;
   /** Returns the slots with which a shard begins. Omitted without shards. */
   readonly firstSlots?: (() => OwnedSlots | undefined) | undefined;
   readonly machine: StrictMachine;

@@ -15,6 +15,7 @@ import type { Management } from "../group/membership/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
 import { ReadRequests } from "../group/requests/reads.ts";
 import type { GroupStatus } from "../group/status/status.ts";
+import type { TimeOffset } from "../group/status/time-offset.ts";
 import type { PersistedGroup } from "../group/storage/group-store.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -31,6 +32,7 @@ import { LogLimits } from "./log/log-limits.ts";
 import { LogMemory } from "./log/log-memory.ts";
 import { LogVersions } from "./log/log-versions.ts";
 import { LogWriter } from "./log/log-writer.ts";
+import { TimeWatch } from "./log/time-watch.ts";
 import { EntrySlices } from "./machine/entry-slices.ts";
 import type { Applied } from "./machine/machine.ts";
 import type { Requester } from "./machine/replies.ts";
@@ -55,6 +57,7 @@ export class StrictMember {
   readonly #clock: LogClock;
   readonly #versions: LogVersions;
   readonly #writer: LogWriter;
+  readonly #time: TimeWatch;
   readonly #requests: StrictRequests;
   readonly #memory = new LogMemory();
   readonly #limits: LogLimits;
@@ -100,7 +103,7 @@ export class StrictMember {
     this.#leader = new KnownLeader(runtime.monotonic());
     const follow = followFakeTime(runtime);
     this.#clock = new LogClock({
-      wall: () => runtime.now(),
+      wall: () => runtime.now() + machine.rewoundMs,
       monotonic: () => follow(runtime.monotonic()),
     });
     this.#limits = new LogLimits({
@@ -116,6 +119,7 @@ export class StrictMember {
       runtime,
       firstSlots: parts.firstSlots,
     });
+    this.#time = new TimeWatch({ ...parts, clock: this.#clock, writer: this.#writer });
     this.#requests = new StrictRequests(
       {
         maxWaitingBytes: settings.get("groupMaxWaitingBytes"),
@@ -199,6 +203,7 @@ export class StrictMember {
         ticks: () => this.#ticks(),
         ticked: (raft) => {
           this.#writer.tick(raft);
+          this.#time.tick(raft, this.leadsEntry);
           this.#scriptEntries.tick();
           if (store !== undefined) this.#tickStore(store);
           // Replaying the log without a failed entry requires all entries after the persisted state.
@@ -215,6 +220,7 @@ export class StrictMember {
   /** Joins the group. Throws RingletError DISK_FAILED, and the errors of findGroup(). */
   async start(): Promise<void> {
     this.#versions.start();
+    this.#time.start();
     if (this.splits !== undefined) await this.splits.prepare();
     this.hasState = await this.own.start();
     this.splits?.started();
@@ -455,8 +461,12 @@ export class StrictMember {
     return this.#checks;
   }
 
-  manage(action: Management, node: string): Promise<void> {
-    return this.own.manage(action, node);
+  get timeOffset(): TimeOffset | undefined {
+    return this.#time.offset;
+  }
+
+  manage(action: Management, node: string, reason?: string): Promise<void> {
+    return this.own.manage(action, node, reason);
   }
 
   readonly recover = (): void => this.own.recover();
@@ -523,7 +533,10 @@ export class StrictMember {
     this.#slices.reset();
     this.#memory.forget();
     this.#leader.forget(this.#now());
-    if (forked === undefined) machine.drop();
+    if (forked === undefined) {
+      machine.drop();
+      this.#clock.reset();
+    }
     this.hasState = forked !== undefined;
     this.own = this.#newMember();
     await this.own.start(forked);
@@ -577,6 +590,7 @@ export class StrictMember {
       ...this.#parts,
       raft,
       peers: () => this.own.present.slice(1),
+      transfer: (to, reason) => this.own.transfer(to, reason),
       copyState: () => this.#stream.repair(),
       guard: (task) => this.#guard(task),
     });
@@ -754,6 +768,7 @@ export class StrictMember {
     this.#slices.reset();
     if (snapshot.at.index === this.#emptyAfter) {
       machine.beginAt(snapshot.at.index);
+      this.#clock.reset();
       log.warn(
         "The strict databases restart empty, because no member has their Raft log. All earlier data is lost.",
       );

@@ -90,6 +90,10 @@ const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>
     help: "Duration of the last full comparison of the members' data. Always 0 on followers.",
     of: ({ fullScanMs }) => (fullScanMs ?? 0) / 1000,
   },
+  time_offset_seconds: {
+    help: "How far the time of the strict databases is ahead of the voters' clocks. Negative if it is behind.",
+    of: ({ timeOffset }) => (timeOffset?.ms ?? 0) / 1000,
+  },
   read_age_seconds: {
     help: "Maximum staleness of the reads that this member serves locally (READONLY).",
     of: ({ staleMs }) => (staleMs ?? Number.POSITIVE_INFINITY) / 1000,

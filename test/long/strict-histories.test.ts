@@ -96,8 +96,8 @@ const BROKEN: Record<
     seed: 1001,
     isWide: true,
     file: "strict/log/log-clock.ts",
-    from: "if (this.#isOld) this.#time = Math.max",
-    to: "if (true) this.#time = Math.max",
+    from: "if (this.#isOld) return Math.max",
+    to: "if (true) return Math.max",
   },
   "members apply the script writes of another entry": {
     seed: 1017,

@@ -2,6 +2,16 @@
 import { KIB, MIB, type Setting } from "./setting.ts";
 
 export const GROUP_SETTINGS = {
+  strictClock: {
+    type: "choice",
+    default: "slew",
+    choices: ["slew", "step"],
+    flag: "strict-clock",
+    atRunTime: true,
+    isClusterWide: true,
+    description:
+      "How the time of strict databases follows the system clock. With slew, it runs up to 5% faster or slower, so that a clock step does not release locks. With step, it jumps if a majority of the voters agrees that it is wrong by 10 seconds or more.",
+  },
   groupVoters: {
     type: "integer",
     unit: "",

@@ -9,6 +9,7 @@ import { nodeOf } from "../membership/member-id.ts";
 import type { Operator } from "../membership/operator.ts";
 import type { Standstill } from "../membership/standstill.ts";
 import type { WrittenEntry } from "../state/written-entry.ts";
+import type { LeaderLog } from "../status/leader-log.ts";
 import type { SnapshotMessage } from "../storage/state-receiver.ts";
 import { decodePacket, type Packet, type StatePacket } from "./packets.ts";
 
@@ -27,6 +28,7 @@ export interface ReceivedParts {
   foreign(node: string): string;
   readonly founding: Founding;
   readonly standstill: Standstill;
+  readonly leaderLog: LeaderLog;
   readonly states: States;
   readonly operator: Operator;
   /** Returns undefined if this node is not a member yet. */
@@ -65,6 +67,7 @@ export class Received {
     const id = founding.lost(peer);
     states.lost(peer);
     if (id !== undefined) this.#lostTo(id);
+    this.#parts.leaderLog.observe("link");
   }
 
   /** Handles a packet. Throws RaftError if this node cannot continue in the group. */
@@ -94,6 +97,7 @@ export class Received {
       default:
         states.received(from, packet);
     }
+    this.#parts.leaderLog.observe("packet");
     touch();
   }
 
@@ -133,6 +137,7 @@ export class Received {
     if (message.type === "ask-vote" && this.#parts.isOutdated(from)) return;
     if (isOfElection(message)) standstill.heard(message);
     if (message.to !== founding.id || raft === undefined) return;
+    this.#parts.leaderLog.heard(message);
     if (message.type !== "snapshot") {
       raft.step(message);
       return;

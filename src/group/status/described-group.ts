@@ -3,6 +3,7 @@
  * `ringlet status` prints it.
  */
 import type { GroupRole } from "./status.ts";
+import type { TimeOffset } from "./time-offset.ts";
 
 export interface DescribedGroup {
   /** The number of this member's shard. Without shards, all strict databases share group 0. */
@@ -45,6 +46,8 @@ export interface DescribedGroup {
   readonly fullScanMs: number | null;
   /** The maximum staleness of this member's local reads, in ms. Null if unknown. */
   readonly staleMs: number | null;
+  /** Omitted until a leader has compared the time with the clocks, and by older releases. */
+  readonly timeOffset?: TimeOffset | undefined;
   /** Omitted if no connected member has a bucket, and by older releases. */
   readonly backup?: DescribedBackup | undefined;
 }

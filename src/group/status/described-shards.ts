@@ -2,6 +2,8 @@
  * The JSON description of the strict shards. It is part of the /ring endpoint, and `ringlet status`
  * prints it. Members are named by their peer addresses.
  */
+import type { TimeOffset } from "./time-offset.ts";
+
 export interface DescribedShards {
   /** The numbers of the strict databases, or "all". */
   readonly databases: string;
@@ -23,6 +25,8 @@ export interface DescribedShard {
   readonly bytes: number | null;
   /** The progress of deleting those keys, from 0 to 1. Omitted if there are none. */
   readonly cleaned?: number | undefined;
+  /** Omitted unless the shard's time is far from the clocks. */
+  readonly timeOffset?: TimeOffset | undefined;
 }
 
 export interface DescribedSplit {

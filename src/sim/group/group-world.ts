@@ -18,7 +18,9 @@ import {
 } from "../../group/membership/who.ts";
 import { DELAY_CHANNEL } from "../../group/slowness/report.ts";
 import type { MachineKind } from "../../group/state/machine.ts";
+import { TRANSFER_CHANNEL } from "../../group/status/leader-log.ts";
 import { MemoryPersistence } from "../../store/memory-persistence.ts";
+import { TIME_CHANNEL } from "../../strict/log/time-watch.ts";
 import type { SimProcess } from "../process.ts";
 import { hashBytes, type Random } from "../random.ts";
 import { World } from "../world.ts";
@@ -55,6 +57,8 @@ export interface GroupWorldOptions {
 export interface HostedInWorld {
   start(): Promise<void>;
 }
+
+const REPORT_CHANNELS = [DELAY_CHANNEL, TRANSFER_CHANNEL, TIME_CHANNEL];
 
 export class GroupWorld {
   readonly world: World;
@@ -180,9 +184,9 @@ export class GroupWorld {
   carry(from: GroupNode, to: string, group: string, packet: Uint8Array): void {
     const receiver = this.nodes.find(({ name }) => name === to);
     if (receiver === undefined || !this.isLinked(from, receiver) || receiver.isSendOnly) return;
-    // Delay reports draw no random numbers and hold up no packets, so that the history of a seed
+    // Reports draw no random numbers and hold up no packets, so that the history of a seed
     // does not depend on how often they are sent.
-    const isReport = group.includes(DELAY_CHANNEL);
+    const isReport = REPORT_CHANNELS.some((channel) => group.includes(channel));
     if (!isReport && this.#random.chance(this.#loss)) {
       // A real link loses data only when it closes.
       from.linkChanged(receiver, false);

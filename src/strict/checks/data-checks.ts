@@ -18,6 +18,8 @@ export interface DataChecksParts
   readonly raft: Raft;
   /** Returns the other members that are connected. */
   peers(): readonly NodeId[];
+  /** See OwnMember.transfer(). */
+  transfer(to: NodeId, reason: string): void;
   /** Starts copying the state of another member. Returns false if a copy is already in progress. */
   copyState(): boolean;
   /** Runs a task. If the task throws, this member leaves the group. */
@@ -173,7 +175,7 @@ export class DataChecks {
 
   #repair(): void {
     if (this.#right === undefined) return;
-    const { raft, peers, copyState } = this.#parts;
+    const { raft, peers, copyState, transfer } = this.#parts;
     const sources = peers().filter((id) => this.mayCopyFrom(nodeOf(id)));
     // Without a source, give up. The next scan compares with the remaining members.
     if (sources.length === 0) this.#right = undefined;
@@ -181,7 +183,7 @@ export class DataChecks {
     else if (!raft.isHandingOver) {
       const transferTarget = sources.find((id) => isVoter(raft.configuration, id));
       if (transferTarget === undefined) copyState();
-      else raft.transfer(transferTarget);
+      else transfer(transferTarget, "the data of the previous leader differs from the majority's");
     }
   }
 }

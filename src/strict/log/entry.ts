@@ -14,6 +14,8 @@
  *                u32 number of proposals
  *     outcomes   no head; see outcome.ts
  *     split      a step in the split of a shard; see split/split-step.ts
+ *     rewind     f64: the ms by which the time that commands see is behind the time in the heads,
+ *                from this entry on. The time in the heads never goes back.
  *
  * The leader fills in the head of each batch that a member sends it. Adjacent proposals with the
  * same flags and database can run as one. In a shard, the first proposal of a batch has the flag
@@ -107,6 +109,7 @@ export interface ShardBeginning {
 export type StrictEntry = { readonly time: number; readonly of: StateDigest } & (
   | { readonly kind: "begin"; readonly secret: Uint8Array; readonly shard?: ShardBeginning }
   | { readonly kind: "time" }
+  | { readonly kind: "rewind"; readonly totalMs: number }
   | { readonly kind: "version"; readonly version: number }
   | { readonly kind: "batch"; readonly batch: Batch }
   | { readonly kind: "split"; readonly step: Uint8Array }
@@ -127,6 +130,7 @@ const KINDS = [
   "batch2",
   "outcomes",
   "split",
+  "rewind",
 ] as const;
 export const OUTCOMES_KIND = 6;
 export const SPLIT_KIND = 7;
@@ -270,6 +274,13 @@ export function encodeTime(time: number, of: StateDigest): Uint8Array {
   return entry;
 }
 
+export function encodeRewind(time: number, of: StateDigest, totalMs: number): Uint8Array {
+  const entry = new Uint8Array(HEAD_BYTES + 8);
+  writeHead(entry, "rewind", time, of);
+  view(entry).setFloat64(HEAD_BYTES, totalMs, true);
+  return entry;
+}
+
 export function encodeSplit(time: number, of: StateDigest, step: Uint8Array): Uint8Array {
   const entry = new Uint8Array(HEAD_BYTES + step.length);
   writeHead(entry, "split", time, of);
@@ -307,6 +318,9 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
     }
     case "time":
       return { kind, time, of };
+    case "rewind":
+      if (entry.length < HEAD_BYTES + 8) throw badEntry();
+      return { kind, time, of, totalMs: data.getFloat64(HEAD_BYTES, true) };
     case "version":
       if (entry.length < HEAD_BYTES + 4) throw badEntry();
       return { kind, time, of, version: knownLogVersion(data.getUint32(HEAD_BYTES, true)) };

@@ -5,7 +5,7 @@
  */
 
 export interface ClockParts {
-  /** Returns the wall clock time in ms since the epoch. */
+  /** Returns the wall clock time in ms since the epoch, plus StrictMachine.rewoundMs. */
   wall(): number;
   /** Returns the time of a monotonic clock, in ms. */
   monotonic(): number;
@@ -18,6 +18,8 @@ const SLEW = 0.05;
 
 export class LogClock {
   readonly #parts: ClockParts;
+  /** How far this member's wall clock is ahead of that of most voters, in ms. */
+  wallErrorMs = 0;
   /** The timestamp of the last applied entry. */
   #applied = 0;
   #heardAt = 0;
@@ -62,18 +64,32 @@ export class LogClock {
    * entry.
    */
   stamp(): number {
-    const wall = this.#parts.wall();
     const now = this.#parts.monotonic();
-    if (this.#isOld) this.#time = Math.max(this.#time, wall);
-    else {
-      const passed = now - this.#since;
-      const even = this.#time + passed;
-      const most = passed * SLEW;
-      this.#time = even + Math.min(most, Math.max(-most, wall - even));
-    }
+    this.#time = this.#timeAt(now);
     this.#since = now;
     const time = Math.floor(this.#time);
     this.#stamped.push(time);
     return time;
+  }
+
+  /** Returns the timestamp that a new entry would get. */
+  peek(): number {
+    return Math.floor(this.#timeAt(this.#parts.monotonic()));
+  }
+
+  /** Forgets all entries, because another log begins. */
+  reset(): void {
+    this.#applied = 0;
+    this.#stamped.length = 0;
+    this.applied(0, true);
+  }
+
+  #timeAt(now: number): number {
+    const wall = this.#parts.wall();
+    if (this.#isOld) return Math.max(this.#time, wall);
+    const passed = now - this.#since;
+    const even = this.#time + passed;
+    const most = passed * SLEW;
+    return even + Math.min(most, Math.max(-most, wall - this.wallErrorMs - even));
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Creates the entries that a leader appends to the Raft log: timestamped batches, the entry that
- * creates the state, version switches, and entries that only advance the time.
+ * creates the state, version switches, and entries that only change the time.
  */
 import { SHARD_LOG_VERSION } from "../../base/log-version.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -9,6 +9,7 @@ import type { StrictMachine } from "../machine/machine.ts";
 import type { MemberParts } from "../member-parts.ts";
 import {
   encodeBegin,
+  encodeRewind,
   encodeSplit,
   encodeTime,
   encodeVersion,
@@ -57,6 +58,18 @@ export class LogWriter {
   appendSplit(raft: Raft, step: Uint8Array): boolean {
     const { clock, machine } = this.#parts;
     return raft.propose([encodeSplit(clock.stamp(), machine.of, step)]).outcome === "appended";
+  }
+
+  /** Moves the time forward or back. Returns false if the log refuses the entry for now. */
+  appendStep(raft: Raft, byMs: number): boolean {
+    const { clock, machine } = this.#parts;
+    // After a snapshot was installed, the clock has not seen the latest entries.
+    const time = Math.max(clock.stamp(), machine.now + machine.rewoundMs);
+    const entry =
+      byMs > 0
+        ? encodeTime(time + byMs, machine.of)
+        : encodeRewind(time, machine.of, machine.rewoundMs - byMs);
+    return raft.propose([entry]).outcome === "appended";
   }
 
   /**

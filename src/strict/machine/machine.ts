@@ -127,7 +127,9 @@ export class StrictMachine {
   #slots: OwnedSlots | undefined;
   readonly #onSlots: (() => void)[] = [];
   #index: LogIndex = 0;
+  /** The highest timestamp of an applied entry. */
   #time = 0;
+  #rewoundMs = 0;
   #digest = 0;
   readonly #digests = new Float64Array(DIGESTS * 2);
 
@@ -211,6 +213,19 @@ export class StrictMachine {
     return awaited !== undefined;
   }
 
+  /** The time that commands see, in ms since the epoch. */
+  get now(): number {
+    return this.#time - this.#rewoundMs;
+  }
+
+  /**
+   * The sum of all steps back in time, in ms. The timestamps of entries do not step back, so that a
+   * leader that has not applied a step yet cannot undo it.
+   */
+  get rewoundMs(): number {
+    return this.#rewoundMs;
+  }
+
   /** The log version under which the next entry is applied. */
   get logVersion(): number {
     return this.#live?.store.logVersion ?? LOG_VERSION.initial;
@@ -242,6 +257,7 @@ export class StrictMachine {
     this.slots = undefined;
     this.#sessions = new DedupTable(MAX_SESSIONS);
     this.#time = 0;
+    this.#rewoundMs = 0;
     this.#digest = 0;
     this.unlogged.restore([]);
     this.#noteIndex(index);
@@ -305,7 +321,8 @@ export class StrictMachine {
       this.slots = entry.shard?.slots;
       this.#announce(live.store);
     }
-    this.#live?.store.setNow(this.#time);
+    this.#live?.store.setNow(this.now);
+    if (entry.kind === "rewind") yield* this.#rewind(entry.totalMs, isSliceOver);
     if (entry.kind === "version") this.#switchTo(entry.version);
     if (entry.kind === "split") {
       this.slots = this.splits!.apply(entry.step, this.store!, this.#slots!) ?? this.#slots;
@@ -323,6 +340,21 @@ export class StrictMachine {
     changes?.hold(false);
     this.#noteIndex(index);
     return { time: this.#time, batch, turn, isStale, differs };
+  }
+
+  /**
+   * Sets the time back. All expired keys and fields are removed first: they would otherwise return,
+   * and only on the members that have not removed them yet.
+   */
+  *#rewind(totalMs: number, isSliceOver: (() => boolean) | undefined): RunSteps<void> {
+    const store = this.store!;
+    while (store.kernel.sweepDueAt() <= store.now) {
+      store.changes.expect();
+      store.tick();
+      if (isSliceOver?.() === true) yield "rest";
+    }
+    this.#rewoundMs = totalMs;
+    store.setNow(this.now);
   }
 
   #switchTo(version: number): void {
@@ -391,7 +423,10 @@ export class StrictMachine {
   moving(): MovingState | undefined {
     const live = this.#live;
     if (live === undefined || live.isMoving) return undefined;
-    const head = () => (this.#live === live ? this.#head(live) : undefined);
+    // The receiver loads at the time of `beginning`, and would drop keys written after a step back.
+    const { rewoundMs } = this;
+    const head = () =>
+      this.#live === live && this.#rewoundMs === rewoundMs ? this.#head(live) : undefined;
     const state = new MovingState(live.store, head, () => {
       live.isMoving = false;
     });
@@ -407,14 +442,14 @@ export class StrictMachine {
   /** The metadata that a receiver needs before the first page of this state. */
   get beginning(): Uint8Array {
     const live = this.#live;
-    const writer = new FieldWriter().integer(this.#time).bytes(live?.secret ?? NOTHING);
+    const writer = new FieldWriter().integer(this.now).bytes(live?.secret ?? NOTHING);
     for (const { size } of live?.store.databases ?? []) writer.integer(size);
     if (this.logVersion !== LOG_VERSION.initial) writer.integer(this.logVersion);
     return writer.done();
   }
 
   #head(live: Live | undefined): Uint8Array {
-    const head = new FieldWriter().integer(this.#time).u32(this.#digest);
+    const head = new FieldWriter().integer(this.now).u32(this.#digest);
     head.bytes(this.#sessions.encode()).bytes(live?.secret ?? NOTHING);
     if (live === undefined) return head.done();
     const { store, runner } = live;
@@ -426,6 +461,7 @@ export class StrictMachine {
     head.u32(store.logVersion).list(this.unlogged.encode(this.#index));
     if (store.logVersion >= LOG_VERSION.offlineDevices) head.list(devicesOf(store).snapshot());
     if (store.logVersion >= LOG_VERSION.jsonAndSearch) head.list(catalogOf(store).snapshot());
+    if (store.logVersion >= LOG_VERSION.rewinds) head.integer(this.#rewoundMs);
     if (this.#slots !== undefined) head.bytes(this.#slots.encode());
     if (this.splits !== undefined) head.bytes(this.splits.encode());
     return head.done();
@@ -453,6 +489,7 @@ export class StrictMachine {
     let lastHead: Uint8Array | undefined;
     let live: Live | undefined;
     let time = 0;
+    let rewoundMs = 0;
     let digest = 0;
     let sessions = new DedupTable(MAX_SESSIONS);
     let stamp = 0n;
@@ -488,6 +525,7 @@ export class StrictMachine {
       for (const frame of head.list().flatMap(splitFrames)) devicesOf(live.store).load(frame);
       if (head.isAtEnd) return;
       for (const frame of head.list()) catalogOf(live.store).load(frame);
+      if (live.store.logVersion >= LOG_VERSION.rewinds) rewoundMs = head.integer();
       if (!head.isAtEnd) slots = OwnedSlots.decode(head.bytes());
       if (!head.isAtEnd) splits = head.bytes();
     };
@@ -526,7 +564,8 @@ export class StrictMachine {
         this.splits?.restore(splits, live?.store, slots);
         this.slots = slots;
         this.#sessions = sessions;
-        this.#time = time;
+        this.#time = time + rewoundMs;
+        this.#rewoundMs = rewoundMs;
         this.#digest = digest;
         this.#digests.fill(0);
         this.unlogged.restore(unlogged);

@@ -73,7 +73,7 @@ export class PreferredLeader {
     try {
       await member.catchUp(CATCH_UP_MS);
       this.#pause();
-      await member.manage("lead", map.self);
+      await member.manage("lead", map.self, "the leaders of the shards are spread over the racks");
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
     } finally {

@@ -101,6 +101,7 @@ export class Shards {
       who: this.who,
       links: new OwnLinks(this.#channel, SHARD_NAME, this.who),
       isSpare: () => this.map.own === undefined,
+      shard: () => this.map.followed?.number,
       firstSlots: () => this.map.followed?.slots,
     } satisfies Partial<MemberParts>;
     const { version, spare, all } = this.map;

@@ -18,7 +18,7 @@ export function describeShards(view: ShardsView): DescribedShards {
   const { map, reports, split, databases, addressOf } = view;
   const all = map.all.map((shard) => {
     const leader = map.leaderOf(shard);
-    const { keys = null, bytes = null, cleaned } = reports.of(leader)?.leads ?? {};
+    const { keys = null, bytes = null, cleaned, timeOffset } = reports.of(leader)?.leads ?? {};
     return {
       slots: String(shard.slots),
       members: shard.members.map(addressOf),
@@ -26,6 +26,7 @@ export function describeShards(view: ShardsView): DescribedShards {
       keys,
       bytes,
       cleaned,
+      timeOffset,
     };
   });
   const joining = map.all.flatMap((shard) => shard.joining);

@@ -4,6 +4,7 @@
  * link opens. A packet is the report as JSON.
  */
 import type { GroupLinks } from "../../group/links/links.ts";
+import type { TimeOffset } from "../../group/status/time-offset.ts";
 import type { NodeId } from "../../raft/position.ts";
 import { SHARD_NAME } from "../left-out.ts";
 
@@ -20,6 +21,8 @@ export interface LeaderReport {
   readonly bytes: number;
   /** The progress of deleting the other shard's keys, from 0 to 1. Omitted if there are none. */
   readonly cleaned?: number | undefined;
+  /** Omitted unless it is large, so that the report of an idle shard does not change. */
+  readonly timeOffset?: TimeOffset | undefined;
 }
 
 export interface CopyReport {

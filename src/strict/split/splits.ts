@@ -13,6 +13,7 @@
  * Every step follows from the document and the log, so it resumes after any crash.
  */
 import { RingletError } from "../../base/errors.ts";
+import { isLargeOffset } from "../../group/status/time-offset.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { ShardSplit } from "../../ring/membership/document.ts";
@@ -204,6 +205,7 @@ export class Splits implements MemberSplits {
       keys: store.databases.reduce((sum, { size }) => sum + size, 0),
       bytes: store.counter("usedBytes"),
       cleaned: store.hidden && this.#cleanup.progress,
+      timeOffset: isLargeOffset(member.timeOffset) ? member.timeOffset : undefined,
     };
   }
 

@@ -207,7 +207,8 @@ export class StartGate extends ClientGate {
     const { group, backups } = this.#strict;
     const ofLeader = backups!.recent.find(([member]) => member === group.leader)?.[1];
     if (ofLeader?.own.url === this.#link.url || group.leader === undefined) return;
-    await group.manage("lead", this.served.node.agreeing.links.self);
+    const reason = "the previous leader does not have the bucket from which to restore";
+    await group.manage("lead", this.served.node.agreeing.links.self, reason);
   }
 
   async #import(dataset: string, head: RecordHeader): Promise<void> {
