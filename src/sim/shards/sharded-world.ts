@@ -36,6 +36,8 @@ export interface ShardedWorldOptions {
   readonly maxLogBytes: number;
   /** Adds scripting support to a store. */
   readonly addScripts?: ((store: EmbeddedStore, log: Logger) => void) | undefined;
+  /** Sets the clock of a new process. If given, the time of the shards follows clock steps. */
+  readonly setClock?: ((process: SimProcess) => void) | undefined;
   readonly logOf?: ((node: string) => Logger) | undefined;
 }
 
@@ -76,6 +78,7 @@ export class ShardedWorld {
       ...(logOf && { logOf }),
       settings: {
         strictDatabases: "all",
+        strictClock: options.setClock === undefined ? "slew" : "step",
         groupHeartbeatMs: 50,
         groupElectionMs: 300,
         requestTimeoutMs: 1500,
@@ -105,6 +108,7 @@ export class ShardedWorld {
   #host(parts: GroupParts): StrictMember {
     const { makeKernel, addScripts, fsync, maxLogBytes } = this.#options;
     const { runtime, log } = parts;
+    this.#options.setClock?.(runtime as SimProcess);
     const node = parts.links as GroupNode;
     const settings = parts.settings as Settings;
     const table = this.#table;

@@ -13,7 +13,9 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { GroupNode } from "../group/group-world.ts";
 import { type Operation, whyNotLinearizable } from "../group/linearizable.ts";
+import type { SimProcess } from "../process.ts";
 import { Random } from "../random.ts";
+import { ClockSteps, withoutExpiringLock } from "../strict/clock-steps.ts";
 import { answerOf, proposalOf } from "../strict/proposals.ts";
 import {
   DRAWN,
@@ -39,6 +41,8 @@ export type ShardsRunOptions = Pick<
 > & {
   /** The extra latency to the members of the new shard from the step "holding" on, in ms. */
   readonly joiningDelayMs?: number;
+  /** If true, the clocks of all members step back and forward. See ClockSteps. */
+  readonly stepsClocks?: boolean;
 };
 
 export interface ShardsRunReport {
@@ -92,6 +96,7 @@ class ShardsRun {
   readonly #world: ShardedWorld;
   readonly #requests: Requests;
   readonly #joiningDelayMs: number;
+  readonly #steps: ClockSteps | undefined;
   readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
   readonly #situations = new Map<string, number>();
@@ -111,9 +116,18 @@ class ShardsRun {
     const fsync = needsDisk ? "always" : random.pick(["always", "everysec", undefined] as const);
     const addScripts = random.chance(0.2) ? options.addScripts : undefined;
     const [perRack, maxLogBytes] = [random.chance(0.1) ? 3 : 2, random.pick(LOG_BYTES)];
-    this.#options = { ...options, racks, perRack, fsync, maxLogBytes, addScripts };
+    const setClock = options.stepsClocks
+      ? (process: SimProcess) => this.#steps!.started(process)
+      : undefined;
+    this.#options = { ...options, racks, perRack, fsync, maxLogBytes, addScripts, setClock };
     this.#world = new ShardedWorld(this.#options);
     this.#requests = { ...(addScripts === undefined ? REQUESTS : WITH_SCRIPTS), ...WIDE };
+    if (options.stepsClocks) {
+      this.#requests = withoutExpiringLock(this.#requests);
+      this.#steps = new ClockSteps(this.#world.group.world, random.fork("clocks"), (words, own) =>
+        this.#send(words[1]!, { words }, own),
+      );
+    }
     for (const key of Object.keys(this.#requests)) this.#operations.set(key, []);
   }
 
@@ -124,11 +138,17 @@ class ShardsRun {
     const fill = RESTING_KEYS.map((key) => this.#send(key, { words: ["SET", key, "1"] }));
     await this.#finish(Promise.all(fill), "the first keys were never written");
     const clients = Array.from({ length: CLIENTS }, (_, at) => this.#client(at));
+    if (this.#steps !== undefined) {
+      clients.push(this.#steps.run());
+      // The split can come before, during or after either step.
+      await group.world.advance(this.#random.between(0, 2500));
+    }
     for (let round = 0; round < this.#options.perRack - 1 && this.#problems.length === 0; round++) {
       await this.#split(round);
     }
     this.#isOver = true;
     await this.#finish(Promise.all(clients), "a client was never answered");
+    this.#problems.push(...(this.#steps?.problems ?? []));
     // A write that a split has lost shows only if its key is read again.
     const last = Object.entries(this.#requests).map(([key, requestsFor]) =>
       this.#operate(key, requestsFor("last")[0]!, this.#random),

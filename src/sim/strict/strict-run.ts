@@ -25,8 +25,17 @@ import { type GroupNode, GroupWorld } from "../group/group-world.ts";
 import { type Operation, whyNotLinearizable } from "../group/linearizable.ts";
 import type { SimProcess } from "../process.ts";
 import type { Random } from "../random.ts";
+import { ClockSteps, withoutExpiringLock } from "./clock-steps.ts";
 import { answerOf, proposalOf } from "./proposals.ts";
-import { DRAWN, NOTHING_DRAWN, REQUESTS, type Requests, WIDE, WITH_SCRIPTS } from "./requests.ts";
+import {
+  DRAWN,
+  NOTHING_DRAWN,
+  REQUESTS,
+  type Request,
+  type Requests,
+  WIDE,
+  WITH_SCRIPTS,
+} from "./requests.ts";
 import { type HeldLedger, ScriptLedger } from "./script-ledger.ts";
 
 export interface StrictRunOptions {
@@ -56,6 +65,8 @@ export interface StrictRunOptions {
    * clock jumps and full disks.
    */
   readonly isWide?: boolean;
+  /** If true, the clocks of all members step back and forward. See ClockSteps. */
+  readonly stepsClocks?: boolean;
   /** Returns the logger for a member. */
   readonly logOf?: (node: string) => Logger;
 }
@@ -109,6 +120,7 @@ class StrictRun {
   readonly #ledger = new ScriptLedger();
   readonly #disks = new Map<string, SimDisk>();
   readonly #disksRandom: Random;
+  readonly #steps: ClockSteps | undefined;
   #states = 0;
   #values = 0;
   #isOver = false;
@@ -119,9 +131,10 @@ class StrictRun {
 
   constructor(options: StrictRunOptions) {
     this.#options = options;
-    const { makeKernel, durable = false, seed, changes = false, addScripts } = options;
+    const { makeKernel, durable = false, seed, changes = false, addScripts, stepsClocks } = options;
     const usual = addScripts === undefined ? REQUESTS : WITH_SCRIPTS;
     this.#requests = options.isWide === true ? { ...usual, ...WIDE } : usual;
+    if (stepsClocks) this.#requests = withoutExpiringLock(this.#requests);
     for (const key of Object.keys(this.#requests)) this.#operations.set(key, []);
     this.#group = new GroupWorld({
       seed,
@@ -130,9 +143,15 @@ class StrictRun {
       durable,
       ...(options.logOf && { logOf: options.logOf }),
       ...(changes && { spares: SPARES }),
-      settings: { groupHeartbeatMs: 50, groupElectionMs: 300, requestTimeoutMs: 1500 },
+      settings: {
+        groupHeartbeatMs: 50,
+        groupElectionMs: 300,
+        requestTimeoutMs: 1500,
+        strictClock: stepsClocks ? "step" : "slew",
+      },
       host: (parts) => {
         const { links, log } = parts;
+        this.#steps?.started(parts.runtime as SimProcess);
         const settings = parts.settings as Settings;
         const limits = { ceilingBytes: 2 ** 28, maxBulkBytes: 2 ** 20 };
         const machine = new StrictMachine({
@@ -160,6 +179,13 @@ class StrictRun {
     });
     this.#random = this.#group.world.random.fork("strict");
     this.#disksRandom = this.#group.world.random.fork("disks");
+    if (stepsClocks) {
+      this.#steps = new ClockSteps(
+        this.#group.world,
+        this.#random.fork("clocks"),
+        (words, random) => this.#send(random.pick(this.#group.members), words),
+      );
+    }
     if (!changes) return;
     this.#coming = new ComingAndGoing({
       group: this.#group,
@@ -204,6 +230,7 @@ class StrictRun {
     const isWell = () => this.#isWell;
     if (!(await world.until(isWell, HEALING_MS))) throw new Error("the members did not start");
     const clients = Array.from({ length: CLIENTS }, (_, at) => this.#client(at));
+    if (this.#steps !== undefined) clients.push(this.#steps.run());
     const faults = this.#makeFaults();
     const changes = this.#coming?.run(() => this.#isOver);
     await world.until(() => this.#isOver, (this.#options.durationMs ?? DURATION_MS) * 4);
@@ -246,6 +273,7 @@ class StrictRun {
   }
 
   #check(): void {
+    this.#problems.push(...(this.#steps?.problems ?? []));
     for (const { process, error } of this.#group.world.failures) {
       this.#problems.push(`${process} threw: ${error}`);
     }
@@ -310,10 +338,16 @@ class StrictRun {
 
   async #note(node: GroupNode, random: Random): Promise<void> {
     const words = this.#ledger.request(`v${++this.#values}`, random);
+    const answer = await this.#send(node, words);
+    if (answer !== undefined && !UNKNOWN.test(answer)) this.#ledger.answered(words, answer);
+  }
+
+  /** Resolves to undefined if the member is not running, or stops. */
+  async #send(node: GroupNode, words: Request["words"]): Promise<string | undefined> {
+    if (node.process?.isPaused !== false) return undefined;
     const given = this.#running.get(node.name)!.proposals.perform(proposalOf({ words }));
     const reply = await Promise.race([given, node.gone.then(() => undefined)]);
-    const answer = reply && answerOf({}, reply);
-    if (answer !== undefined && !UNKNOWN.test(answer)) this.#ledger.answered(words, answer);
+    return reply && answerOf({}, reply);
   }
 
   async #makeFaults(): Promise<void> {
@@ -329,7 +363,7 @@ class StrictRun {
       const others = nodes.filter((other) => other !== node);
       if (!node.isUp || busy?.has(node)) continue;
       const lasts = random.between(10, 1200);
-      if (isWide && random.chance(0.5)) {
+      if (isWide && this.#steps === undefined && random.chance(0.5)) {
         random.pick(nodes).process?.clock.jump(world.nowMs, random.pick([-JUMP_MS, JUMP_MS]));
       }
       const kind = random.pick([...FAULTS, ...(isWide && durable ? ["full"] : [])]);
