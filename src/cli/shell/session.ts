@@ -26,6 +26,12 @@ const CONFIRMED_BY_NAME = /^[ps]?(?:un)?subscribe$/;
 /** Matches the commands after which the server's replies cannot be matched with commands. */
 const UNSUPPORTED = /^(?:p?sync .*|client reply (?:off|skip))$/;
 
+const isUnsupported = (args: Args): boolean =>
+  UNSUPPORTED.test(`${firstWords(args)} ${keyword(args, 2)}`);
+
+export const hasOneReply = (args: Args): boolean =>
+  !isUnsupported(args) && !isStreaming(args) && !CONFIRMED_BY_NAME.test(keyword(args));
+
 export class Session {
   readonly state = new ClientState();
   readonly #output: Output;
@@ -69,7 +75,7 @@ export class Session {
    */
   run(args: Args): Promise<boolean> {
     return this.#exclusively(async (signal) => {
-      if (UNSUPPORTED.test(`${firstWords(args)} ${keyword(args, 2)}`)) {
+      if (isUnsupported(args)) {
         throw new CannotAskError("ringlet cli cannot follow this command, and has not sent it");
       }
       if (this.state.isTransactionLost && this.#leaveLostTransaction(args)) {
@@ -78,6 +84,13 @@ export class Session {
       }
       return this.#run(args, signal);
     });
+  }
+
+  /** Passes the connection to `work`, which reads its own replies, and then closes it. */
+  handOver<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+    return this.#exclusively(async (signal) =>
+      work(await this.#ready([], signal)).finally(() => this.close()),
+    );
   }
 
   /** Stops the running command by closing its connection. Returns false if none is running. */

@@ -18,6 +18,8 @@ export class ShardedConnection extends Connection {
   readonly #cancel = new AbortController();
   /** The password, the ticket or "user:password". */
   #login: string | undefined;
+  /** Each command waits for the previous one, because HTTP requests can overtake each other. */
+  #lastRequest = Promise.resolve();
 
   constructor(access: WebAccess) {
     super();
@@ -25,10 +27,12 @@ export class ShardedConnection extends Connection {
   }
 
   send(args: readonly Bytes[]): void {
-    this.#run(args).then(
-      (reply) => this.deliver([reply]),
-      (error: Error) => this.close(error.message),
-    );
+    this.#lastRequest = this.#lastRequest
+      .then(() => this.#run(args))
+      .then(
+        (reply) => this.deliver([reply]),
+        (error: Error) => this.close(error.message),
+      );
   }
 
   override close(reason?: string): void {

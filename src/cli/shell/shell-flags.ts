@@ -47,6 +47,18 @@ export const SHELL_FLAGS: readonly Flag[] = [
     short: "c",
   }),
   switched("resp3", "Use RESP3 instead of RESP2.", { short: "3" }),
+  switched("resp2", "Use RESP2.", { short: "2", default: "on" }),
+  switched("exit-code", "Exit with 1 if a command fails.", { short: "e", default: "always on" }),
+  switched("no-auth-warning", "Print no warning about a password in the arguments.", {
+    default: "always on",
+  }),
+  switched("scan", "List the keys with SCAN."),
+  valued("pattern", "glob", "Keys that --scan lists.", { default: "*" }),
+  valued("count", "number", "Keys that --scan examines with each command.", { default: "1000" }),
+  switched(
+    "pipe",
+    "Send the commands on standard input in a pipeline, and print only errors and a summary.",
+  ),
   valued("history", "path", "File for the history of the shell, or none.", {
     default: ".ringlet_history in the home directory",
     flagOnly: false,
@@ -55,15 +67,7 @@ export const SHELL_FLAGS: readonly Flag[] = [
 
 /** The other flags of redis-cli, and what to do instead. */
 export const REMEDIES: readonly (readonly [flags: readonly string[], remedy: string])[] = [
-  [["-e"], "Leave it out: a failed command always gives exit code 1"],
-  [["-2"], "Leave it out: RESP2 is the default"],
-  [["--no-auth-warning"], "Leave it out: there is no such warning"],
-  [
-    ["--pipe"],
-    "Leave it out, and send one command per line. For RESP, use ringlet snapshot import",
-  ],
   [["--rdb", "--functions-rdb"], "Use ringlet snapshot export <file>"],
-  [["--scan", "--pattern"], "Send SCAN 0 MATCH <pattern>, or KEYS <pattern>"],
   [["--eval"], "Send EVAL, or load a file with ringlet cli -x SCRIPT LOAD < script.lua"],
   [["--insecure"], "Give --cacert <file> with the CA that has signed the node's certificate"],
   [["-r", "-i"], "Repeat the command in a loop of your shell"],

@@ -18,12 +18,24 @@ export interface ShellOptions {
   readonly readsLastArgument: boolean;
   readonly followsRedirects: boolean;
   readonly isResp3: boolean;
+  readonly isPipe: boolean;
+  /** The options of SCAN, or undefined without --scan. */
+  readonly scanOptions: readonly string[] | undefined;
   /** A path, "none", or undefined for the default. */
   readonly history: string | undefined;
 }
 
 /** Matches a word that names a node, which no command name does. */
 const ADDRESS = /:\/\/|:\d+$/;
+
+const CONFLICTS = [
+  ["raw", "no-raw"],
+  ["resp2", "resp3"],
+  ["scan", "pipe"],
+] as const;
+
+const NOT_UTF8 =
+  'an argument is not valid UTF-8, or contains U+FFFD, so nothing was sent. Pass the last argument on standard input with -x, or the whole command with escapes, such as SET key "caf\\xe9"';
 
 /** Reads the arguments after `cli`. Throws UsageError. */
 export function readShell(
@@ -47,8 +59,21 @@ export function readShell(
     const [flag, value] = readFlag(word, words);
     flags.set(flag.name, [value]);
   }
-  if (flags.has("raw") && flags.has("no-raw")) {
-    throw new UsageError("give only one of --raw and --no-raw");
+  for (const [one, other] of CONFLICTS) {
+    if (flags.has(one) && flags.has(other))
+      throw new UsageError(`give only one of --${one} and --${other}`);
+  }
+  for (const name of ["scan", "pipe"]) {
+    if (flags.has(name) && words.length > 0) {
+      throw new UsageError(
+        `--${name} takes no command. Put a pattern in quotes, so that your shell does not expand it`,
+      );
+    }
+  }
+  const scanOptions = readScan(flags);
+  // The runtime, or npx before it, has already replaced invalid bytes with this character.
+  if ([...words, ...(scanOptions ?? [])].some((word) => word.includes("\ufffd"))) {
+    throw new UsageError(NOT_UTF8);
   }
   if (flags.has("stdin") && words.length === 0) {
     throw new UsageError("-x needs a command, as in ringlet cli -x SET key < file");
@@ -61,8 +86,23 @@ export function readShell(
     readsLastArgument: flags.has("stdin"),
     followsRedirects: flags.has("cluster-redirects"),
     isResp3: flags.has("resp3"),
+    isPipe: flags.has("pipe"),
+    scanOptions,
     history: new GivenFlags(flags, environment).last(flagNamed("history")!)?.value,
   };
+}
+
+const MAX_SCAN_COUNT = 2 ** 31 - 1;
+
+function readScan(flags: Map<string, string[]>): string[] | undefined {
+  if (!flags.has("scan")) {
+    const orphan = ["pattern", "count"].find((name) => flags.has(name));
+    if (orphan !== undefined) throw new UsageError(`--${orphan} needs --scan`);
+    return undefined;
+  }
+  const text = (name: string) => flags.get(name)?.[0] ?? flagNamed(name)!.default;
+  const count = readNumber({ from: "--count", value: text("count") }, 1, MAX_SCAN_COUNT);
+  return ["MATCH", text("pattern"), "COUNT", String(count)];
 }
 
 const flagNamed = (name: string) => SHELL_FLAGS.find((flag) => flag.name === name);

@@ -3,15 +3,19 @@
 import { createInterface } from "node:readline";
 import { bytesOf } from "../../client/text/bytes.ts";
 import { CannotAskError } from "../refusals.ts";
+import { readInput } from "./input.ts";
 import { Output } from "./output.ts";
-import { readInput, runScript } from "./script.ts";
+import { pipe } from "./pipe.ts";
+import { scan } from "./scan.ts";
+import { runScript } from "./script.ts";
 import { Session } from "./session.ts";
 import type { ShellOptions } from "./shell-options.ts";
 
 /** Resolves to the exit code: 1 if a command has failed, and 2 if none could be sent. */
 export async function shell(options: ShellOptions): Promise<number> {
   const output = new Output(options.isRaw);
-  const isScript = options.words.length === 0 && process.stdin.isTTY !== true;
+  const scanOptions = options.scanOptions?.map(bytesOf);
+  const isScript = options.words.length === 0 && !scanOptions && process.stdin.isTTY !== true;
   // A subscription would otherwise outlive its reader, as in `ringlet cli MONITOR | head`.
   process.stdout.on("error", ({ code, message }: NodeJS.ErrnoException) => {
     const isFailure = isScript || code !== "EPIPE";
@@ -31,6 +35,11 @@ export async function shell(options: ShellOptions): Promise<number> {
     await session.open();
     failureCode = 1;
     if (args.length > 0) return (await session.run(args)) ? 0 : 1;
+    if (scanOptions) {
+      await session.handOver((connection) => scan(connection, scanOptions, output));
+      return 0;
+    }
+    if (options.isPipe) return await session.handOver((connection) => pipe(connection, output));
     if (isScript) return await runScript(session, output);
     const { Shell } = await import("./interactive.ts");
     await new Shell(session, output, options.history).run();

@@ -270,3 +270,14 @@ describe("connections", () => {
     expect(transaction).toMatchObject({ code: 1, stdout: matching(/EXECABORT.*\n1\n$/s) });
   });
 });
+
+it("accepts the flags that health checks give to redis-cli", async () => {
+  expect(await run("-e", "-2", "--no-auth-warning", "PING")).toEqual(printed("PONG\n"));
+});
+
+it("refuses an argument that is not UTF-8, instead of sending other bytes", async () => {
+  const line = String.raw`"$@" SET latin1 "$(printf 'caf\351')"`;
+  const result = await new Running(["sh", "-c", line, "sh", ...CLI, "-p", node.port]).finish();
+  expect(result).toMatchObject({ code: 2, stderr: matching(/not valid UTF-8.* -x/) });
+  expect(await run("EXISTS", "latin1")).toEqual(printed("0\n"));
+});
