@@ -28,7 +28,7 @@ export class ClientPorts {
   readonly onSentinelPort = new WeakSet<ClientState>();
   /** The bound Sentinel port, or 0 if there is none. */
   sentinelPort = 0;
-  /** True if READONLY selects local reads although the node is plain, as in an instance. */
+  /** True in an instance, which is plain, but has READONLY, READWRITE and CLUSTER KEYSLOT. */
   hasPlainReadOnly = false;
   readonly #parts: ClientPortsParts;
 

@@ -19,8 +19,7 @@ const ofConnection = (name: string, summary: string, reads?: ReadsFrom): Session
   redisServer: { isLocalInRing: true },
   run(call) {
     const { host, session, reply } = call;
-    const { ports, serving } = host.clustering;
-    if (reads === undefined || !ports.hasPlainReadOnly || !serving.isCluster) requireCluster(call);
+    if (reads === undefined || !host.clustering.ports.hasPlainReadOnly) requireCluster(call);
     if (reads !== undefined) session.reads = reads;
     host.clustering.noteClusterClient(session);
     reply.ok();

@@ -342,6 +342,7 @@ describe("an instance", () => {
       const client = new Redis(instance.url);
       onTestFinished(() => client.disconnect());
       expect(await client.set("a", "1")).toBe("OK");
+      expect(await client.cluster("KEYSLOT", "foo")).toBe(12182);
       expect(await instance.execute(["INFO", "replication"], { as: "text" })).toMatch(
         /role:master\r\nconnected_slaves:0/,
       );
@@ -360,6 +361,8 @@ describe("an instance", () => {
     onTestFinished(() => instance.close());
     await instance.ready();
     expect(warnings).toEqual([expect.stringContaining("clusterRedirects has no effect")]);
-    expect(await probe(instance.address.port)).toEqual(await probeOf("plain"));
+    const plain = { ...(await probeOf("plain")), READONLY: "OK", READWRITE: "OK" };
+    expect(await probe(instance.address.port)).toEqual(plain);
+    expect(await instance.execute(["CLUSTER", "KEYSLOT", "foo"])).toBe(12182);
   });
 });

@@ -15,9 +15,11 @@ export const requireCluster = ({ host, session }: SessionCall): void => {
   }
 };
 
+export const CLUSTER_FAMILY = { group: "server", flags: ["loading", "stale"] } as const;
+
 /** Defines a subcommand that is available only in a cluster. */
 export const ofCluster = (facts: ClusterFacts, run: SessionCommand["run"]): SessionCommand =>
-  subcommand({ group: "server", flags: ["loading", "stale"] }, facts, (call) => {
+  subcommand(CLUSTER_FAMILY, facts, (call) => {
     requireCluster(call);
     return run(call);
   });

@@ -11,10 +11,11 @@ import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/command.ts";
 import { READS_ALL } from "../../../store/needs.ts";
 import { scannedKeys } from "../../clustering/scanned-keys.ts";
-import type { SessionCall, SessionCommand } from "../../session-command.ts";
-import { ofCluster } from "./family.ts";
+import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { CLUSTER_FAMILY, ofCluster, requireCluster } from "./family.ts";
 
-export const keyslot: SessionCommand = ofCluster(
+export const keyslot: SessionCommand = subcommand(
+  CLUSTER_FAMILY,
   {
     name: "keyslot",
     arity: 3,
@@ -24,8 +25,9 @@ export const keyslot: SessionCommand = ofCluster(
     summary: "Computes the hash slot of a key.",
     isForAnyTicket: true,
   },
-  ({ args, reply }) => {
-    reply.integer(keySlot(args.view(2)));
+  (call) => {
+    if (!call.host.clustering.ports.hasPlainReadOnly) requireCluster(call);
+    call.reply.integer(keySlot(call.args.view(2)));
     return undefined;
   },
 );
