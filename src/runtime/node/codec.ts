@@ -4,6 +4,7 @@
 import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
 import { nodeAes } from "./cluster/aes.ts";
+import { withAddressSpace } from "./wasm/address-space.ts";
 import { readModule } from "./wasm/wasm-file.ts";
 
 export * from "../../codec/exports.ts";
@@ -14,5 +15,7 @@ export * from "../../codec/exports.ts";
  * @param moduleOrBytes `codec.wasm`, compiled or as bytes. Defaults to the bundled module.
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
-  return createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes });
+  return withAddressSpace(() =>
+    createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes }),
+  );
 }

@@ -95,7 +95,7 @@ async function loadLmdb(): Promise<Lmdb> {
     throw new RingletError(
       "LMDB_MISSING",
       /MODULE_NOT_FOUND$/.test(code ?? "")
-        ? 'the data folder needs the native package lmdb, which was not found. Run "npm install lmdb" where the application runs. A bundle cannot contain it: keep "lmdb" external, or mark "ringlet" as external in the bundler'
+        ? 'the data folder needs the native package lmdb, which was not found. Run "npm install lmdb" where the application runs. A bundle cannot contain it: keep "lmdb" external, or mark "ringlet" as external in the bundler. An executable from "bun build --compile" also needs the flag --compile-autoload-package-json'
         : `the data folder needs the native package lmdb, which cannot be loaded (in a bundled application, mark "ringlet" as external): ${message}`,
       { cause },
     );

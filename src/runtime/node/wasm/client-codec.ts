@@ -2,10 +2,10 @@
 import type { DecodeText } from "../../../client/direct-reader.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import { type Crc32Exports, type Crc32Face, crc32Face } from "../../../codec/crc32.ts";
-import { CodecInstance, instantiate } from "../../../codec/instance.ts";
+import { CodecInstance } from "../../../codec/instance.ts";
 import { type RespReplyExports, respReplyFace } from "../../../codec/resp-reply.ts";
 import { type RespRequestExports, respRequestFace } from "../../../codec/resp-request.ts";
-import { compiledOnce, readModule } from "./wasm-file.ts";
+import { compiledOnce, exportsOf, readModule } from "./wasm-file.ts";
 
 const codecModule = /* @__PURE__ */ compiledOnce(() => readModule("codec"));
 
@@ -18,7 +18,7 @@ function textDecoder(): DecodeText | undefined {
 
 export function loadClientCodec(): ClientCodec &
   Crc32Face & { readonly decodeText?: DecodeText | undefined } {
-  const exports = instantiate<Crc32Exports & RespReplyExports & RespRequestExports>(codecModule());
+  const exports = exportsOf<Crc32Exports & RespReplyExports & RespRequestExports>(codecModule());
   const instance = new CodecInstance(exports);
   return {
     ...crc32Face(instance),

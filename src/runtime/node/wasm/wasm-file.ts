@@ -3,12 +3,13 @@
  */
 import { readFileSync } from "node:fs";
 import { instantiateSync } from "@assemblyscript/loader";
+import { withAddressSpace } from "./address-space.ts";
 
 /**
  * Instantiates a module and returns its raw exports. The loader's exports would wrap every call.
  */
 export function exportsOf<Exports>(module: WebAssembly.Module | Uint8Array<ArrayBuffer>): Exports {
-  return instantiateSync(module).instance.exports as Exports;
+  return withAddressSpace(() => instantiateSync(module)).instance.exports as Exports;
 }
 
 /**
