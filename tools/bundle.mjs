@@ -53,14 +53,6 @@ const APART = {
 /** The module that prints --help. It is bundled separately, with the descriptions of the settings. */
 const HELP = "cli/arguments/help";
 
-/** Small modules that the CLI loads at startup. They share a file, instead of getting one each. */
-const SMALL = [
-  "cli/arguments/given",
-  "runtime/node/local-shell",
-  "conf/dynomite-links",
-  "conf/advertised-host",
-];
-
 /** The package that the CLI loads lazily, because most nodes read no YAML file. */
 const LATE = "yaml";
 
@@ -77,7 +69,7 @@ const WASM_PREFIX = "\0wasm:";
 export async function joinModules() {
   // The CLI shares the library's chunks, which omit the --help texts.
   const help = await joined({ help: HELP }, [], []);
-  const chunks = [...(await withoutHelp(bundleLibrary)), ...help];
+  const chunks = [...(await bundleLibrary()), ...help];
   const codes = chunks.map((chunk) => chunk.code);
   const patterns = [...Object.values(OPTIONAL).map(importOf), BARE_IMPORT];
   for (const pattern of patterns) requireMatch(codes, pattern);
@@ -92,13 +84,19 @@ export async function joinModules() {
 }
 
 async function bundleLibrary() {
-  const plugins = [loadLate(LATE), importHelp(), embedWasm(), importWsByCondition(), keepPlaces()];
+  const plugins = [
+    loadLate(LATE),
+    leaveOutHelp(),
+    importHelp(),
+    embedWasm(),
+    importWsByCondition(),
+    keepPlaces(),
+  ];
   // The codec's bytes get their own chunk. In one of the node's chunks, they would make
   // ringlet/codec load the whole node.
   const files = [
     { name: "codec-wasm", modules: new Set([`${WASM_PREFIX}codec`]) },
     ...filesOfNode(),
-    { name: "small", modules: new Set(SMALL.map((module) => join(dist, `${module}.js`))) },
   ];
   const code = await joined({ ...EXPORTS, ...APART, main: "cli/main" }, files, plugins);
   const chunks = [...code, await offlinePage(), await wsAsModule(), ...optionalImporters()];
@@ -107,25 +105,16 @@ async function bundleLibrary() {
   return chunks;
 }
 
-/**
- * Calls `bundle` while the compiled modules lack the --help texts, which applications should not
- * have to load. The texts are restored afterwards, because tests import these modules.
- */
-async function withoutHelp(bundle) {
-  const folder = "base/settings";
-  const names = readdirSync(join(dist, folder));
-  const ofSettings = /-settings\.js$/;
-  requireMatch(names, ofSettings);
-  const modules = names
-    .filter((name) => ofSettings.test(name))
-    .map((name) => [`${folder}/${name}`, readFileSync(join(dist, folder, name), "utf8")]);
+/** Omits the --help texts of the settings, which applications should not have to load. */
+function leaveOutHelp() {
   const description = /(description:\s*)"(?:[^"\\]|\\.)*"/g;
-  try {
-    for (const [file, code] of modules) writeWhole(file, mustReplace(code, description, '$1""'));
-    return await bundle();
-  } finally {
-    for (const [file, code] of modules) writeWhole(file, code);
-  }
+  return {
+    name: "leave-out-help",
+    transform: (code, id) =>
+      dirname(id) === join(dist, "base/settings") && id.endsWith("-settings.js")
+        ? mustReplace(code, description, '$1""')
+        : undefined,
+  };
 }
 
 const STATIC_IMPORT = /^(?:import|export) (?:[^"]* from )?"([^"]+)";$/gm;
@@ -324,7 +313,7 @@ async function localDatabase() {
   const { output } = await build({
     input: join(dist, "runtime/web/local/exports.js"),
     platform: "browser",
-    plugins: [mustApply(keepNamesOfSubclasses())],
+    plugins: [leaveOutHelp(), keepNamesOfSubclasses()].map(mustApply),
     write: false,
     output: {
       entryFileNames: "lib/local.js",

@@ -255,26 +255,22 @@ describe("the package", () => {
 
   it.each([
     // The command shares the library's files.
-    ["the command", "cli/main.js", 30, ["@assemblyscript/loader"]],
-    ["ringlet/node", "lib/node.js", 15, ["@assemblyscript/loader"]],
-  ])(
-    "starts %s from few files, and loads other packages when they are used",
-    (_, main, most, packages) => {
-      const dist = join(installed.folder, "node_modules/ringlet/dist");
-      const found = new Set([join(dist, main)]);
-      const [imported, builtins] = [new Set<string>(), new Set<string>()];
-      // A set's loop comes to what is added meanwhile.
-      for (const file of found) {
-        for (const [, name] of readFileSync(file, "utf8").matchAll(STATIC_IMPORT)) {
-          if (name!.startsWith(".")) found.add(resolve(dirname(file), name!));
-          else (name!.startsWith("node:") ? builtins : imported).add(name!);
-        }
+    ["the command", "cli/main.js", ["@assemblyscript/loader"]],
+    ["ringlet/node", "lib/node.js", ["@assemblyscript/loader"]],
+  ])("starts %s without the packages that are loaded on first use", (_, main, packages) => {
+    const dist = join(installed.folder, "node_modules/ringlet/dist");
+    const found = new Set([join(dist, main)]);
+    const [imported, builtins] = [new Set<string>(), new Set<string>()];
+    // A set's loop comes to what is added meanwhile.
+    for (const file of found) {
+      for (const [, name] of readFileSync(file, "utf8").matchAll(STATIC_IMPORT)) {
+        if (name!.startsWith(".")) found.add(resolve(dirname(file), name!));
+        else (name!.startsWith("node:") ? builtins : imported).add(name!);
       }
-      expect(found.size).toBeLessThanOrEqual(most);
-      expect([...imported].sort()).toEqual(packages);
-      for (const rare of ["tls", "dns"]) expect(builtins).not.toContain(`node:${rare}`);
-    },
-  );
+    }
+    expect([...imported].sort()).toEqual(packages);
+    for (const rare of ["tls", "dns"]) expect(builtins).not.toContain(`node:${rare}`);
+  });
 
   it("passes publint", async () => {
     const pkgDir = join(installed.folder, "node_modules/ringlet");

@@ -1,4 +1,4 @@
-// Rings whose members are partly release 0.3.0 or 0.2.0.
+// Rings whose members are partly release 0.4.0, 0.3.0 or 0.2.0.
 import { testMixedRing } from "./package/mixed-ring.ts";
 
 testMixedRing("14b285cd");

@@ -1,4 +1,4 @@
-// Programs for release 0.3.0 compile against the current types.
+// Programs for releases 0.4.0 and 0.3.0 compile against the current types.
 import { testTypesOf } from "./package/released-types.ts";
 
 testTypesOf("14b285cd");
