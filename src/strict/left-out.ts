@@ -1,5 +1,7 @@
 /** Detects strict databases on the disk that do not match --strict or --strict-shards. */
+
 import { RingletError } from "../base/errors.ts";
+import { HOW_TO_CHANGE_MODE } from "../base/mode-advice.ts";
 import { GroupStore } from "../group/storage/group-store.ts";
 import type { Persistence } from "../store/persistence.ts";
 
@@ -21,7 +23,7 @@ export async function hasShard(persistence: Persistence, isWanted: boolean): Pro
   if (!isWanted || !names.includes(FULL_NAME)) return names.includes(SHARD_NAME);
   throw new RingletError(
     "STRICT_SHARDS_TOO_LATE",
-    "the --data directory contains strict databases that were created without shards, and shards cannot be enabled later; nothing was changed. Start the node without --strict-shards. To use shards, create a new cluster and copy the data with ringlet snapshot export and import",
+    `the --data directory contains strict databases that were created without shards, and shards cannot be enabled later; nothing was changed. Start the node without --strict-shards. ${HOW_TO_CHANGE_MODE}`,
   );
 }
 
@@ -31,6 +33,6 @@ export async function refuseLeftOut(persistence: Persistence): Promise<void> {
   if (!names.includes(FULL_NAME) && !names.includes(SHARD_NAME)) return;
   throw new RingletError(
     "STRICT_LEFT_OUT",
-    "the --data directory contains strict databases, which are not accessible without --strict; nothing was changed. Start the node with --strict as before, or use another directory",
+    `the --data directory contains strict databases, which are not accessible without --strict; nothing was changed. Start the node with --strict as before. ${HOW_TO_CHANGE_MODE}`,
   );
 }

@@ -1,5 +1,7 @@
 /** Creates the strict databases of a node (--strict) and connects their components. */
+
 import { RingletError } from "../base/errors.ts";
+import { HOW_TO_CHANGE_MODE } from "../base/mode-advice.ts";
 import { commands } from "../commands/commands.ts";
 import { memcachedCommands } from "../commands/memcached/index.ts";
 import { CommandTable } from "../engine/command-table.ts";
@@ -239,7 +241,7 @@ function requireEmpty({ store }: RingletNode, databases: ReadonlySet<number>): v
     if (size === 0 || !databases.has(index)) continue;
     throw new RingletError(
       "STRICT_HAS_DATA",
-      `database ${index} has ${size} keys that were written without --strict, and they would become inaccessible; nothing was changed. Start the node without --strict, export them with \`ringlet snapshot export\`, and import the file into members with --strict and another --data, as docs/cluster/strict.md shows`,
+      `database ${index} has ${size} keys that were written without --strict, and they would become inaccessible; nothing was changed. Start the node without --strict. ${HOW_TO_CHANGE_MODE}`,
     );
   }
 }

@@ -3,6 +3,7 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { HOW_TO_CHANGE_MODE } from "../../base/mode-advice.ts";
 import {
   IGNORED_ENTRIES,
   MEMBERS_FILE,
@@ -137,7 +138,7 @@ function refuseOthers(path: string): void {
   const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.test(name));
   if (names.some((name) => OURS.test(name) && !IMPORT_RECORD.test(name))) {
     throw new CannotServeError(
-      `${path} holds the data of a node that was started without --members; nothing was changed. To move its keys, start it without --members and run ringlet snapshot export, then start --members with an empty directory and run ringlet snapshot import`,
+      `${path} holds the data of a node that was started without --members; nothing was changed. ${HOW_TO_CHANGE_MODE}`,
     );
   }
   const isOurs = (name: string) => name.startsWith(MEMBERS_FILE) || MEMBER_FOLDER.test(name);
@@ -173,7 +174,7 @@ function readContents(folder: string, isAlone: boolean): Contents | undefined {
 function otherKind(path: string, { isAlone }: Contents): CannotServeError {
   return new CannotServeError(
     isAlone
-      ? `${path} holds the data of a single machine, which cannot become part of a cluster; nothing was changed. Start it without --peers and --join, and move the keys to a new cluster with ringlet snapshot export and import`
-      : `${path} belongs to a cluster of several machines; nothing was changed. Start it with its --peers or --join`,
+      ? `${path} holds the data of a single machine, which cannot become part of a cluster; nothing was changed. Start it without --peers and --join. ${HOW_TO_CHANGE_MODE}`
+      : `${path} belongs to a cluster of several machines; nothing was changed. Start it with its --peers or --join. ${HOW_TO_CHANGE_MODE}`,
   );
 }

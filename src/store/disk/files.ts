@@ -13,7 +13,9 @@
  * frame of a file, and may be repeated, in which case the last one applies. END is the last frame
  * of a complete table file, and of a changes file after a graceful shutdown.
  */
+
 import { RingletError } from "../../base/errors.ts";
+import { HOW_TO_CHANGE_MODE } from "../../base/mode-advice.ts";
 import { FRAME_BYTES, newFrame } from "../../link/frame.ts";
 import type { Disk } from "./disk.ts";
 
@@ -138,7 +140,7 @@ export function requireOwner(path: string, found: Owner, own: Owner): void {
   if (found.cluster !== own.cluster || (found.node !== own.node && found.node !== FOUNDING_NODE)) {
     throw new RingletError(
       "DATA_FOREIGN",
-      `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: give the node its own directory, or an empty one`,
+      `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: give the node its own directory. ${HOW_TO_CHANGE_MODE}`,
     );
   }
   if (found.hash === own.hash) return;

@@ -1,8 +1,10 @@
 /** The data directory of an instance, which may become a different member several times. */
+
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
+import { HOW_TO_CHANGE_MODE } from "../../../base/mode-advice.ts";
 import { type PersistedTopology, readTopology } from "../../../ring/membership/persisted.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
 import { OURS, openDataFolder } from "../disk/data-folder.ts";
@@ -26,7 +28,7 @@ export async function readMembership(
     if (stored !== undefined || persistedFiles(data.disk.names()).length === 0) return stored;
     throw new RingletError(
       "DATA_FOREIGN",
-      `${folder} holds keys but no cluster membership; nothing was changed. Use an empty directory with discover, and copy existing data with ringlet snapshot`,
+      `${folder} holds keys but no cluster membership; nothing was changed. ${HOW_TO_CHANGE_MODE}`,
     );
   } finally {
     await data.close();

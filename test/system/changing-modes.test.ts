@@ -1,0 +1,96 @@
+// Follows docs/operations/changing-modes.md from a standalone node through the other modes and back.
+import { Redis } from "ioredis";
+import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../breadth.ts";
+import { blocksOf, PageShell } from "./page-shell.ts";
+
+const MODES = breadth(
+  ["Standalone", "Strict", "Ring", "Shards", "Standalone"],
+  [
+    "Standalone",
+    "Ring",
+    "Standalone",
+    "Shards",
+    "Ring",
+    "Strict",
+    "Shards",
+    "Strict",
+    "Standalone",
+  ],
+);
+const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+
+const membersOf = (mode: string) => (mode === "Standalone" ? [1] : [1, 2, 3]);
+
+/** Returns a block of the page. Each move has its own ports and directories. */
+const commandsOf = (move: number, heading: string, block = 0, oldMember = 1) =>
+  blocksOf("docs/operations/changing-modes.md", heading)
+    [block]!.text.replaceAll(":701", `:80${move}`)
+    .replaceAll(":711", `:81${move}`)
+    .replaceAll("7001", `80${move - 1}${oldMember}`)
+    .replaceAll("new/", `data-${move}/`);
+
+async function connect(shell: PageShell, move: number, username = "default") {
+  const port = await shell.port(8001 + move * 10);
+  const options = { host: "127.0.0.1", port, username, password: `${username}-secret` };
+  const client = new Redis({ ...options, retryStrategy: null }).on("error", () => {});
+  onTestFinished(() => client.disconnect());
+  return client;
+}
+
+async function start(shell: PageShell, move: number) {
+  await shell.start(commandsOf(move, MODES[move]!));
+  for (const member of membersOf(MODES[move]!)) await shell.listens(8000 + move * 10 + member);
+  const status = () => shell.run(`npx ringlet status --node 127.0.0.1:80${move}1`);
+  await expect.poll(status, { interval: 500 }).toMatch(/^Healthy/);
+  return await connect(shell, move);
+}
+
+it("keys, users, functions and indexes survive each change of mode", async () => {
+  const shell = new PageShell();
+  shell.set("RINGLET_REQUIREPASS", "default-secret");
+  await shell.run("echo 'user default on >default-secret ~* &* +@all' > users.acl");
+  let client = await start(shell, 0);
+  await client.call("ACL", "SETUSER", "app", "on", ">app-secret", "~doc:*", "+@all");
+  await client.call("FUNCTION", "LOAD", LIBRARY);
+  await client.call("FT.CREATE", "docs", "PREFIX", 1, "doc:", "SCHEMA", "title", "TEXT");
+  await client.hset("doc:1", "title", "hello");
+  await client.expireat("doc:1", 99999999999);
+
+  for (let move = 1; move < MODES.length; move++) {
+    const atOldMembers = (heading: string) =>
+      Promise.all(
+        membersOf(MODES[move - 1]!).map((n) => shell.run(commandsOf(move, heading, 0, n))),
+      );
+    // PageShell formats replies as a terminal does, but this output goes into a file.
+    await shell.run(
+      commandsOf(move, "1. Save the users").replace("npx ringlet", "node bin/ringlet.mjs"),
+    );
+    const next = await start(shell, move);
+    await client.incr("moves");
+    await atOldMembers("3. Stop the writes");
+    const pausedWrite = client.incr("moves").catch(() => "not acknowledged");
+    if (MODES[move - 1] === "Ring") await shell.run(commandsOf(move, "3. Stop the writes", 1));
+    await shell.run(commandsOf(move, "4. Copy the data"));
+    await atOldMembers("5. Switch the application");
+    expect(await pausedWrite).toBe("not acknowledged");
+
+    client = next;
+    expect(await client.get("moves")).toBe(String(move));
+    expect(await client.call("FCALL", "one", 1, "doc:1")).toBe(1);
+    expect(JSON.stringify(await client.call("FT.SEARCH", "docs", "hello"))).toContain("doc:1");
+    const app = await connect(shell, move, "app");
+    expect(await app.expiretime("doc:1")).toBe(99999999999);
+    await expect(app.get("moves")).rejects.toThrow("NOPERM");
+  }
+
+  // Each mode refuses the directory of the previous mode, and prints the commands for the move.
+  for (let move = 1; move < MODES.length; move++) {
+    const onOldData = commandsOf(9, MODES[move]!)
+      .replace("in 1 2 3", "in 1")
+      .replace("data-9", `data-${move - 1}`);
+    await expect
+      .poll(await shell.start(onOldData))
+      .toMatch(/snapshot export move.rdb.*snapshot import move.rdb/);
+  }
+}, 600_000);
