@@ -171,6 +171,7 @@ ringlet: # the pool name, which can be any word
   # speculative_retry_ms: 0 # how long a read waits for one replica; 0 means 1/16 of request_timeout_ms
 
   # cluster_secret_file: /etc/ringlet/secret # encrypts the links between members
+  # cluster_previous_secret_file: /etc/ringlet/previous-secret # while the secret is being replaced
   # secure_server_option: none # (D) rack, datacenter, all
   # pem_key_file: conf/dynomite.pem # (D)
   # enable_gossip: false # (D)

@@ -41,7 +41,10 @@ interface Service {
 }
 
 interface InstanceLinksParts
-  extends Pick<AutopilotParts, "runtime" | "log" | "codec" | "crypto" | "secret"> {
+  extends Pick<
+    AutopilotParts,
+    "runtime" | "log" | "codec" | "crypto" | "secret" | "previousSecret"
+  > {
   readonly port: SharedPort;
   readonly settings: Settings;
   /** Overrides the limits that follow from the settings. */
@@ -160,7 +163,15 @@ export class InstanceLinks {
   }
 
   #handshake(stream: ByteStream, role: LinkRole, state: HelloFacts["state"]): Handshake {
-    const { runtime, codec, crypto, secret = "", settings, origin } = this.#parts;
+    const {
+      runtime,
+      codec,
+      crypto,
+      secret = "",
+      previousSecret = "",
+      settings,
+      origin,
+    } = this.#parts;
     // The acceptor sends its hello before the peer has proven the secret.
     const cluster = () => (role === "dialler" ? origin() : undefined) ?? "";
     return new Handshake({
@@ -169,6 +180,7 @@ export class InstanceLinks {
       crypto,
       registry: this.#capabilities,
       secret: new TextEncoder().encode(secret),
+      previousSecret: new TextEncoder().encode(previousSecret),
       requireEncryption: settings.get("requireEncryption") && stream.isEncrypted !== true,
       limits: this.#limits,
       hello: () => ({

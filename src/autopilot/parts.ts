@@ -54,6 +54,7 @@ export interface AutopilotHost<Node extends Owner> {
 export interface AutopilotParts<Node extends Owner = Owner>
   extends Pick<LinkHubOptions, "runtime" | "log" | "transport" | "codec" | "crypto"> {
   readonly secret?: string | undefined;
+  readonly previousSecret?: string | undefined;
   readonly listen: HostPort;
   /** The address at which other instances reach this one. Port 0 stands for the bound port. */
   readonly advertise: HostPort;

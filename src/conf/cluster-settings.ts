@@ -17,6 +17,8 @@ import { SEED_PROVIDERS, type SeedProvider } from "./seed-source.ts";
 export interface ClusterSettings extends GivenCluster {
   /** Path of a file that contains the cluster secret. Use it instead of `secret`. */
   readonly secretFile?: string | undefined;
+  /** Path of a file that contains the previous secret. Use it instead of `previousSecret`. */
+  readonly previousSecretFile?: string | undefined;
   /**
    * How the node discovers more members at startup. Default: `simple_provider`, which does no
    * discovery.
@@ -30,6 +32,7 @@ export interface ClusterSettings extends GivenCluster {
 export const CLUSTER_OPTIONS = {
   ...CLUSTER_READERS,
   secretFile: text,
+  previousSecretFile: text,
   seedProvider: choice(SEED_PROVIDERS),
   dnsServer: address,
 } as const;
@@ -167,6 +170,14 @@ export const CLUSTER_FLAGS = [
     description:
       "File with the secret that encrypts the links between members. Alternatively, set RINGLET_CLUSTER_SECRET to the secret.",
     default: "none (links are not encrypted)",
+  },
+  {
+    name: "cluster-previous-secret-file",
+    option: "previousSecretFile",
+    value: "path",
+    description:
+      "File with the secret that is being replaced, which stays valid too. Alternatively, set RINGLET_CLUSTER_PREVIOUS_SECRET.",
+    default: "none",
   },
 ] as const satisfies readonly (Flag & { readonly option: keyof typeof CLUSTER_OPTIONS })[];
 

@@ -63,6 +63,7 @@ export interface MemberConfiguration {
   readonly distribution: Distribution | undefined;
   readonly slices: readonly string[];
   readonly secretFile: string | undefined;
+  readonly previousSecretFile?: string | undefined;
 }
 
 /** How the node discovers and talks to other members, including Dynomite nodes. */
@@ -227,6 +228,7 @@ class ConfigurationBuilder {
       distribution: values.distribution,
       slices: (values.slices ?? []).map(({ text }) => text),
       secretFile: values.cluster_secret_file,
+      previousSecretFile: values.cluster_previous_secret_file,
     };
   }
 
@@ -342,7 +344,8 @@ class ConfigurationBuilder {
   #refuseWithoutTokens(): void {
     const secured = (this.#values.secure_server_option ?? "none") !== "none";
     for (const key of [
-      ...(["dyn_seeds", "dyn_advertise", "slices", "cluster_secret_file", "replicas"] as const),
+      ...(["dyn_seeds", "dyn_advertise", "slices", "replicas"] as const),
+      ...(["cluster_secret_file", "cluster_previous_secret_file"] as const),
       ...(secured ? (["secure_server_option"] as const) : []),
     ]) {
       const entry = this.#document.entries.get(key);

@@ -119,6 +119,7 @@ export const KEYS = {
   dyn_seeds: { read: seeds() },
   dns_server: { read: address() },
   cluster_secret_file: { read: text() },
+  cluster_previous_secret_file: { read: text() },
   secure_server_option: { read: choice(SECURE_SERVER_OPTIONS) },
   pem_key_file: { read: text() },
   enable_gossip: { read: truth() },

@@ -14,6 +14,9 @@
  * Either side can send REFUSE instead of its next message. If there is a secret and ringlet_aead is
  * "aes-256-gcm", each side encrypts everything after its PROOF (records.ts). The acceptor sends its
  * proof only after the dialler has proven that it knows the secret.
+ *
+ * While the secret is being replaced, a node has two. The dialler's PROOF then holds a proof of
+ * each, and the acceptor continues with the first of its own secrets that was proven.
  */
 import { RingletError } from "../base/errors.ts";
 import type { CapabilityEntry } from "../codec/capabilities.ts";
@@ -67,6 +70,8 @@ export interface HandshakeOptions {
   readonly registry: CapabilityRegistry;
   /** The cluster secret. Empty if there is none. */
   readonly secret: Uint8Array;
+  /** The secret that `secret` replaces, which is also accepted. Empty or omitted if there is none. */
+  readonly previousSecret?: Uint8Array;
   /** If true, a peer is refused unless the session can be encrypted. */
   readonly requireEncryption: boolean;
   readonly limits: LinkLimits;
@@ -305,14 +310,19 @@ export class Handshake {
     if (role === "acceptor") return;
     if (!this.#admitted(admit(hello, this.#agreed!))) return;
     this.#sendHello();
-    this.#send.push(bodyFrame(CONTROL.proof, this.#keys().proofs.dialler));
+    const proofs = this.#secrets.map((one) => this.#keys(one).proofs.dialler);
+    this.#send.push(bodyFrame(CONTROL.proof, concat(proofs)));
   }
 
-  #proofCame(proof: Uint8Array): void {
+  #proofCame(body: Uint8Array): void {
     const { role, secret, admit } = this.#options;
     const hello = this.#peer!.hello;
-    const keys = this.#keys();
-    if (!equalBytes(proof, keys.proofs[hello.who])) {
+    const hasTwo = role === "acceptor" && body.length === 2 * PROOF_BYTES;
+    const received = hasTwo ? [body.subarray(0, PROOF_BYTES), body.subarray(PROOF_BYTES)] : [body];
+    const keys = this.#secrets
+      .map((one) => this.#keys(one))
+      .find(({ proofs }) => received.some((proof) => equalBytes(proof, proofs[hello.who])));
+    if (keys === undefined) {
       this.#refuse(
         "SECRET_MISMATCH",
         secret.length > 0
@@ -356,8 +366,17 @@ export class Handshake {
     return false;
   }
 
-  #keys(): LinkKeys {
-    const { crypto, secret, role } = this.#options;
+  /** The secrets that this session may use, in order of preference. */
+  get #secrets(): Uint8Array[] {
+    const { role, secret, previousSecret = NOTHING } = this.#options;
+    if (previousSecret.length === 0) return [secret];
+    // A release that takes one proof cannot have two secrets, so it still has the previous one.
+    const isOlder = role === "dialler" && this.#peer!.hello.twoProofs !== true;
+    return isOlder ? [previousSecret] : [secret, previousSecret];
+  }
+
+  #keys(secret: Uint8Array): LinkKeys {
+    const { crypto, role } = this.#options;
     const own = this.#hello!;
     const peer = this.#peer!;
     const inRoles = <Value>(mine: Value, theirs: Value) =>
@@ -374,7 +393,8 @@ export class Handshake {
 
   #sendHello(): void {
     const hello = this.#options.hello();
-    const body = encodeHello({ ...hello, capabilities: this.#advertisement.inHello });
+    const twoProofs = hello.secured && hello.who === "acceptor" ? true : undefined;
+    const body = encodeHello({ ...hello, twoProofs, capabilities: this.#advertisement.inHello });
     this.#hello = { body, nonce: hello.nonce };
     this.#sendMarker();
     const { more } = this.#advertisement;
@@ -404,6 +424,8 @@ export class Handshake {
   }
 }
 
+/** The length of an HMAC-SHA-256. */
+const PROOF_BYTES = 32;
 const NOTHING = new Uint8Array(0);
 
 /**

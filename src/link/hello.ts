@@ -4,6 +4,7 @@
  *   who            "dialler" or "acceptor"
  *   nonce          64 hex digits
  *   secured        true if the sender has a cluster secret
+ *   twoProofs      optional: true if the acceptor takes a PROOF frame with two proofs
  *   boot           [wall clock time at startup in ms, 16 hex digits]
  *   attempt        the sequence number of the dial, or 0 for the acceptor
  *   facts          HelloFacts
@@ -25,6 +26,7 @@ export interface Hello {
   readonly who: LinkRole;
   readonly nonce: Uint8Array;
   readonly secured: boolean;
+  readonly twoProofs?: true | undefined;
   readonly boot: Boot;
   readonly attempt: number;
   readonly facts: HelloFacts;
@@ -59,7 +61,8 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   if (who !== "dialler" && who !== "acceptor") return undefined;
   if (nonce === undefined || boot === undefined || facts === undefined) return undefined;
   if (typeof secured !== "boolean" || !isCount(attempt)) return undefined;
-  const hello: Hello = { who, nonce, secured, boot, attempt, facts };
+  const twoProofs = wire.twoProofs === true && ({ twoProofs: true } as const);
+  const hello: Hello = { who, nonce, secured, ...twoProofs, boot, attempt, facts };
   if (wire.capabilities === undefined) return hello;
   const capabilities = fromHex(wire.capabilities);
   return capabilities && { ...hello, capabilities };

@@ -29,6 +29,8 @@ export interface LinkHubOptions {
    * there is no secret.
    */
   readonly secret?: string;
+  /** The secret that `secret` replaces. Peers may prove either. */
+  readonly previousSecret?: string | undefined;
   /**
    * If true, a peer is refused unless the session can be encrypted. Otherwise the session opens
    * with a warning.

@@ -276,6 +276,7 @@ export class LinkHub {
       crypto,
       registry: this.capabilities,
       secret: this.#secret,
+      previousSecret: new TextEncoder().encode(this.#options.previousSecret ?? ""),
       requireEncryption: this.#options.requireEncryption === true && stream.isEncrypted !== true,
       limits: this.limits,
       servesDnode,

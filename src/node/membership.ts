@@ -169,6 +169,7 @@ export class Membership {
       }),
       listen: options.listen,
       secret: options.secret,
+      previousSecret: options.previousSecret,
       security: options.security,
       dynomite,
       dnode: options.version1,

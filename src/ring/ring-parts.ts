@@ -38,6 +38,7 @@ export interface RingParts {
   readonly listen: PeerAddress;
   /** The secret that all members of the cluster share. */
   readonly secret: string | undefined;
+  readonly previousSecret?: string | undefined;
   /** Dynomite-compatible encryption. */
   readonly security: PeerSecurity | undefined;
   /** The application's capabilities, which links negotiate in addition to their own. */

@@ -2,7 +2,7 @@
 
 import { nearest } from "../../base/nearest.ts";
 import { type Flag, variableOf } from "../../base/settings/flag.ts";
-import { SECRET_VARIABLE } from "../serve/cluster-flags.ts";
+import { PREVIOUS_SECRET_VARIABLE, SECRET_VARIABLE } from "../serve/cluster-flags.ts";
 import { COMMAND_NAMES, COMMANDS, type CommandName } from "./commands.ts";
 import type { Environment } from "./given.ts";
 
@@ -46,6 +46,7 @@ export function unknownVariables(environment: Environment, command: CommandName)
   const known = new Set([
     ...withVariable.map(({ name }) => variableOf(name)),
     SECRET_VARIABLE,
+    PREVIOUS_SECRET_VARIABLE,
     PASSWORD_VARIABLE,
     SOURCE_PASSWORD_VARIABLE,
     KEY_VARIABLE,

@@ -40,6 +40,7 @@ type ClusterFlag = (typeof CLUSTER_FLAGS)[number]["name"];
  * read the arguments of a process.
  */
 export const SECRET_VARIABLE = "RINGLET_CLUSTER_SECRET";
+export const PREVIOUS_SECRET_VARIABLE = "RINGLET_CLUSTER_PREVIOUS_SECRET";
 
 /**
  * Reads the cluster options from flags, environment variables and the configuration file. Returns
@@ -57,6 +58,7 @@ export function readCluster(
   const last = (name: ClusterFlag): Given | undefined => given.last(flag(name));
   const member: Partial<MemberConfiguration> = conf?.member ?? {};
   const secret = given.variable(SECRET_VARIABLE);
+  const previous = given.variable(PREVIOUS_SECRET_VARIABLE);
   const join = given.all(flag("join")).flatMap(({ value }) => splitAddresses(value));
   const hasPeers = (last("peers") ?? member.peers) !== undefined;
   const discover = given.last(AUTOPILOT_FLAGS[0]);
@@ -81,16 +83,18 @@ export function readCluster(
         : undefined;
   const tokens = last("tokens")?.value ?? member.tokens ?? placeholder;
   if (tokens === undefined) {
-    const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).concat(secret ?? [])[0];
+    const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).at(0) ?? secret ?? previous;
     if (first === undefined) return undefined;
     throw new UsageError(
       `${first.from} is for members of a cluster: give --tokens too, as in --tokens 0, or list the members in --peers`,
     );
   }
-  const secretFile = last("cluster-secret-file");
-  if (secret !== undefined && secretFile !== undefined) {
-    throw new UsageError(`${secretFile.from} and ${SECRET_VARIABLE} are both set; leave one out`);
-  }
+  const secretFile = fileOf(secret, last("cluster-secret-file"), member.secretFile);
+  const previousSecretFile = fileOf(
+    previous,
+    last("cluster-previous-secret-file"),
+    member.previousSecretFile,
+  );
   /**
    * Returns `{ [key]: value }` from the flag or variable, else from the file, else an empty object.
    */
@@ -138,6 +142,7 @@ export function readCluster(
     ...either("distribution", "distribution", member.distribution, readDistribution),
     slices: several("slices", member.slices, splitSlices),
     ...(secret === undefined ? {} : { secret: secret.value }),
+    ...(previous === undefined ? {} : { previousSecret: previous.value }),
     ...(conf === undefined ? {} : { version1: dnodeOf(conf.peers) }),
   };
   // The caller checks a list from the file, so that the error has its line.
@@ -148,10 +153,22 @@ export function readCluster(
     ...((hasPeers || hasMembers || isInstance) && {
       listenSource: hasListen ? "dyn-listen" : host ? "bind" : "default",
     }),
-    secretFile: secretFile?.value ?? (secret === undefined ? member.secretFile : undefined),
+    secretFile,
+    previousSecretFile,
     security: securityOf(conf?.peers),
     seedSource: readSeedSource(last("dyn-seed-provider"), last("dns-server"), given, conf?.peers),
   };
+}
+
+/** Returns the file of a secret, unless a variable holds the secret itself. Throws UsageError. */
+function fileOf(
+  variable: Given | undefined,
+  flag: Given | undefined,
+  inConfFile: string | undefined,
+): string | undefined {
+  if (variable === undefined) return flag?.value ?? inConfFile;
+  if (flag === undefined) return undefined;
+  throw new UsageError(`${flag.from} and ${variable.from} are both set; leave one out`);
 }
 
 function checkPeers(options: ClusterOptions): void {

@@ -72,6 +72,7 @@ function start(options: ServeOptions, log: Logger): Promise<ClusterInstance> {
         ...member,
         listen: cluster!.listenSource === "dyn-listen" ? listen : undefined,
         secretFile: cluster!.secretFile,
+        previousSecretFile: cluster!.previousSecretFile,
       },
       log,
     },

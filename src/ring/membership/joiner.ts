@@ -23,7 +23,10 @@ import { type SharedSettings, sharedAmong } from "./shared-settings.ts";
 import { MAX_ANSWER_BYTES, VisitorFrames } from "./visitors.ts";
 
 export interface JoinerParts
-  extends Pick<LinkHubOptions, "transport" | "codec" | "crypto" | "secret" | "requireEncryption"> {
+  extends Pick<
+    LinkHubOptions,
+    "transport" | "codec" | "crypto" | "secret" | "previousSecret" | "requireEncryption"
+  > {
   readonly runtime: Runtime;
   readonly log: Logger;
   /** The name of the cluster. If undefined, the node joins the cluster that it finds. */
@@ -156,6 +159,7 @@ function visit(
       self: 1,
       peers: [{ link: 0, address: member }],
       ...(parts.secret === undefined ? {} : { secret: parts.secret }),
+      previousSecret: parts.previousSecret,
       requireEncryption: parts.requireEncryption === true,
       log: { ...log, info() {}, warn() {} },
       limits: { dialTimeoutMs: DIAL_MS },

@@ -22,6 +22,7 @@ export interface LinksParts
     | "dnode"
     | "dnodePeers"
     | "program"
+    | "previousSecret"
   > {
   readonly settings: Settings;
   readonly secret: string | undefined;

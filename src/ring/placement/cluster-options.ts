@@ -76,6 +76,11 @@ export interface ClusterOptions {
    */
   readonly secret?: string;
   /**
+   * The secret that `secret` replaces, which stays valid too. Remove it when all members have
+   * restarted with the new secret. An empty string counts as none.
+   */
+  readonly previousSecret?: string | undefined;
+  /**
    * Dynomite-compatible link encryption. If `secret` is not set, the secret for links between
    * Ringlet members is derived from this key.
    */

@@ -106,6 +106,7 @@ export const CLUSTER_READERS = {
   hashTag: text,
   slices: listOf(splitSlices),
   secret: text,
+  previousSecret: text,
   security,
   version1: group({
     gossipIntervalMs: wholeNumber(1, MOST),

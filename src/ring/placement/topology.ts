@@ -154,6 +154,7 @@ export function buildTopology(options: ClusterOptions): Topology {
   const hashTag = readHashTag(hash === "slot" ? slotHashTag(options.hashTag) : options.hashTag);
   const distribution = checkDistribution(options.distribution ?? "vnode");
   checkSecret(options.secret);
+  checkPreviousSecret(options);
 
   const own = readMember(ownSeed(options), hash);
   const others = (options.seeds ?? [])
@@ -339,6 +340,23 @@ export function checkSecret(secret: string | undefined): void {
     "BAD_SECRET",
     `the secret of the cluster has ${secret.length} characters: use at least ${MIN_SECRET_LENGTH} random characters, or no secret for unencrypted links`,
   );
+}
+
+/** Throws RingletError BAD_SECRET. */
+export function checkPreviousSecret({ secret, previousSecret }: ClusterOptions): void {
+  if (!previousSecret) return;
+  if (secret === undefined) {
+    throw new RingletError(
+      "BAD_SECRET",
+      "a previous cluster secret is set, but no new one: also set RINGLET_CLUSTER_SECRET, --cluster-secret-file or the option secret",
+    );
+  }
+  if (previousSecret.length < MIN_SECRET_LENGTH || previousSecret.trim() === "") {
+    throw new RingletError(
+      "BAD_SECRET",
+      `the previous cluster secret has fewer than ${MIN_SECRET_LENGTH} characters: set it to the secret that the cluster has used so far, or remove it`,
+    );
+  }
 }
 
 /** Returns the hash tag of Redis Cluster, and throws if another one is configured. */

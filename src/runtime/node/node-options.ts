@@ -219,7 +219,9 @@ export const usesBucket = (settings: Partial<SettingValues>): boolean =>
 const TOKENS_TO_COME = "0";
 
 type ClusterFound = Partial<ClusterOptions> &
-  Pick<ClusterSettings, "secretFile" | "seedProvider"> & { readonly dnsServer?: HostPort };
+  Pick<ClusterSettings, "secretFile" | "previousSecretFile" | "seedProvider"> & {
+    readonly dnsServer?: HostPort;
+  };
 
 interface FoundOptions extends ListenerChoice, Readonly<Record<string, unknown>> {
   readonly cluster?: ClusterFound;
@@ -309,7 +311,8 @@ function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
     first ??= flat;
   }
   if (first === undefined) return undefined;
-  const { secretFile, seedProvider, dnsServer, ...rest } = cluster as ClusterFound;
+  const { secretFile, previousSecretFile, seedProvider, dnsServer, ...rest } =
+    cluster as ClusterFound;
   const tokens = rest.tokens ?? (rest.peers && []) ?? (rest.join && TOKENS_TO_COME);
   if (tokens === undefined) {
     throw new SettingError(
@@ -320,12 +323,19 @@ function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
   if (secretFile !== undefined && rest.secret !== undefined) {
     throw new SettingError("secretFile", "the secret is also set directly: set only one of them");
   }
+  if (previousSecretFile !== undefined && rest.previousSecret) {
+    throw new SettingError(
+      "previousSecretFile",
+      "the previous secret is also set directly: set only one of them",
+    );
+  }
   const bound = peerHostOf(options.bind);
   const host = bound ?? DEFAULT_PEER_LISTEN.host;
   return {
     options: { ...rest, tokens, listen: rest.listen ?? { ...DEFAULT_PEER_LISTEN, host } },
     ...(rest.peers && { listenSource: rest.listen ? "dyn-listen" : bound ? "bind" : "default" }),
     secretFile,
+    previousSecretFile,
     security: undefined,
     seedSource:
       seedProvider &&

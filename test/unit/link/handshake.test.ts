@@ -1,5 +1,5 @@
 /** Tests how two nodes authenticate each other, and when they refuse a link. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { concat } from "../../../src/codec/concat.ts";
 import { DNODE_TYPE } from "../../../src/codec/dnode.ts";
@@ -59,6 +59,7 @@ function helloOf(who: LinkRole, secured: boolean, nonceByte: number): Hello {
 
 interface Side {
   readonly secret?: Uint8Array;
+  readonly previousSecret?: Uint8Array;
   readonly registry?: CapabilityRegistry;
   readonly nonceByte?: number;
   readonly admit?: HandshakeOptions["admit"];
@@ -76,6 +77,7 @@ function side(role: LinkRole, options: Side = {}): Handshake {
     crypto,
     registry: options.registry ?? new CapabilityRegistry(ringletCapabilities(canEncrypt)),
     secret,
+    previousSecret: options.previousSecret ?? NO_SECRET,
     requireEncryption: options.requireEncryption ?? false,
     servesDnode: options.servesDnode ?? false,
     limits: LINK_LIMITS,
@@ -783,4 +785,36 @@ test("the handshake fails if anything sent before the proof is changed in transi
       expect(victim?.kind, `byte ${at} of the ${from}`).not.toBe("proven");
     }
   }
+});
+
+describe("a handshake with a previous secret", () => {
+  /** Each letter stands for a secret, and the second letter for the previous one. */
+  const sideWith = (role: LinkRole, [current, previous = ""]: string) =>
+    side(role, {
+      secret: new TextEncoder().encode(current!.repeat(16)),
+      previousSecret: new TextEncoder().encode(previous.repeat(16)),
+    });
+  const meet = (dialler: string, acceptor: string) =>
+    talk(sideWith("dialler", dialler), sideWith("acceptor", acceptor));
+
+  it("succeeds exactly if the sides have a secret in common", () => {
+    const all = ["a", "ba", "b", "ab", "cb", "dc", "aa"];
+    for (const one of all) {
+      for (const other of all) {
+        const { dialler, acceptor } = meet(one, other);
+        if ([...one].some((letter) => other.includes(letter))) {
+          expect(proven(dialler).records!.seal).toEqual(proven(acceptor).records!.open);
+        } else {
+          const refused = { refusal: { code: "SECRET_MISMATCH" } };
+          expect([dialler, acceptor]).toMatchObject([refused, refused]);
+        }
+      }
+    }
+  });
+
+  it("encrypts with the new secret if both sides have it", () => {
+    const keysOf = (both: string) => proven(meet(both, both).dialler).records;
+    expect(keysOf("ba")).toEqual(keysOf("b"));
+    expect(keysOf("ba")).not.toEqual(keysOf("a"));
+  });
 });

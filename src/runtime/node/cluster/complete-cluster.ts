@@ -9,7 +9,7 @@ import { findMembers, type MemberSources } from "../../../conf/find-members.ts";
 import type { PeerSecurity } from "../../../link/dnode/peer-security.ts";
 import type { PeersStart } from "../../../node/start/meet-parts.ts";
 import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
-import { checkSecret } from "../../../ring/placement/topology.ts";
+import { checkPreviousSecret, checkSecret } from "../../../ring/placement/topology.ts";
 import { readNamedFile } from "../files/named-file.ts";
 import { loadPemKey } from "../files/pem-key.ts";
 import { nodeHostLookup } from "../net/host-lookup.ts";
@@ -20,6 +20,7 @@ import { nodeSeedLookup } from "./seed-lookup.ts";
 export interface IncompleteCluster extends MemberSources {
   /** The file that holds the cluster secret. */
   readonly secretFile: string | undefined;
+  readonly previousSecretFile?: string | undefined;
   /** Dynomite-compatible encryption and its key file. Undefined if it is not used. */
   readonly security: SecurityFile | undefined;
   /** With `peers`, the hooks of startWithPeers(). */
@@ -50,16 +51,24 @@ export async function completeCluster(
  * SECRET_UNREADABLE, BAD_SECRET or PEM_*.
  */
 export function readClusterFiles(cluster: IncompleteCluster): ClusterOptions {
-  const { options, secretFile, security } = cluster;
-  return {
+  const { options, secretFile, previousSecretFile, security } = cluster;
+  const complete = {
     ...options,
     ...(secretFile === undefined ? {} : { secret: readSecret(secretFile) }),
+    ...(previousSecretFile && { previousSecret: readPreviousSecret(previousSecretFile) }),
     ...(security === undefined ? {} : { security: withKey(security) }),
   };
+  checkPreviousSecret(complete);
+  return complete;
 }
 
 function withKey({ keyFile, ...security }: SecurityFile): PeerSecurity {
   return { ...security, key: loadPemKey(keyFile) };
+}
+
+/** The file may be empty, so that a deployment can keep the setting between rotations. */
+function readPreviousSecret(path: string): string {
+  return readNamedFile(path, "SECRET_UNREADABLE", "the previous cluster secret").trim();
 }
 
 function readSecret(path: string): string {

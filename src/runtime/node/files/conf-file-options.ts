@@ -166,5 +166,6 @@ function clusterOf(
   });
   for (const { option } of flat) delete inFile[option];
   if ("secret" in nested) delete inFile.secretFile;
+  if ("previousSecret" in nested) delete inFile.previousSecretFile;
   return { ...inFile, ...nested };
 }

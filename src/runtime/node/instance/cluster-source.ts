@@ -207,6 +207,7 @@ export class ClusterSource implements Source {
       codec: loadCodec(),
       crypto: nodeLinkCrypto,
       secret: cluster.secret,
+      previousSecret: cluster.previousSecret,
       listen: cluster.listen,
       advertise,
       cluster,

@@ -28,6 +28,11 @@ export interface JoinClusterOptions extends CreateNodeOptions {
    */
   readonly secret?: string | undefined;
   /**
+   * The secret that `secret` replaces, which stays valid too. Remove it when all instances have
+   * restarted with the new secret. An empty string counts as none.
+   */
+  readonly previousSecret?: string | undefined;
+  /**
    * When instances that find no cluster may create one. Required with `discover`.
    * - `{ expect }`: once this many instances have found each other.
    * - `{ claim }`: if the function returns true. It must atomically store `origin` outside Ringlet

@@ -42,19 +42,32 @@ const CLOSE_TIMEOUT_MS = 25_000;
 export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions {
   const others = Object.fromEntries(NODE_OPTION_NAMES.map((name) => [name, unchanged]));
   const found = readOptions({ ...others, ...READERS }, given, NAMING) as JoinClusterOptions;
-  const { discover, secret, bootstrap, replaceAfterMs, machine, ...rest } = found;
+  const { discover, secret, previousSecret, bootstrap, replaceAfterMs, machine, ...rest } = found;
+  // Instances ignore the white space around both secrets.
+  const previous = previousSecret ?? rest.cluster?.previousSecret;
+  const secrets = {
+    ...(secret !== undefined && { secret }),
+    ...(typeof previous === "string" && { previousSecret: previous.trim() }),
+  };
   refuse(rest, NOT_FORWARDED, "an instance serves only Redis clients: remove this option");
   refuse(rest, ["tokens", "peers", "join", "dynSeedProvider"], PLACED);
   const hasPort = (rest.port ?? rest.tlsPort) !== undefined;
   const options = { ...(!hasPort && { listen: false as const }), ...rest };
   if (discover === undefined && usesBucket(rest as NodeOptions["settings"])) {
     // The tokens only make the cluster options valid.
-    const cluster = { ...rest.cluster, tokens: "0", ...(secret !== undefined && { secret }) };
+    const cluster = { ...rest.cluster, tokens: "0", ...secrets };
     const read = readNode({ ...options, cluster });
     return { ...read, autopilot: undefined, home: readHomeOptions(found, read.node) };
   }
   if (discover === undefined) {
-    const isForCluster = [secret, bootstrap, replaceAfterMs, machine, rest.cluster].some(isSet);
+    const isForCluster = [
+      secret,
+      previous || undefined,
+      bootstrap,
+      replaceAfterMs,
+      machine,
+      rest.cluster,
+    ].some(isSet);
     const standalone = isForCluster ? undefined : readNode(options);
     if (!standalone?.node.settings.dataFolder) throw new SettingError("discover", NO_DISCOVER);
     return { ...standalone, autopilot: undefined };
@@ -65,7 +78,7 @@ export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions 
     ...options,
     ...(!hasHost && { dynListen: { host: "0.0.0.0", port: DEFAULT_PEER_PORT } }),
     // The tokens are a placeholder until the instance is promoted.
-    cluster: { ...rest.cluster, tokens: "0", ...(secret !== undefined && { secret }) },
+    cluster: { ...rest.cluster, tokens: "0", ...secrets },
   });
   const cluster = readClusterFiles(read.node.cluster!);
   refuse(
@@ -145,6 +158,7 @@ const unsupported =
 const READERS = {
   discover: unchanged,
   secret: text,
+  previousSecret: text,
   bootstrap: readBootstrap,
   replaceAfterMs: wholeNumber(REPLACE_AFTER_MS.min, REPLACE_AFTER_MS.max),
   machine: text,

@@ -34,6 +34,7 @@ describe("a node of ringlet serve", () => {
       ...["--hash", "md5", "--hash-tag", "{}", "--distribution", "random-slicing"],
       ...["--slices", "r1:d1:5=18446744073709551615;r:d:1=1", "--slices", "r2:d1:7=3"],
       ...["--cluster-secret-file", "/run/secret", "--join", "a:1,b:2", "--join", "c:3"],
+      ...["--cluster-previous-secret-file", "/run/previous"],
     ];
     // These flags cannot be combined with --tokens.
     const derived = ["--peers", "a,b:2", "--replicas", "2"];
@@ -55,6 +56,7 @@ describe("a node of ringlet serve", () => {
         slices: ["r1:d1:5=18446744073709551615", "r:d:1=1", "r2:d1:7=3"],
       },
       secretFile: "/run/secret",
+      previousSecretFile: "/run/previous",
       seedSource: {
         kind: "dns",
         name: "_dynomite.ec2-internal",

@@ -9,6 +9,7 @@ import type { JoinClusterOptions } from "../instance-api.ts";
 
 export interface HomeInstanceOptions {
   readonly secret: string;
+  readonly previousSecret: string | undefined;
   readonly clusterName: string | undefined;
   /** The parts of the peer address that the user has set. */
   readonly listen: Partial<HostPort>;
@@ -37,7 +38,8 @@ export function readHomeOptions(given: JoinClusterOptions, node: NodeOptions): H
   const hasListen = (given.dynListen ?? given.cluster?.listen) !== undefined;
   const bound = given.bind === undefined ? {} : { host: cluster.listen.host };
   const listen = hasListen ? cluster.listen : bound;
-  return { secret, clusterName: cluster.name, listen, advertise: cluster.advertise };
+  const { previousSecret, name, advertise } = cluster;
+  return { secret, previousSecret, clusterName: name, listen, advertise };
 }
 
 const OF_SEVERAL_OWNERS = [

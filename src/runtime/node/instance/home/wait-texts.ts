@@ -34,6 +34,6 @@ export function unreachableText(
 }
 
 export const wrongSecretText = (url: string, { writer }: RecordHeader): string =>
-  `its secret differs from that of ${withoutControls(writer.description)}, the last owner of ${url}, so it never takes over. Give all instances the same secret (RINGLET_CLUSTER_SECRET for ringlet serve). To change the secret, stop all instances, run \`ringlet serve --bucket ${shellWord(url)}\` without a secret until it is ready, stop it, and start the instances with the new secret`;
+  `its secret differs from that of ${withoutControls(writer.description)}, the last owner of ${url}, so it never takes over. Give all instances the same secret (RINGLET_CLUSTER_SECRET for ringlet serve). To change the secret, also give the old one as previousSecret (RINGLET_CLUSTER_PREVIOUS_SECRET). If the old secret is lost, stop all instances, run \`ringlet serve --bucket ${shellWord(url)}\` without a secret until it is ready, stop it, and start the instances with the new secret`;
 
 const withoutControls = (text: string): string => text.replace(/\p{Cc}+/gu, " ");
