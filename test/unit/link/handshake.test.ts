@@ -797,7 +797,7 @@ describe("a handshake with a previous secret", () => {
   const meet = (dialler: string, acceptor: string) =>
     talk(sideWith("dialler", dialler), sideWith("acceptor", acceptor));
 
-  it("succeeds exactly if the sides have a secret in common", () => {
+  test("succeeds exactly if the sides have a secret in common", () => {
     const all = ["a", "ba", "b", "ab", "cb", "dc", "aa"];
     for (const one of all) {
       for (const other of all) {
@@ -812,7 +812,7 @@ describe("a handshake with a previous secret", () => {
     }
   });
 
-  it("encrypts with the new secret if both sides have it", () => {
+  test("encrypts with the new secret if both sides have it", () => {
     const keysOf = (both: string) => proven(meet(both, both).dialler).records;
     expect(keysOf("ba")).toEqual(keysOf("b"));
     expect(keysOf("ba")).not.toEqual(keysOf("a"));
