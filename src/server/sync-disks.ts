@@ -10,7 +10,7 @@ export async function syncWithOthers(host: {
 }): Promise<string | undefined> {
   const [isSaved, refusal] = await Promise.all([syncAll(host), host.keyOwners?.saveOthers()]);
   if (refusal || isSaved) return refusal;
-  return "ERR writing to the disk failed; data that was not saved earlier may be lost in a power failure";
+  return "ERR writing to the disk failed; data that was not saved earlier may be lost. See the log of the node";
 }
 
 /** Syncs all keyspaces, the node's own table last. Resolves to false if one of them fails. */

@@ -17,6 +17,13 @@ export interface Disk {
    * except the table. Undefined if there is no such database.
    */
   readonly recordsTransaction?: number | undefined;
+  /**
+   * Returns true if the directory has been deleted, moved or replaced. Its open files then still
+   * accept writes, but a restart would not find them.
+   */
+  checkLost?(): boolean;
+  /** The result of the latest checkLost(). */
+  readonly isLost?: boolean;
   /** Returns the names of all files, in any order. */
   names(): readonly string[];
   /** Creates an empty file. Throws RingletError DISK_FULL or DISK_FAILED. */
@@ -57,3 +64,7 @@ export interface DiskFile {
   sync(): Promise<void>;
   close(): void;
 }
+
+/** The error reply to writes while Disk.isLost is true. */
+export const DIRECTORY_LOST =
+  "MISCONF the data directory of this node was deleted, moved or replaced; nothing was written. Reads still work. See the log of the node before you stop it";

@@ -16,7 +16,7 @@ import type { Runtime, Timer } from "../../base/runtime.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { ENTRY_HEADER_BYTES } from "../kernel/kernel-disk.ts";
 import { KernelTrap } from "../kernel/trap-guard.ts";
-import type { Disk } from "./disk.ts";
+import { DIRECTORY_LOST, type Disk } from "./disk.ts";
 import { EntryRoom } from "./entries.ts";
 import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
@@ -334,6 +334,10 @@ export class PersistedTable implements Settling {
 
   /** Makes all changes until now survive a loss of power. Resolves to false if they may not. */
   async sync(): Promise<boolean> {
+    return (await this.#syncAll()) && !this.#checkLost();
+  }
+
+  async #syncAll(): Promise<boolean> {
     if (this.#storingFormat !== undefined) await this.#storingFormat;
     if (this.flush()) return (await this.#sync()) && !this.#isDoubtful;
     if (this.#gap === "none") return false;
@@ -391,12 +395,26 @@ export class PersistedTable implements Settling {
     store.refuseWrites(REFUSAL);
   }
 
+  /** Returns true, and refuses writes, if a restart would not find the files. */
+  #checkLost(): boolean {
+    const { disk, store, log } = this.#parts;
+    if (disk.checkLost?.() !== true) return false;
+    if (store.refusal === DIRECTORY_LOST || this.#isClosed) return true;
+    log.error(
+      "The data directory was deleted, moved or replaced. The node refuses writes, and has its data only in memory. If the directory was moved, move it back. Otherwise restart the node, but first run ringlet snapshot export unless other members have the data.",
+      { folder: disk.place },
+    );
+    store.refuseWrites(DIRECTORY_LOST);
+    return true;
+  }
+
   /** Accepts writes again if the disk has recovered. */
   async #recover(): Promise<void> {
     const { store, log, runtime } = this.#parts;
-    if (this.#isRecovering || !this.#reserve.fits) return;
+    if (this.#isRecovering) return;
     this.#isRecovering = true;
     try {
+      if (!this.#reserve.fits) return;
       if (this.#unstoredFormat !== undefined) await this.#storeFormat(this.#unstoredFormat);
       // After a failed sync, the state of the changes file is unknown, so write the whole table.
       const isGapDue = this.#gap === "open" && runtime.monotonic() >= this.#notBefore;
@@ -413,7 +431,7 @@ export class PersistedTable implements Settling {
   }
 
   #tick(): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#checkLost()) return;
     const { store, fsync } = this.#parts;
     const files = this.#files;
     if (!files.isSingle) files.noteLength();
@@ -489,7 +507,7 @@ export class PersistedTable implements Settling {
 
   /** True if all changes would survive a power failure. */
   get isSaved(): boolean {
-    if (this.#gap !== "none" || this.#isDoubtful) return false;
+    if (this.#gap !== "none" || this.#isDoubtful || this.#parts.disk.checkLost?.()) return false;
     return this.unsyncedBytes === 0 && this.#parts.store.kernel.changesWait() === 0;
   }
 
@@ -670,6 +688,12 @@ export class PersistedTable implements Settling {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.#writingTable?.catch(() => {});
+    if (this.#checkLost()) {
+      this.#parts.log.error(
+        "The node stops without its data directory, which was deleted, moved or replaced. The next start will not find the data that this node had.",
+        { folder: this.#parts.disk.place },
+      );
+    }
     try {
       const isKept = await this.sync();
       if (isKept && !this.#files.isSingle) {

@@ -165,11 +165,11 @@ async function openLocked(
     isBackedUp: hasOthers,
     closed: async () => {
       // A failure is harmless: the manifest then keeps an older transaction ID.
-      if (hasBegun) await noteTransaction(folder).catch(() => {});
+      if (hasBegun && !disk.checkLost()) await noteTransaction(folder).catch(() => {});
       await lock.release();
     },
   });
-  const disk = new DiskFolder(folder, syncedTransaction(path));
+  const disk = new DiskFolder(folder, syncedTransaction(path), LMDB_FILE);
   await disk.sync(LMDB_FILE);
   const wasMarked = await persistence.get(MARK.key);
   if (isFirst) await persistence.write([{ kind: "put", ...CREATED }], false);
@@ -249,7 +249,7 @@ function reportMissingTable(folder: string, log: Logger, mayContinue: boolean): 
 /**
  * Records the last LMDB transaction in the manifest. Call it after the LMDB file has been closed.
  */
-function noteTransaction(folder: string): Promise<void> {
+async function noteTransaction(folder: string): Promise<void> {
   const transaction = syncedTransaction(join(folder, LMDB_FILE));
   return new Manifest(new DiskFolder(folder, transaction)).save({});
 }

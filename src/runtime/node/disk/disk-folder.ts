@@ -12,7 +12,7 @@ import {
   statSync,
   writeSync,
 } from "node:fs";
-import { join } from "node:path";
+import { resolve as absolute, join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Disk, DiskFile } from "../../../store/disk/disk.ts";
 import { removeSync, renameSync, whileBusy } from "../files/busy-files.ts";
@@ -22,11 +22,37 @@ export class DiskFolder implements Disk {
   readonly place: string;
   readonly recordsTransaction: number | undefined;
   #boot: { readonly id: string | undefined } | undefined;
+  isLost = false;
+  readonly #anchor: { readonly path: string; readonly id: string } | undefined;
 
-  /** `folder` must already exist. */
-  constructor(folder: string, recordsTransaction?: number) {
+  /**
+   * `folder` must already exist. `anchor` names the file by which checkLost() recognizes the
+   * directory. That file must stay open, so that no other file gets its inode number.
+   */
+  constructor(folder: string, recordsTransaction?: number, anchor?: string) {
     this.place = folder;
     this.recordsTransaction = recordsTransaction;
+    if (anchor === undefined) return;
+    const path = absolute(folder, anchor);
+    this.#anchor = { path, id: fileIdOf(path) };
+  }
+
+  checkLost(): boolean {
+    if (this.#anchor === undefined) return false;
+    try {
+      this.isLost = fileIdOf(this.#anchor.path) !== this.#anchor.id;
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      // Other errors do not say whether the file exists.
+      if (code === "ENOENT" || code === "ENOTDIR") this.isLost = true;
+    }
+    return this.isLost;
+  }
+
+  /** Returns the path of a file to change. Files that have replaced the node's own stay untouched. */
+  #pathToChange(name: string): string {
+    if (!this.checkLost()) return join(this.place, name);
+    throw new RingletError("DISK_FAILED", `${this.place} was deleted, moved or replaced`);
   }
 
   /** Is read on first use, because that may run a program. */
@@ -40,13 +66,13 @@ export class DiskFolder implements Disk {
   }
 
   create(name: string): DiskFile {
-    const path = join(this.place, name);
+    const path = this.#pathToChange(name);
     const file = trying(path, () => openFile(path, "wx"));
     return new FolderFile(path, file, 0);
   }
 
   open(name: string): DiskFile {
-    const path = join(this.place, name);
+    const path = this.#pathToChange(name);
     const file = trying(path, () => openFile(path, "r+"));
     return new FolderFile(path, file, this.size(name));
   }
@@ -75,12 +101,12 @@ export class DiskFolder implements Disk {
   }
 
   rename(from: string, to: string): void {
-    const path = join(this.place, from);
+    const path = this.#pathToChange(from);
     trying(path, () => renameSync(path, join(this.place, to)));
   }
 
   remove(name: string, isSpaceNeeded = false): void {
-    const path = join(this.place, name);
+    const path = this.#pathToChange(name);
     // On Windows, an open file keeps its name until it is closed.
     if (isSpaceNeeded || process.platform === "win32") {
       trying(path, () => removeSync(path));
@@ -177,6 +203,11 @@ const OWNER_ONLY = 0o600;
 
 const openFile = (path: string, flags: string): number =>
   whileBusy(path, () => openSync(path, flags, OWNER_ONLY));
+
+function fileIdOf(path: string): string {
+  const { dev, ino } = statSync(path, { bigint: true });
+  return `${dev}:${ino}`;
+}
 
 function synced(call: typeof fsync, file: number, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
