@@ -53,7 +53,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses over 90% of maxmemory and is not evicting keys."
       - alert: RingletOutOfMemory
-        expr: rate(ringlet_error_replies_total{code="OOM"}[5m]) > 0
+        expr: ringlet_memory_full == 1 or ignoring (code) rate(ringlet_error_replies_total{code="OOM"}[5m]) > 0
         for: 1m
         labels:
           severity: critical
@@ -65,7 +65,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} refuses writes because its disk is full or failing."
+          summary: "{{ $labels.instance }} refuses writes because its disk is full or failing, or its data directory is gone."
       - alert: RingletBucketUnhealthy
         expr: ringlet_bucket_healthy == 0
         for: 5m
@@ -96,6 +96,14 @@ groups:
           severity: critical
         annotations:
           summary: "Some or all commands fail at {{ $labels.instance }}. See ringlet status."
+      # Also covers members that Prometheus does not scrape, such as Durable Objects.
+      - alert: RingletClusterDegraded
+        expr: ringlet_cluster_health{status="degraded"} == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A member is down, slow or cannot store writes, as {{ $labels.instance }} sees the cluster. See ringlet status."
       - alert: RingletQuorumLost
         expr: ringlet_cluster_failure_tolerance{of="availability",unit="members"} < 0
         for: 2m

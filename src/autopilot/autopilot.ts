@@ -30,6 +30,7 @@ import { StateLog } from "./state-log.ts";
 import { Survey } from "./survey.ts";
 import {
   CANCELLED,
+  DISK_FAILED,
   noOwner,
   otherOptions,
   STARTING,
@@ -449,6 +450,7 @@ export class Autopilot<Node extends Owner = Owner> {
     if (!used.some(({ hasMajority }) => hasMajority)) {
       return wrongSecretIn(this.#survey) ?? { code: "NO_MAJORITY", reason: used[0]!.pending! };
     }
+    if (own.view?.isDiskOutdone) return DISK_FAILED;
     if (this.#wasReady && views.some(({ isServing }) => isServing)) return undefined;
     return unsettled(
       own,

@@ -14,7 +14,9 @@ import type {
 import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
 import { moveMember } from "../ring/placement/member.ts";
 import { isMajority } from "../ring/quorum/levels.ts";
+import { isDiskOutdone } from "../ring/report/tolerance.ts";
 import type { Ring } from "../ring/ring.ts";
+import { hasDiskFailure } from "../server/storage-faults.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import { type AutopilotParts, DEFAULTS } from "./parts.ts";
@@ -73,6 +75,7 @@ export class MemberLoop {
     this.#parts = parts;
     this.#served = served;
     this.#ring = served.node.ring!;
+    this.#ring.rest.requires(() => !hasDiskFailure(served.dispatcher));
   }
 
   tick(observed: Observed): void {
@@ -128,6 +131,7 @@ export class MemberLoop {
 
   get view(): Omit<MemberView, "isServing"> {
     const { settings } = this.#served.node;
+    const { dispatcher, ring } = this.#served;
     return {
       document: this.#ring.keeper.memberRequests.present,
       settings: sharedSettingsOf(settings),
@@ -135,6 +139,7 @@ export class MemberLoop {
       isInMemory: this.#served.node.persisted === undefined,
       leaderTerm: this.#leaderTerm,
       hasMajority: this.#hasMajority,
+      isDiskOutdone: hasDiskFailure(dispatcher) && isDiskOutdone(ring!, ring!.members()),
       pending: this.#pending,
       hasVacancy: this.#hasVacancy,
       standbys: this.#standbys.length,

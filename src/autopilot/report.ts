@@ -45,6 +45,8 @@ export interface MemberView {
   readonly leaderTerm?: number | undefined;
   /** True if the member is connected to a majority of the owners. */
   readonly hasMajority: boolean;
+  /** True if the disk of the member has failed, while owners on other machines can store. */
+  readonly isDiskOutdone?: boolean | undefined;
   /** The reason why a deployment may not stop another instance yet, if there is one. */
   readonly pending?: string | undefined;
   /** True if the cluster has fewer owners than it should. */

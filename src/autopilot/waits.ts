@@ -15,6 +15,11 @@ export const CANCELLED: Wait = {
   reason:
     "the promotion of this instance was cancelled several times, and will be tried again. Check that it has enough memory (maxmemory) and disk space for all data, and that every owner can reach it",
 };
+export const DISK_FAILED: Wait = {
+  code: "NODE_FAILED",
+  reason:
+    "this owner cannot write to its data directory, while the other owners can store writes. Its log has the cause and the remedy",
+};
 
 const OWNER_SILENT: Wait = {
   code: "OWNERS_CHANGING",

@@ -12,6 +12,7 @@ import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
+import { hasDiskFailure, isOutOfMemory } from "../server/storage-faults.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import type { SummarySource } from "./member-summaries.ts";
@@ -62,7 +63,7 @@ export function watchHealth(served: HealthSource): () => ClusterHealth {
 }
 
 function conditionOf(served: HealthSource): MemberCondition {
-  const { settings, store, ring, groups } = served.node;
+  const { settings, ring, groups } = served.node;
   const { strict, access, state } = served.dispatcher;
   const isAllStrict =
     strict !== undefined && strictDatabasesIn(settings.get("strictDatabases")).size === DATABASES;
@@ -75,12 +76,15 @@ function conditionOf(served: HealthSource): MemberCondition {
       ({ matches = 0 }) => status!.committed - matches > MAX_LAG_ENTRIES,
     ),
   );
+  const { isOutOfMemory: isRingFull, lacksUnstored } = ring!.missedWrites;
   return {
     levels: isAllStrict ? [] : [settings.get("readConsistency"), settings.get("writeConsistency")],
-    hasDiskFailure: store.refusal !== undefined || strict?.group.hasDiskFailure === true,
+    hasDiskFailure: hasDiskFailure(served.dispatcher),
+    isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
+    isRingFull: isRingFull || undefined,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
     certificateProblem: certificateProblem(state.certificates?.()),
-    isCatchingUp: ring!.isCatchingUp,
+    isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,
     lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
     shards: strict?.shards?.map.all.length ?? 0,
     groups: [...strictCondition(served), ...ofCollections],

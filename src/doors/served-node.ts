@@ -37,6 +37,7 @@ import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts
 import { advertisedPort, advertisedTlsPort, readAdvertised } from "./advertised.ts";
 import { DoorLimits } from "./door-limits.ts";
 import type { MemberDoors } from "./member-doors.ts";
+import { logFullMemory } from "./memory-log.ts";
 import { addChangeMetrics } from "./metrics/change-metrics.ts";
 import { addDiskMetrics } from "./metrics/disk-metrics.ts";
 import { addEntropyMetrics } from "./metrics/entropy-metrics.ts";
@@ -250,7 +251,8 @@ export class ServedNode {
     if (report !== undefined) member!.addMetrics(metrics, report, dispatcher.ring!);
     member?.serveSummary(ring!, this);
     this.clusterHealth = member?.watchHealth(this);
-    if (node.persisted !== undefined) addDiskMetrics(metrics, node.persisted, store);
+    if (node.persisted !== undefined) addDiskMetrics(metrics, node.persisted, dispatcher);
+    logFullMemory(node, dispatcher);
     if (node.entropy !== undefined) addEntropyMetrics(metrics, node.entropy);
     // The trap has been reported, and an error while closing adds nothing to it.
     node.traps.onTrap(() => void this.close().catch(() => {}));

@@ -11,6 +11,11 @@ export interface MemberCondition {
   readonly hasSaveFailure?: boolean | undefined;
   /** Set if a TLS certificate is not valid: a clause that continues "The member …". */
   readonly certificateProblem?: string | undefined;
+  /** True if the member refuses writes for lack of memory, in any database. */
+  readonly isOutOfMemory?: boolean | undefined;
+  /** True if that concerns the ring databases. A full member still applies a Raft log. */
+  readonly isRingFull?: boolean | undefined;
+  /** Also true with `isRingFull`, so that release 0.5.0 does not count the member either. */
   readonly isCatchingUp: boolean;
   /** True after a restart, until the member may vote on the topology and knows the ACL users. */
   readonly lacksVotes: boolean;

@@ -76,6 +76,7 @@ import { type HoldersRing, WriteHolders } from "./write-holders.ts";
 
 /** The parts of the ring that client commands use. */
 export interface ClientsRing extends VotingRing, HoldersRing, Pick<RingLinks, "tell"> {
+  readonly missedWrites: HoldersRing["missedWrites"] & { readonly isOutOfMemory: boolean };
   /** The capabilities negotiated with each member. */
   readonly capabilities: Pick<MemberCapabilities, "with">;
   /** Writes stored for unavailable members (hinted handoff). */

@@ -27,7 +27,9 @@ import type { DeviceStep } from "../store/changes/devices.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import { CommandError } from "../store/command.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
+import { DIRECTORY_LOST } from "../store/disk/disk.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { minFreeBytes } from "../store/fullness.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import type { BackupReports } from "./backup-reports.ts";
 import { BlockedClient } from "./clients/blocked-client.ts";
@@ -71,7 +73,7 @@ export interface DatabasesParts {
   /** Reports how stale this member's local reads can be. */
   readonly freshness?: Pick<Freshness, "ms">;
   /** Where the log is stored. Undefined if it is only in memory. */
-  readonly disk?: { sync(): Promise<void> } | undefined;
+  readonly disk?: { readonly isLost: boolean; confirmSync(): Promise<boolean> } | undefined;
   readonly shards?: Shards | undefined;
   readonly backups?: BackupReports | undefined;
 }
@@ -159,7 +161,7 @@ export class StrictKeyspace implements Keyspace {
     this.versionWait = parts.shards === undefined ? new VersionWait(parts) : undefined;
     this.shards = parts.shards;
     const { disk } = parts;
-    this.disk = disk && { isSaved: undefined, sync: () => disk.sync().then(() => true) };
+    this.disk = disk && { isSaved: undefined, sync: () => disk.confirmSync() };
     this.#router = parts.shards?.router;
     this.#proposals = new Proposals({ ...parts, router: this.#router });
     this.#transactions = new ClientTransactions({ ...parts, proposals: this.#proposals });
@@ -217,6 +219,11 @@ export class StrictKeyspace implements Keyspace {
 
   get store(): EmbeddedStore | undefined {
     return this.#parts.machine.store;
+  }
+
+  /** True if this member refuses its clients' writes for lack of memory. It still applies the log. */
+  get isFull(): boolean {
+    return !this.#proposals.hasFreeMemory(minFreeBytes(this.#parts.settings.get("maxMemoryBytes")));
   }
 
   get staleMs(): number | undefined {
@@ -321,6 +328,9 @@ export class StrictKeyspace implements Keyspace {
       );
     }
     const queued = fullName === "exec" ? session.transaction : undefined;
+    if (this.#parts.disk?.isLost && (queued?.writes ?? row.write)) {
+      throw new CommandError(DIRECTORY_LOST);
+    }
     if (
       (queued ?? row).denyOom &&
       !this.#proposals.hasFreeMemory(queued?.bytes ?? args.totalBytes)

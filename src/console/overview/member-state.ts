@@ -15,6 +15,8 @@ export function stateOf(member: MemberDescription): ShownState {
   if (isSilent(member))
     return { text: "not responding", tone: health === "dead" ? "bad" : "warning" };
   if (refuses !== undefined) return { text: "backend error", tone: "bad" };
+  if (member.diskFailed) return { text: "disk error", tone: "bad" };
+  if (member.outOfMemory) return { text: "out of memory", tone: "bad" };
   if (state !== "up") return { text: state.replace("-", " "), tone: "warning" };
   if (member.slow) return { text: "slow", tone: "warning" };
   return life === null || life === "active"

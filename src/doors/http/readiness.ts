@@ -1,5 +1,6 @@
 /** Implements /readyz, which reports whether the node can serve clients and, if not, why. */
 
+import { isDiskOutdone } from "../../ring/report/tolerance.ts";
 import type { TroubledServer } from "../../ring/report/view.ts";
 import { USERS_PENDING } from "../../server/access.ts";
 import type { StatsSource } from "./page.ts";
@@ -85,6 +86,11 @@ function whyRingIsNotReady(source: StatsSource): string | undefined {
   }
   const levels = [settings.get("readConsistency"), settings.get("writeConsistency")];
   const hasRingDatabases = settings.get("strictDatabases") !== "all";
+  if (ring?.writeRefusal !== undefined && isDiskOutdone(ring, ring.members())) {
+    // A member that has left the strict databases also needs a restart, which that reason says.
+    const reasons = [`disk: ${ring.writeRefusal}`, whyRaftIsNotReady(source)];
+    return reasons.filter(Boolean).join("; ");
+  }
   if (hasRingDatabases && ring?.isCutOff === true && levels.some((level) => level !== "dc_one")) {
     return "cut off: the node cannot reach a quorum for any range, so requests at its consistency levels fail";
   }

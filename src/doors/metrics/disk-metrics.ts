@@ -1,20 +1,21 @@
 // Metrics of a node that persists its data to disk.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
+import { hasDiskFailure } from "../../server/storage-faults.ts";
 import type { PersistedTable } from "../../store/disk/persisted-table.ts";
-import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
 export function addDiskMetrics(
   metrics: MetricRegistry,
   persisted: PersistedTable,
-  store: EmbeddedStore,
+  dispatcher: Dispatcher,
 ): void {
   const { counters } = persisted;
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
-    help: "Is 1 if the node refuses writes because the disk is not writable.",
-    read: () => (store.refusal === undefined ? 0 : 1),
+    help: "Is 1 if the node refuses writes because the disk is not writable, or the data directory is gone.",
+    read: () => Number(hasDiskFailure(dispatcher)),
   });
   metrics.add({
     name: "ringlet_disk_kept_bytes",

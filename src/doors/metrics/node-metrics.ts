@@ -6,6 +6,7 @@ import type { MetricRegistry } from "../../base/metrics.ts";
 import { TICKET_OUTCOMES } from "../../server/access.ts";
 import { searchCounter } from "../../server/commands/info/search.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
+import { isOutOfMemory } from "../../server/storage-faults.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { RespDoor } from "../resp/door.ts";
 import { addCommandMetrics } from "./command-metrics.ts";
@@ -191,6 +192,12 @@ export function addNodeMetrics(
     unit: "bytes",
     help: "The maxmemory setting, or 0 if there is no limit.",
     read: () => store.maxMemoryBytes,
+  });
+  metrics.add({
+    name: "ringlet_memory_full",
+    type: "gauge",
+    help: "Is 1 if the node is at maxmemory or its memory ceiling, and refuses writes instead of evicting keys.",
+    read: () => Number(isOutOfMemory(dispatcher)),
   });
   metrics.add({
     name: "ringlet_memory_arena_bytes",

@@ -7,6 +7,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { isEvicting, isFull } from "../../store/fullness.ts";
 import { NOT_TOLD, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { NodeState } from "../peers/node-state.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
@@ -89,6 +90,10 @@ export class CatchingUp {
   #refused: bigint | undefined;
   #refusedCount = 0;
   #refusedRetryAt = 0;
+  /** A stamp before the writes that this node could not store, until it has copied them. */
+  #unstoredSince: bigint | undefined;
+  /** RefusedWrites.count at the previous tick. */
+  #seenRefusals: number;
   /** The longest request timeout that has been configured since this node started, in ms. */
   #longestTimeoutMs: number;
   /** When this node started, in ms of Runtime.monotonic(). */
@@ -169,6 +174,9 @@ export class CatchingUp {
     });
     // The previous process may have refused writes. A cache would have to copy all of its keys.
     if (hintsSince !== undefined && !settings.get("cache")) this.refusals.note();
+    this.#seenRefusals = this.refusals.count;
+    settings.onChange("maxMemoryBytes", () => this.#copies.resume());
+    store.onRefusal(() => this.#copies.resume());
     ring.onRequest(REQUEST_KIND.missed, ({ link, body }) => this.#missed(link, body));
     settings.onChange("requestTimeoutMs", (timeoutMs) => {
       this.#longestTimeoutMs = Math.max(this.#longestTimeoutMs, timeoutMs);
@@ -198,6 +206,17 @@ export class CatchingUp {
   /** True if a copy is in progress or waiting to start. */
   get isBusy(): boolean {
     return this.#catchUp.busy;
+  }
+
+  /** True if this node may lack writes that its memory or its disk could not store. */
+  get lacksUnstored(): boolean {
+    return this.#unstoredSince !== undefined;
+  }
+
+  /** True if this node has no memory for new writes, or for those that it lacks. */
+  get isOutOfMemory(): boolean {
+    const isStuck = this.#copies.hasOverflowed && (this.lacksUnstored || this.isBusy);
+    return isStuck || isFull(this.#parts.store);
   }
 
   /** True if the copy of a refused write may still be due or in progress. */
@@ -256,6 +275,7 @@ export class CatchingUp {
       oldestOf(
         this.stampBefore(0),
         this.#catchUp.lacksSince,
+        this.#unstoredSince,
         unapplied && this.#before(unapplied),
       )!,
     );
@@ -354,7 +374,9 @@ export class CatchingUp {
     this.#catchUp.forgetDeparted((link) => topology.memberAt(link) !== undefined);
     if (this.#missedFrom.size > 0 && !this.#defersCopies && !this.isBusy) this.#missedFrom.clear();
     const { isOn } = this.comparisons;
-    this.turns.update(isOn && this.#catchUp.wantsTurn, isOn && this.#hasBacklog);
+    const { isPaused } = this.#copies;
+    this.turns.update(isOn && !isPaused && this.#catchUp.wantsTurn, isOn && this.#hasBacklog);
+    if (isPaused) return;
     this.#copies.begin();
     const copy = this.#catchUp.beginComparison();
     if (copy !== undefined) void this.#compare(copy);
@@ -501,17 +523,38 @@ export class CatchingUp {
     this.refusals.note();
   }
 
-  /** Copies refused writes again periodically, until the wrong clock has been corrected. */
+  /** Copies refused writes again periodically, until the clock is right and they can be stored. */
   considerRefused(): void {
     const { store, runtime } = this.#parts;
     const count = store.kernel.ringCounter(RING_COUNTER.refusedAhead);
     if (count !== this.#refusedCount) this.noteRefusedStamp(store.newestStamp);
     this.#refusedCount = count;
+    this.#considerUnstored();
     const now = runtime.monotonic();
     if (this.#refused === undefined || now < this.#refusedRetryAt) return;
     this.#refusedRetryAt = now + REFUSED_RETRY_MS;
     this.#catchUp.mayLack(this.#before(this.#refused));
     this.#refused = undefined;
+  }
+
+  /**
+   * Copies the writes that this node could not store, as soon as it can. CatchUp does not run these
+   * copies, because membership changes wait for it, and they are the remedy for a full member.
+   */
+  #considerUnstored(): void {
+    const { ring, store, peers, pages } = this.#parts;
+    const { count } = this.refusals;
+    // Refused stamps and backends have their own copies, and a cache may drop any key.
+    const isNew = count !== this.#seenRefusals && this.#refused === undefined && !pages;
+    this.#seenRefusals = count;
+    if (isNew && (store.refusal !== undefined || !isEvicting(store))) {
+      const received = peers.open.map(({ state }) => state && this.#upTo(state));
+      this.#unstoredSince ??= oldestOf(this.stampBefore(0), ...received);
+    }
+    if (!this.lacksUnstored || store.refusal !== undefined || isFull(store)) return;
+    const { partners } = this.#catchUp;
+    if (partners.length > 0 && !partners.some((one) => ring.isReadable(one))) return;
+    if (!this.refusals.mayLack(ring.topology.self.index)) this.#unstoredSince = undefined;
   }
 
   /** Handles a peer's notice that it could not send this node the writes in a range of stamps. */

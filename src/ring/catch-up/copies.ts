@@ -12,6 +12,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { decodeWrite, FRAME } from "../../link/frame.ts";
+import { OutOfMemory } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { Applied } from "../../store/replication/apply.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -47,7 +48,7 @@ export interface RecordPages {
 
 export interface CopiesParts {
   readonly ring: RingPort;
-  readonly runtime: Pick<Runtime, "after">;
+  readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly peers: Peers;
   readonly windowOf: WindowOf;
   readonly pages: RecordPages;
@@ -67,6 +68,12 @@ export interface CopiesParts {
 const BYTES_PER_SECOND = 1024 ** 3;
 /** The send queue above which large records wait. It is half of the smallest `maxLinkQueueBytes`. */
 const QUEUE_BYTES = 512 * 1024;
+/**
+ * A copy that could not be stored starts again from its first page. The pause before that doubles
+ * between these limits, in ms.
+ */
+const MIN_PAUSE_MS = 500;
+const MAX_PAUSE_MS = 8000;
 
 export class Copies {
   readonly #parts: CopiesParts;
@@ -74,6 +81,10 @@ export class Copies {
   /** The number of records applied, and of pages served. */
   records = 0;
   pagesServed = 0;
+  /** True if a copy did not fit into memory, and none has completed since. */
+  hasOverflowed = false;
+  #pauseMs = MIN_PAUSE_MS;
+  #pausedUntil = 0;
 
   constructor(parts: CopiesParts) {
     this.#parts = parts;
@@ -85,9 +96,28 @@ export class Copies {
     parts.ring.onRequest(REQUEST_KIND.copy, ({ link, body }) => streams.answer(link, body));
   }
 
+  /** True while no copy should start, because this node could not store the last one. */
+  get isPaused(): boolean {
+    return this.#parts.runtime.monotonic() < this.#pausedUntil;
+  }
+
+  /** Forgets that copies could not be stored. */
+  resume(): void {
+    this.hasOverflowed = false;
+    this.#pauseMs = MIN_PAUSE_MS;
+    this.#pausedUntil = 0;
+  }
+
+  #pause({ code }: OutOfMemory): void {
+    this.hasOverflowed = code === "OOM";
+    if (this.isPaused) return;
+    this.#pausedUntil = this.#parts.runtime.monotonic() + this.#pauseMs;
+    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+  }
+
   /** Starts the copies that are due. */
   begin(): void {
-    if (this.#stopped) return;
+    if (this.#stopped || this.isPaused) return;
     for (const copy of this.#parts.catchUp.begin()) this.#run(copy);
   }
 
@@ -127,6 +157,16 @@ export class Copies {
 
   /** Applies all pages from the request `first` on. For `brought`, see CopiesParts. */
   async fetch(from: Member, first: Uint8Array, brought?: CopiesParts["brought"]): Promise<void> {
+    try {
+      await this.#fetch(from, first, brought);
+      this.resume();
+    } catch (error) {
+      if (error instanceof OutOfMemory) this.#pause(error);
+      throw error;
+    }
+  }
+
+  async #fetch(from: Member, first: Uint8Array, brought?: CopiesParts["brought"]): Promise<void> {
     const { ring, peers, pages, timeoutMs, windowOf } = this.#parts;
     const session = peers.of(from.index)?.session;
     const isLocal = from.datacenter === ring.topology.self.datacenter;

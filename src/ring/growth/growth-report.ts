@@ -87,7 +87,8 @@ export function capacityText({ capacity, strict }: GrowthReport): string {
 const EVERY_RACK = "because every rack holds all keys";
 
 function nextStepText({ bytes, smallestRacks: racks, grownBytes }: Capacity): string {
-  if (grownBytes <= bytes * SAME_CAPACITY) return "Raise the lowest --maxmemory to add capacity.";
+  if (grownBytes <= bytes * SAME_CAPACITY)
+    return "Raise the lowest --maxmemory or --memory-ceiling to add capacity.";
   const where = racks.length === 1 ? `the rack ${racks[0]}` : `each of the racks ${listed(racks)}`;
   return `With one more member in ${where}, the capacity is ${bytesText(grownBytes)}.`;
 }

@@ -4,6 +4,7 @@
  * response is a MemberGrowth in JSON.
  */
 import { formatHostPort } from "../../base/host-port.ts";
+import { dataLimitBytes } from "../../store/fullness.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
 import type { TopologyDocument } from "../membership/document.ts";
@@ -127,14 +128,14 @@ export class GrowthSurvey {
 
   #own(): MemberGrowth {
     const { counters, countedMs, isRefusing } = this.#crossTag;
-    const { maxMemoryBytes, sharedLimitBytes = MAX_MEMBER_BYTES } = this.#parts.store;
+    const { settings, store } = this.#parts;
     const counts = [...counters].map(([name, { sinceReset }]) => [name, sinceReset] as const);
     return {
       commands: Object.fromEntries(counts.filter(([, count]) => count > 0)),
       refusedScripts: this.refusedScripts.counts,
       countedMs,
       isRefusing,
-      limitBytes: Math.min(limitWith(maxMemoryBytes), sharedLimitBytes),
+      limitBytes: dataLimitBytes(settings, store.sharedLimitBytes),
     };
   }
 }

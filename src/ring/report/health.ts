@@ -5,7 +5,7 @@ import { percent } from "../../base/quantity-texts.ts";
 import type { DescribedBackup, DescribedGroup } from "../../group/status/described-group.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
-import { isInTransit } from "./quorums.ts";
+import { isInTransit, OUT_OF_MEMORY } from "./quorums.ts";
 import { type ToleranceReport, type Tolerances, unknownTolerance } from "./tolerance.ts";
 import type { MemberDescription, RingDescription } from "./view.ts";
 
@@ -134,6 +134,10 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
   if (isFull && info.get("maxmemory_policy") === "noeviction") {
     return ["Degraded", `${node} is at its ${setting} limit, and rejects writes that do not fit`];
   }
+  if (info.get("kernel_memory_full") === "1") {
+    const limits = `${setting} or the memory ceiling`;
+    return ["Degraded", `${node} is out of memory (${limits}), and rejects writes that do not fit`];
+  }
   return info.get("rdb_last_bgsave_status") === "err"
     ? ["Degraded", `${node} ${SAVE_FAILED}`]
     : (ofBucket ?? ["Healthy", `${node} is ${up}`]);
@@ -203,7 +207,9 @@ function degraded(ring: RingDescription): Health | undefined {
   const refusing = members.filter(({ refuses }) => refuses !== undefined).length;
   const lags = largeLags(ring);
   const absent = absences(ring);
-  const failures = toleranceIn(ring).faults.filter(({ kind }) => kind === "failed");
+  const failures = toleranceIn(ring).faults.filter(
+    ({ kind, text }) => kind === "failed" && text !== OUT_OF_MEMORY.text,
+  );
   const unsaved = members.find(({ saveFailed }) => saveFailed);
   const others = [
     ...(absent.length > 0 || lags.some(({ state }) => state !== "catching-up")
@@ -212,6 +218,7 @@ function degraded(ring: RingDescription): Health | undefined {
     ...(refusing > 0
       ? [`${share(refusing, members.length, "backend")} refusing commands`]
       : failures.map(({ member, text }) => `${member} ${text}`)),
+    memoryClause(ring),
     ring.autopilot?.conflict !== undefined && "discovery has found a second cluster",
     unsaved !== undefined && `${clientAddressOf(ring, unsaved.address)} ${SAVE_FAILED}`,
     ...certificateProblems(ring),
@@ -230,6 +237,15 @@ function degraded(ring: RingDescription): Health | undefined {
   ].filter(Boolean);
   const but = remaining.length === 0 ? "" : `, but ${remaining.join(" and ")}`;
   return ["Degraded", `${listed(absent)}${but}`];
+}
+
+function memoryClause(ring: RingDescription): string | undefined {
+  const full = ring.members
+    .filter(({ outOfMemory, state }) => outOfMemory && state !== "down")
+    .map(({ address }) => clientAddressOf(ring, address));
+  if (full.length === 0) return undefined;
+  const who = `${full.join(", ")} ${full.length === 1 ? "is" : "are"}`;
+  return `${who} out of memory (delete keys, or raise maxmemory or the memory ceiling)`;
 }
 
 function handingOver({ autopilot, change }: RingDescription): Health | undefined {

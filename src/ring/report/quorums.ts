@@ -18,6 +18,8 @@ export interface Quorum {
   readonly participants: readonly Participant[];
   /** The number of participants without which requests fail. */
   readonly needed: number;
+  /** The datacenter of a replica set. Omitted for voters. */
+  readonly datacenter?: string;
   /** Omitted if the quorum stores no data of clients. */
   readonly data?: {
     /** The members with a copy, in all datacenters. */
@@ -48,6 +50,7 @@ export const responds = (fault: Fault | undefined): boolean =>
 
 const failed = (text: string): Fault => ({ kind: "failed", text });
 const absent = (text: string): Fault => ({ kind: "absent", text });
+export const OUT_OF_MEMORY = failed("is out of memory");
 const BEHIND: Fault = { kind: "behind", text: "is catching up" };
 const RETURNING: Fault = { kind: "returning", text: "cannot vote yet" };
 const TAKING_OVER: Fault = { kind: "behind", text: "is becoming an owner" };
@@ -90,6 +93,9 @@ export const operatorAddress = (view: MemberKnowledge & Pick<SeenMember, "member
   publishedAddresses(view.member.address.host, view).clientAddress ??
   formatHostPort(view.member.address);
 
+export const machineOf = ({ machine, member }: SeenMember): string =>
+  machine ?? member.address.host.toLowerCase();
+
 export const isReachable = ({ state, finding }: SeenMember): boolean =>
   state !== "down" && finding?.health !== "suspect" && finding?.health !== "dead";
 
@@ -114,7 +120,7 @@ function participant(view: SeenMember, fault?: Fault): Participant {
   const own = faultOf(view);
   return {
     name: operatorAddress(view),
-    machine: view.machine ?? view.member.address.host.toLowerCase(),
+    machine: machineOf(view),
     fault: responds(own) ? (handoverFault(view, fault) ?? own) : own,
   };
 }
@@ -143,7 +149,8 @@ function rangeQuorums(ring: QuorumSource, views: Views, self: SeenMember): Quoru
   for (const [index, view] of views) {
     const isOwed = view.member.datacenter === self.member.datacenter && Boolean(view.hints?.hints);
     const isBehind = view.state !== "up" || view.condition?.isCatchingUp || isOwed;
-    replicas.set(index, participant(view, isBehind ? BEHIND : undefined));
+    const lag = isBehind ? BEHIND : undefined;
+    replicas.set(index, participant(view, view.condition?.isRingFull ? OUT_OF_MEMORY : lag));
   }
   const replicaOf = ({ index }: Member) => replicas.get(index)!;
   return sets.flatMap(({ local, remote, beside = [] }) =>
@@ -169,6 +176,7 @@ function rangeQuorums(ring: QuorumSource, views: Views, self: SeenMember): Quoru
       const copies = owners.length === 1 ? "only one copy" : `${owners.length} copies`;
       return {
         text: `each key has ${copies}${where}${next.length > 0 ? ` and ${next.length} more while it moves` : ""}`,
+        datacenter,
         participants: [...owners, ...next].map(replicaOf),
         needed: Math.max(...reads, ...writes),
         data: {

@@ -1,9 +1,11 @@
 /** Computes how many more members and machines can fail, and what limits that. */
 
+import { majority } from "../quorum/levels.ts";
 import {
   type Fault,
   isInTransit,
   isReachable,
+  machineOf,
   operatorAddress,
   type Participant,
   type Quorum,
@@ -45,7 +47,7 @@ interface Margin {
 
 export function tolerancesOf(ring: QuorumSource, views: readonly SeenMember[]): ToleranceReport {
   const machines = ring.autopilot?.machines;
-  const members = views.map((view) => ({ ...view, machine: machines?.[view.member.index] }));
+  const members = withMachines(ring, views);
   const silent = members.filter((view) => {
     const hasReported = view.condition && (machines === undefined || view.machine !== undefined);
     return isReachable(view) && !isInTransit(view) && !hasReported;
@@ -64,6 +66,31 @@ export function tolerancesOf(ring: QuorumSource, views: readonly SeenMember[]): 
     data: lowest(quorums.flatMap((quorum) => dataMargin(quorum) ?? [])),
   };
 }
+
+/**
+ * Returns true if this member's disk has failed, and members on other machines form a quorum that can
+ * store every key. Only then should clients go elsewhere: with --members, the whole machine follows.
+ */
+export function isDiskOutdone(ring: QuorumSource, views: readonly SeenMember[]): boolean {
+  const members = withMachines(ring, views);
+  const { index, datacenter } = ring.placement.topology.self;
+  const self = members.find(({ member }) => member.index === index)!;
+  if (self.condition?.hasDiskFailure !== true) return false;
+  const storesElsewhere = ({ machine, fault }: Participant) =>
+    machine !== machineOf(self) && responds(fault);
+  return quorumsOf(ring, members)
+    .filter((quorum) =>
+      self.condition!.levels.length > 0 ? quorum.datacenter === datacenter : quorum.data,
+    )
+    .every(
+      ({ participants, needed }) =>
+        participants.filter(storesElsewhere).length >=
+        Math.max(needed, majority(participants.length)),
+    );
+}
+
+const withMachines = ({ autopilot }: QuorumSource, views: readonly SeenMember[]): SeenMember[] =>
+  views.map((view) => ({ ...view, machine: autopilot?.machines?.[view.member.index] }));
 
 export function unknownTolerance(limitedBy: string): ToleranceReport {
   const unknown = { members: null, machines: null, limitedBy };

@@ -301,6 +301,10 @@ export interface MemberDescription {
   readonly handover?: Handover | undefined;
   /** True if the member could not write its RDB file. Omitted otherwise. */
   readonly saveFailed?: boolean;
+  /** True if the member refuses writes for lack of memory. Omitted otherwise. */
+  readonly outOfMemory?: boolean;
+  /** True if the member cannot write to its data directory. Omitted otherwise. */
+  readonly diskFailed?: boolean;
   /** Describes a TLS certificate of the member that is not valid. Omitted if there is none. */
   readonly certificateProblem?: string;
   readonly epoch: string | null;
@@ -404,6 +408,8 @@ export function describeRing(view: RingView): RingDescription {
         ...(handover && { handover }),
         ...(condition?.hasSaveFailure && { saveFailed: true }),
         ...(condition?.certificateProblem && { certificateProblem: condition.certificateProblem }),
+        ...(condition?.isOutOfMemory && { outOfMemory: true }),
+        ...(condition?.hasDiskFailure && { diskFailed: true }),
         epoch: epoch ?? null,
         life: life ?? null,
         health: finding?.health ?? null,

@@ -303,6 +303,19 @@ export class StrictStore implements MemberStore {
     await this.#log!.sync();
   }
 
+  /** Like sync(), but resolves to false if it fails, or if a restart would not find the log. */
+  confirmSync(): Promise<boolean> {
+    return this.sync().then(
+      () => this.#parts.disk.checkLost?.() !== true,
+      () => false,
+    );
+  }
+
+  /** See Disk.isLost. */
+  get isLost(): boolean {
+    return this.#parts.disk.isLost === true;
+  }
+
   /** Must be called several times per second. Rejects with RingletError DISK_FAILED. */
   async tick(): Promise<void> {
     const { runtime, fsync } = this.#parts;

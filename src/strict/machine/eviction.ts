@@ -6,6 +6,7 @@
 import type { Settings } from "../../base/settings/settings.ts";
 import { encodeRequest } from "../../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { mayEvict } from "../../store/fullness.ts";
 import { type MaxMemoryPolicy, POLICIES, RECORD } from "../../store/kernel/kernel.ts";
 import { flagsOf } from "../../store/records.ts";
 import type { Proposal } from "../log/entry.ts";
@@ -35,13 +36,6 @@ const EVICTION: Omit<Proposal, "database" | "bytes"> = {
   isTransaction: false,
   isEviction: true,
 };
-
-/** Returns true if the table has keys that the policy can evict. */
-export function mayEvict({ databases }: EmbeddedStore, policy: MaxMemoryPolicy): boolean {
-  if (policy === "noeviction") return false;
-  const isVolatile = policy.startsWith("volatile");
-  return databases.some((database) => (isVolatile ? database.volatileSize : database.size) !== 0);
-}
 
 /**
  * Returns the bytes used by the data. Flushed data counts until it is freed, so this frees it first

@@ -40,7 +40,13 @@ export interface RepairCounts {
 const INFO_FIELDS: ReadonlySet<string> = new Set([
   ...["ringlet_version", "uptime_in_seconds", "used_memory", "maxmemory", "maxmemory_policy"],
   ...["aof_enabled", "aof_last_write_status", "backend_enabled", "server_address", "server_error"],
-  ...["bucket_role", "bucket_health", "bucket_problem", "certificate_problem"],
+  ...[
+    "bucket_role",
+    "bucket_health",
+    "bucket_problem",
+    "kernel_memory_full",
+    "certificate_problem",
+  ],
 ]);
 
 export async function overviewOf(served: ServedNode, source: StatsSource): Promise<Overview> {

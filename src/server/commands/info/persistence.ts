@@ -4,6 +4,7 @@
 import { uptimeMs } from "../../../base/application-time.ts";
 import { isLoading } from "../../../ring/commands/requests/elsewhere.ts";
 import type { CommandHost } from "../../session-command.ts";
+import { hasDiskFailure } from "../../storage-faults.ts";
 import { type Line, type Section, zeros } from "./section.ts";
 
 export const persistence: Section = {
@@ -85,7 +86,8 @@ export function lastSaveSeconds(host: CommandHost): number {
   return seconds(state.rdbFile?.status.savedAt ?? savedAt);
 }
 
-function fileLines({ store, persisted, statistics, runtime }: CommandHost): readonly Line[] {
+function fileLines(host: CommandHost): readonly Line[] {
+  const { persisted, statistics, runtime } = host;
   const { activity } = statistics;
   const counters = persisted?.counters;
   const startedAt = counters?.rewriteStartedAt;
@@ -98,7 +100,7 @@ function fileLines({ store, persisted, statistics, runtime }: CommandHost): read
     ["aof_last_bgrewrite_status", counters?.tableIsWell === false ? "err" : "ok"],
     ["aof_rewrites", activity.sinceReset("rewrites")],
     ["aof_rewrites_consecutive_failures", counters?.failedRewrites ?? 0],
-    ["aof_last_write_status", store.refusal === undefined ? "ok" : "err"],
+    ["aof_last_write_status", hasDiskFailure(host) ? "err" : "ok"],
     ...zeros("aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"),
   ];
   if (persisted === undefined) return lines;

@@ -1,12 +1,14 @@
 // INFO ringlet: fields that Redis does not have, namely kernel and host command counts and kernel
 // memory.
 
+import { isOutOfMemory } from "../../storage-faults.ts";
 import type { Section } from "./section.ts";
 
 export const ringlet: Section = {
   title: "Ringlet",
   byDefault: true,
-  lines({ store, statistics, settings }) {
+  lines(host) {
+    const { store, statistics, settings } = host;
     const byKernel = statistics.kernelCommandsSinceReset;
     const byHost = statistics.hostCommands.sinceReset;
     const held = store.kernel.heldBytes();
@@ -16,6 +18,7 @@ export const ringlet: Section = {
       ["host_commands_percent", ((byHost * 100) / Math.max(1, byKernel + byHost)).toFixed(2)],
       ["kernel_memory_bytes", store.kernel.memory.buffer.byteLength],
       ["kernel_memory_ceiling_bytes", settings.get("ceilingBytes")],
+      ["kernel_memory_full", Number(isOutOfMemory(host))],
       ["kernel_held_bytes", held],
       ["kernel_live_bytes", store.counter("liveBytes")],
       ["arena_segments", store.counter("segments")],

@@ -1,0 +1,46 @@
+// How much data a store can hold, and when it counts as full.
+
+import type { Settings } from "../base/settings/settings.ts";
+import type { EmbeddedStore } from "./embedded-store.ts";
+import type { MaxMemoryPolicy } from "./kernel/kernel.ts";
+
+/** A store refuses the write that would exceed its limit, so a full store has some memory left. */
+const MIN_FREE_BYTES = 128 * 1024;
+/** The part of the ceiling that holds a member's buffers and tables instead of data. */
+const OVERHEAD_BYTES = 12 * 1024 * 1024;
+/** The largest reserve for persistence (assembly/kernel/memory/pages.ts). */
+const MAX_RESERVE_BYTES = 256 * 1024 * 1024;
+
+/** Returns the size of the write that must fit, or else the store counts as full. */
+export const minFreeBytes = (maxMemoryBytes: number): number =>
+  Math.min(MIN_FREE_BYTES, Math.ceil(maxMemoryBytes / 32) || MIN_FREE_BYTES);
+
+/** Returns true if the table has keys that the policy can evict. */
+export function mayEvict({ databases }: EmbeddedStore, policy: MaxMemoryPolicy): boolean {
+  if (policy === "noeviction") return false;
+  const isVolatile = policy.startsWith("volatile");
+  return databases.some((database) => (isVolatile ? database.volatileSize : database.size) !== 0);
+}
+
+/** Returns true if the store evicts keys at its limit, instead of refusing writes. */
+export const isEvicting = (store: EmbeddedStore): boolean =>
+  store.maxMemoryPolicy.startsWith("allkeys") || mayEvict(store, store.maxMemoryPolicy);
+
+/** Returns true if the store is at `maxmemory` or its ceiling, and cannot evict. May move records. */
+export function isFull(store: EmbeddedStore): boolean {
+  // While the disk fails, makeRoom() refuses every size.
+  if (store.refusal !== undefined || isEvicting(store)) return false;
+  return !store.makeRoom(minFreeBytes(store.maxMemoryBytes));
+}
+
+/**
+ * Estimates the size of the data at which a ring member is full. Only a Durable Object has
+ * `sharedLimitBytes`, and it persists its data without a directory.
+ */
+export function dataLimitBytes(settings: Settings, sharedLimitBytes?: number): number {
+  const ceiling = Math.min(settings.get("ceilingBytes"), sharedLimitBytes ?? Infinity);
+  const isPersisted = settings.get("dataFolder") !== "" || sharedLimitBytes !== undefined;
+  const reserve = isPersisted ? Math.min(ceiling / 8, MAX_RESERVE_BYTES) : 0;
+  const usable = Math.max(MIN_FREE_BYTES, Math.floor(ceiling - reserve - OVERHEAD_BYTES));
+  return Math.min(settings.get("maxMemoryBytes") || usable, usable);
+}

@@ -1,0 +1,118 @@
+// The health of simulated rings in which members cannot store, compared with the keys that they have.
+import { expect, it } from "vitest";
+import type { StatsSource } from "../../../src/doors/http/page.ts";
+import { whyNotReady } from "../../../src/doors/http/readiness.ts";
+import type { SimNode } from "../../../src/sim/cluster.ts";
+import { QUORUM, SIX, SimulatedRing, THREE, TWO_DATACENTERS } from "./simulated-ring.ts";
+
+const healthAt = ({ served }: SimNode) => served!.clusterHealth!();
+const keysAt = ({ served }: SimNode) => served!.node.store.databases[0]!.size;
+const limit = ({ served }: SimNode, bytes: number) =>
+  served!.node.settings.set("maxMemoryBytes", bytes);
+
+function reasonAt({ served }: SimNode) {
+  const { ring, node, dispatcher } = served!;
+  const source = {
+    ring,
+    settings: node.settings,
+    state: dispatcher.state,
+    isDraining: () => false,
+  };
+  return whyNotReady(source as StatsSource);
+}
+
+/** Periodic repair is off, so that only the catch-up can bring the refused writes. */
+async function start(shape = THREE, settings = {}) {
+  const all = { ...QUORUM, repairIntervalMs: 0, diskReserveBytes: 65_536, ...settings };
+  const ring = await SimulatedRing.start(shape, all, { disks: true });
+  await ring.settle(3000);
+  const [first, last] = [ring.nodes[0]!, ring.nodes.at(-1)!];
+  const client = await ring.connect(first);
+  async function fill(count = 60, bytes = 20_000) {
+    for (let key = 0; key < count; key++) await client.run(`SET ${key} ${"x".repeat(bytes)}`);
+    await ring.settle(3000);
+  }
+  const twin = ring.nodes[shape === SIX ? 1 : 0]!;
+  async function expectKeysOnceHealthy() {
+    await ring.until(() => last.served !== undefined && healthAt(last).status === "healthy");
+    expect(keysAt(last)).toBe(keysAt(twin));
+    await ring.until(() => healthAt(first).status === "healthy");
+  }
+  return { ring, first, last, twin, client, fill, expectKeysOnceHealthy };
+}
+
+it.each([
+  ["three members", THREE, {}, 60, 20_000],
+  ["DC_ONE", THREE, { readConsistency: "dc_one", writeConsistency: "dc_one" }, 60, 20_000],
+  ["six members", SIX, {}, 60, 20_000],
+  ["two datacenters", TWO_DATACENTERS, {}, 60, 20_000],
+  ["values that exceed the free memory", THREE, {}, 4, 200_000],
+])(
+  "counts a full member only when it has all keys: %s",
+  async (_, shape, settings, count, bytes) => {
+    const { ring, last, twin, fill, expectKeysOnceHealthy } = await start(shape, settings);
+    limit(last, 350_000);
+    await fill(count, bytes);
+    expect(keysAt(last)).toBeLessThan(keysAt(twin));
+    for (const node of ring.nodes) {
+      const { summary, availability } = healthAt(node);
+      expect(summary).toMatch(new RegExp(`^Degraded: ${last.host}:\\d+ is out of memory`));
+      expect(availability.members).toBe("readConsistency" in settings ? 1 : 0);
+      expect(await reasonAt(node)).toBeUndefined();
+    }
+    const warnings = ring.cluster.log.filter(({ message }) => message.includes("out of memory"));
+    expect(warnings).toMatchObject([{ level: "warn" }]);
+    limit(last, 0);
+    expect(healthAt(last).status).toBe("catching-up");
+    await expectKeysOnceHealthy();
+  },
+);
+
+it("copies the refused writes after a restart with more memory", async () => {
+  const { ring, last, client, fill, expectKeysOnceHealthy } = await start();
+  limit(last, 350_000);
+  await fill();
+  await ring.settle(30_000);
+  await client.run("DEL other", "SET recent 1");
+  await ring.settle(3000);
+  last.crash("process");
+  last.start();
+  await expectKeysOnceHealthy();
+});
+
+it("pauses between copies that do not fit", async () => {
+  const { ring, first, last, fill, expectKeysOnceHealthy } = await start();
+  limit(last, 350_000);
+  await fill();
+  last.served!.node.ring!.missedWrites.lose("a test");
+  await ring.settle(10_000);
+  const before = first.served!.ring!.servedPages;
+  await ring.settle(10_000);
+  expect(first.served!.ring!.servedPages - before).toBeLessThan(20);
+  limit(last, 0);
+  await expectKeysOnceHealthy();
+});
+
+it.each([
+  ["allkeys-lru", "healthy"],
+  ["volatile-lru", "degraded"],
+])("judges a full cache with %s, whose keys do not expire", async (maxMemoryPolicy, status) => {
+  const { first, last, fill } = await start(THREE, { cache: true, maxMemoryPolicy });
+  limit(last, 350_000);
+  await fill();
+  expect(keysAt(last)).toBeLessThan(20);
+  expect(healthAt(first).status).toBe(status);
+});
+
+it("is not ready with a full disk only while the others can store", async () => {
+  const { ring, first, last, fill, expectKeysOnceHealthy } = await start();
+  last.disk!.maxBytes = last.disk!.usedBytes;
+  await fill(10);
+  expect(keysAt(last)).toBeLessThan(10);
+  expect(await reasonAt(last)).toMatch(/^disk: MISCONF/);
+  first.disk!.maxBytes = first.disk!.usedBytes;
+  await fill(2);
+  expect([await reasonAt(first), await reasonAt(last)]).toEqual([undefined, undefined]);
+  for (const { disk } of ring.nodes) disk!.maxBytes = Number.POSITIVE_INFINITY;
+  await expectKeysOnceHealthy();
+});
