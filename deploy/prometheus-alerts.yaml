@@ -222,6 +222,13 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.member }} is falling behind the leader."
+      - alert: RingletStrictTimeWrong
+        expr: abs(ringlet_strict_time_offset_seconds) >= 10
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The time of the strict databases at {{ $labels.instance }} differs from the system clock, so keys expire at the wrong time. Check that the clock is right, then run CONFIG SET strict-clock step."
       - alert: RingletDataDiverged
         expr: increase(ringlet_strict_differences_total[1h]) > 0
         labels:

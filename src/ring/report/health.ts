@@ -6,6 +6,7 @@ import type { DescribedBackup, DescribedGroup } from "../../group/status/describ
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
 import { isInTransit, OUT_OF_MEMORY } from "./quorums.ts";
+import { standaloneTimeProblem, timeProblems } from "./strict-time.ts";
 import { type ToleranceReport, type Tolerances, unknownTolerance } from "./tolerance.ts";
 import type { MemberDescription, RingDescription } from "./view.ts";
 
@@ -138,6 +139,8 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
     const limits = `${setting} or the memory ceiling`;
     return ["Degraded", `${node} is out of memory (${limits}), and rejects writes that do not fit`];
   }
+  const timeProblem = standaloneTimeProblem(info);
+  if (timeProblem !== undefined && verdict !== "Unavailable") return ["Degraded", timeProblem];
   return info.get("rdb_last_bgsave_status") === "err"
     ? ["Degraded", `${node} ${SAVE_FAILED}`]
     : (ofBucket ?? ["Healthy", `${node} is ${up}`]);
@@ -222,6 +225,7 @@ function degraded(ring: RingDescription): Health | undefined {
     ring.autopilot?.conflict !== undefined && "discovery has found a second cluster",
     unsaved !== undefined && `${clientAddressOf(ring, unsaved.address)} ${SAVE_FAILED}`,
     ...certificateProblems(ring),
+    ...timeProblems(ring),
     writeRefusal !== "" && `this ${nounOf(ring)} is not accepting writes`,
     servingState !== "normal" && "an operator has restricted this member to writes",
     ...backupProblems(ring, "Degraded"),

@@ -1,5 +1,5 @@
 // INFO cluster: whether the node presents itself as a Redis Cluster node (--cluster-enabled),
-// and its strict shard.
+// its strict shard, and the offset of the strict databases from the clock.
 
 import type { Section } from "./section.ts";
 
@@ -9,5 +9,6 @@ export const cluster: Section = {
   lines: ({ clustering, strict }, session) => [
     ["cluster_enabled", clustering.modeOf(session) === "cluster" ? 1 : 0],
     ...(strict?.shards?.view.facts ?? []),
+    ...(strict ? [["strict_time_offset_ms", strict.group.timeOffset?.ms ?? 0] as const] : []),
   ],
 };
