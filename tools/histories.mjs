@@ -8,10 +8,13 @@
 // with a fault at one step of the split. With --autopilot, deploys, scales and kills the instances
 // of a self-managing cluster. With --bootstrap, only lets them compete to create the cluster. --log
 // prints the logs of those instances. With --bucket, processes use a faulty object store as their
-// home or backup. Exits with code 1 if a history was not linearizable, lost data, or did not finish
-// cleanly.
+// home or backup. With --operators, an operator copies and restores disks, changes addresses, steps
+// clocks and fills members; --mode and --action (repeatable) replace the choices of the seed, and
+// --log prints the members' logs. Exits with code 1 if a history was not linearizable, lost data, or
+// did not finish cleanly. --clock-steps adds steps of all clocks to --strict and --shards.
 import { parseArgs } from "node:util";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
+import { nodeCommands } from "../dist/runtime/node/all-commands.js";
 import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
 import { loadCodec } from "../dist/runtime/node/codec.js";
 import { eventLoopTurns } from "../dist/runtime/node/turns.js";
@@ -21,6 +24,8 @@ import { runAutopilot } from "../dist/sim/autopilot/autopilot-run.js";
 import { runBootstrap } from "../dist/sim/autopilot/bootstrap-run.js";
 import { runBucket } from "../dist/sim/bucket/bucket-run.js";
 import { runOffline } from "../dist/sim/offline/offline-run.js";
+import { ACTIONS } from "../dist/sim/operators/actions.js";
+import { MODES, runOperators } from "../dist/sim/operators/operators-run.js";
 import { shardsRunner } from "../dist/sim/shards/shards-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
 import { runStrict, SHORT_MS } from "../dist/sim/strict/strict-run.js";
@@ -36,13 +41,26 @@ const { values } = parseArgs({
     autopilot: { type: "boolean", default: false },
     bootstrap: { type: "boolean", default: false },
     bucket: { type: "boolean", default: false },
+    "clock-steps": { type: "boolean", default: false },
     log: { type: "boolean", default: false },
     offline: { type: "boolean", default: false },
+    operators: { type: "boolean", default: false },
+    mode: { type: "string" },
+    action: { type: "string", multiple: true },
     shards: { type: "boolean", default: false },
     strict: { type: "boolean", default: false },
     users: { type: "boolean", default: false },
   },
 });
+
+for (const [flag, known] of Object.entries({ mode: MODES, action: Object.keys(ACTIONS) })) {
+  if ([values[flag] ?? []].flat().every((name) => values.operators && known.includes(name)))
+    continue;
+  console.error(`--${flag} needs --operators, and one of: ${known.join(", ")}`);
+  process.exit(2);
+}
+
+const stepsClocks = values["clock-steps"];
 
 /**
  * Storage variants: in memory, on disk with fsync, and on disk with fsync every second. Every
@@ -55,7 +73,13 @@ async function strictHistory(seed) {
   const number = Number(seed);
   const scripts = number % 2 === 0 ? { addScripts } : {};
   const world = { ...DISKS[number % 3], ...scripts, makeKernel: loadTypes, durationMs: SHORT_MS };
-  const report = await runStrict({ seed, ...world, isWide: true, changes: number % 5 === 0 });
+  const report = await runStrict({
+    seed,
+    ...world,
+    isWide: true,
+    stepsClocks,
+    changes: number % 5 === 0,
+  });
   return { ...report, unanswered: 0, faults: report.changes };
 }
 
@@ -95,7 +119,7 @@ async function bucketHistory(seed) {
 }
 
 const kernels = [];
-const autopilotPlatform = {
+const nodesPlatform = {
   ...platform,
   takeKernel: () => kernels.pop() ?? loadKernel(),
   releaseKernel: (kernel) => kernels.push(kernel),
@@ -103,10 +127,8 @@ const autopilotPlatform = {
 };
 async function autopilotHistory(seed) {
   const run = values.bootstrap ? runBootstrap : runAutopilot;
-  const report = await run({ seed, platform: autopilotPlatform, settle });
-  for (const { atMs, node, level, message, fields = {} } of values.log ? report.log : []) {
-    console.log(`${atMs.toFixed(0)} ${node} ${level}: ${message} ${JSON.stringify(fields)}`);
-  }
+  const report = await run({ seed, platform: nodesPlatform, settle });
+  if (values.log) printLog(report.log);
   return {
     problems: report.problems.map(({ checker, text }) => `${checker}: ${text}`),
     operations: report.writes.length,
@@ -115,7 +137,27 @@ async function autopilotHistory(seed) {
   };
 }
 
-const runShards = shardsRunner({ makeKernel: loadTypes, addScripts });
+async function operatorsHistory(seed) {
+  const parts = { platform: nodesPlatform, commands: nodeCommands, settle };
+  const report = await runOperators({ seed, ...parts, mode: values.mode, actions: values.action });
+  if (values.log) printLog(report.log);
+  else if (report.problems.length > 0)
+    printLog(report.log.filter(({ node }) => node === "operator"));
+  return {
+    problems: report.problems.map(({ checker, text }) => `${checker}: ${text}`),
+    operations: report.writes.length,
+    unanswered: report.writes.filter(({ acknowledgedMs }) => acknowledgedMs === undefined).length,
+    faults: report.sometimes.entries(),
+  };
+}
+
+function printLog(lines) {
+  for (const { atMs, node, level, message, fields = {} } of lines) {
+    console.log(`${atMs.toFixed(0)} ${node} ${level}: ${message} ${JSON.stringify(fields)}`);
+  }
+}
+
+const runShards = shardsRunner({ makeKernel: loadTypes, addScripts, stepsClocks });
 async function shardsHistory(seed) {
   const report = await runShards(seed);
   return { ...report, faults: report.situations };
@@ -124,6 +166,7 @@ async function shardsHistory(seed) {
 async function historiesOf(seed) {
   if (values.autopilot || values.bootstrap) return [await autopilotHistory(seed)];
   if (values.bucket) return [await bucketHistory(seed)];
+  if (values.operators) return [await operatorsHistory(seed)];
   if (values.shards) return [await shardsHistory(seed)];
   if (values.users) return [await usersHistory(seed)];
   if (values.offline) return [await offlineHistory(seed)];
@@ -153,9 +196,11 @@ while (runs < most && (values.ms === undefined || Date.now() - begin < Number(va
   if (problems.length === 0) continue;
   failed++;
   console.log(`failed: seed ${seed}\n${problems.join("\n")}`);
-  const modes = ["autopilot", "bootstrap", "bucket", "offline", "shards", "strict", "users"]
-    .filter((name) => values[name])
+  const modes = Object.keys(values)
+    .filter((name) => values[name] === true && name !== "keep-going")
     .map((name) => `--${name} `);
+  if (values.mode !== undefined) modes.push(`--mode ${values.mode} `);
+  for (const action of values.action ?? []) modes.push(`--action ${action} `);
   console.log(`to reproduce: npm run histories -- ${modes.join("")}--seed ${seed} --runs 1`);
   if (!values["keep-going"]) break;
 }

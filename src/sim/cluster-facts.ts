@@ -61,13 +61,16 @@ export interface ClusterFacts {
   /** Holds the ring at this format, as a member of an older release does. */
   readonly ringFormat?: number | undefined;
   /** Cluster options shared by all nodes. */
-  readonly cluster?: Pick<ClusterOptions, "hash" | "hashTag" | "distribution" | "secret">;
+  readonly cluster?: Pick<
+    ClusterOptions,
+    "hash" | "hashTag" | "distribution" | "secret" | "replicas"
+  >;
   readonly sabotage?: NodeSabotage | undefined;
   /** Creates the optional services of a node. `storage` is undefined without a disk. */
   readonly services?: (
     node: RingletNode,
     storage: OpeningParts["disk"],
-  ) => Partial<Pick<ServedNodeParts, "strict" | "tickets" | "commands">>;
+  ) => Partial<Pick<ServedNodeParts, "strict" | "tickets" | "commands" | "forwarding">>;
 }
 
 export interface LogLine {

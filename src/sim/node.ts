@@ -3,24 +3,23 @@
  * process, clock and network. It can be paused, killed and restarted. A restart loses its data
  * unless it has a disk.
  */
+import { RingletError } from "../base/errors.ts";
 import type { LogFields, Logger } from "../base/logger.ts";
 import { memberDoors } from "../doors/member-doors.ts";
 import { listenMemcached } from "../doors/memcached/listen.ts";
 import { type Listen, ServedNode } from "../doors/served-node.ts";
 import { collections } from "../node/groups.ts";
-import {
-  type ClusterParts,
-  type Membership,
-  membership,
-  type NodeConfig,
-} from "../node/membership.ts";
+import { type ClusterParts, membership } from "../node/membership.ts";
 import { RingletNode } from "../node/node.ts";
 import { persistOn } from "../node/open-disk-table.ts";
+import { meetCluster } from "../node/start/meet-cluster.ts";
+import type { PendingFounding } from "../node/start/meet-parts.ts";
 import { redisValues } from "../rdb/redis-values.ts";
 import { dynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
 import type { TopologyDocument } from "../ring/membership/document.ts";
 import { keepTopology, readTopology, readVotes } from "../ring/membership/persisted.ts";
 import { Ring } from "../ring/ring.ts";
+import { usersOf } from "../server/users/users.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
 import type { Entry, Persistence } from "../store/persistence.ts";
@@ -82,6 +81,13 @@ export class SimNode {
   isDead = false;
   /** True if no other member can reach this node, so that its data is unavailable to them. */
   isApart = false;
+  /**
+   * The `--peers` of the next start. With a list, the node finds its place in the cluster as a real
+   * node does, and uses only the host of `place`.
+   */
+  peers: readonly string[] | undefined;
+  /** The error with which the last process has declined to run as a member. */
+  refusal: RingletError | undefined;
   /**
    * Persistent membership state, which is stored separately from the keys. Present only if the
    * membership can change, or if the node has strict databases.
@@ -170,7 +176,7 @@ export class SimNode {
   start(): void {
     if (this.hasLeft || this.isDead) return;
     this.end();
-    if (this.#records === undefined) {
+    if (this.#records === undefined || this.peers !== undefined) {
       if (this.#joins) this.#askToJoin();
       else this.#begin(undefined);
       return;
@@ -254,6 +260,7 @@ export class SimNode {
     const { host } = this.place;
     network.powerUp(host);
     this.starts++;
+    this.refusal = undefined;
     const process = world.process(`${host}/${this.starts}`);
     this.#process = process;
     this.#setClock();
@@ -266,13 +273,26 @@ export class SimNode {
     const disk = this.disk?.lend(process, () => process.isAlive);
     const persistence =
       this.#records && new DiskInTime(this.#records, process, () => this.disk!.delayMs);
+    const parts = this.#clusterParts(links);
+    const settings = { protectedMode: false, ...facts.settings };
+    const log = this.#logger();
+    let founding: PendingFounding | undefined;
+    const peersStart = {
+      signal: new AbortController().signal,
+      onFounding(pending: PendingFounding) {
+        founding = pending;
+      },
+    };
+    const meeting = { runtime: process, given: settings, log, persistence, peersStart };
     const start = async () => {
+      const met = this.peers && (await meetCluster({ ...parts!, ...meeting }));
       const node = new RingletNode({
         runtime: process,
         kernel,
-        log: this.#logger(),
-        settings: { protectedMode: false, ...facts.settings },
-        cluster: this.#membership(links, persisted),
+        log,
+        settings,
+        defaults: met?.defaults,
+        cluster: parts && membership({ ...parts, persisted: met?.persisted ?? persisted }),
         table: disk && persistOn(disk),
         groups: collections,
         persistence,
@@ -293,6 +313,7 @@ export class SimNode {
         member: memberDoors,
       });
       this.#served = served;
+      if (met !== undefined) await usersOf(served.dispatcher).open(persistence);
       await node.start();
       await services?.strict?.group.start();
       if (services?.strict !== undefined) sabotage?.strict?.(services.strict.group);
@@ -303,6 +324,7 @@ export class SimNode {
       await served.listen(at(CLIENT_PORT));
       if (facts.memcached === true)
         await listenMemcached(served, at(MEMCACHED_PORT), platform.codec);
+      if (founding !== undefined && (await founding.complete(node.ring!)) === "join") this.start();
     };
     world.schedule(0, `start ${host}`, () => this.#guard(start()), process);
   }
@@ -349,6 +371,11 @@ export class SimNode {
     this.#process?.resume();
   }
 
+  /** The sum of the jumps of the node's clock, in ms. */
+  get clockOffMs(): number {
+    return this.#clockOffMs;
+  }
+
   /** Moves the node's clock by `byMs`. */
   jumpClock(byMs: number): void {
     this.#clockOffMs += byMs;
@@ -382,10 +409,7 @@ export class SimNode {
     this.#process?.clock.drift(nowMs, this.#clockRate);
   }
 
-  #membership(
-    transport: Transport,
-    persisted: ClusterParts["persisted"],
-  ): ((node: NodeConfig) => Membership) | undefined {
+  #clusterParts(transport: Transport): ClusterParts | undefined {
     const { facts, platform } = this.#cluster;
     const { host, datacenter, rack, tokens } = this.place;
     if (facts.places.length === 1) return undefined;
@@ -393,16 +417,13 @@ export class SimNode {
       (place) => `${place.host}:${PEER_PORT}:${place.rack}:${place.datacenter}:${place.tokens}`,
     );
     const listen: PeerAddress = { host, port: PEER_PORT };
-    const options = { name: "sim", datacenter, rack, tokens, listen, seeds, ...facts.cluster };
+    const { peers } = this;
+    const layout = peers
+      ? { peers, advertise: listen, tokens: [] }
+      : { datacenter, rack, tokens, seeds };
+    const options = { name: "sim", listen, ...layout, ...facts.cluster };
     const { crypto, codec } = platform;
-    return membership({
-      options,
-      transport,
-      crypto,
-      codec,
-      dynomite: dynomitePeers(codec),
-      persisted,
-    });
+    return { options, transport, crypto, codec, dynomite: dynomitePeers(codec) };
   }
 
   #logger(): Logger {
@@ -417,7 +438,8 @@ export class SimNode {
   #guard(work: Promise<void>): void {
     const process = this.#process!;
     work.catch((error: unknown) => {
-      this.#cluster.world.failures.push({ process: process.name, error });
+      if (this.peers !== undefined && error instanceof RingletError) this.refusal = error;
+      else this.#cluster.world.failures.push({ process: process.name, error });
       process.kill();
     });
   }

@@ -1,0 +1,184 @@
+/**
+ * Simulates an operator who copies and restores disks, changes addresses, steps clocks and lets
+ * members fill up, while a client writes. The members are whole nodes that start with `--peers`.
+ * After each action, the cluster must survive the failures that its status promises, and recover.
+ *
+ * The seed chooses the mode and the first action in turn, so consecutive seeds cover all their
+ * combinations.
+ */
+import type { SettingValues } from "../../base/settings/setting-table.ts";
+import type { ClusterHealth } from "../../ring/report/health.ts";
+import type { CommandSet } from "../../server/command-set.ts";
+import { Forwarding } from "../../server/shards/forwarding.ts";
+import { openStrict } from "../../strict/open.ts";
+import { Shards } from "../../strict/shards/shards.ts";
+import { checkErrors } from "../checkers/errors.ts";
+import { checkLedger, type LedgerWrite } from "../checkers/ledger.ts";
+import type { Problem } from "../checkers/problem.ts";
+import {
+  type ClusterFacts,
+  type LogLine,
+  places,
+  SimCluster,
+  type SimPlatform,
+} from "../cluster.ts";
+import { CALM_PATH, Network } from "../network.ts";
+import { PASSWORD, sleep } from "../offline/scene.ts";
+import type { Random } from "../random.ts";
+import type { Sometimes } from "../sometimes.ts";
+import { World, type WorldOptions } from "../world.ts";
+import { ACTIONS, type ActionName, REPAIR_SETTLE_MS } from "./actions.ts";
+import { Ledger } from "./ledger.ts";
+import { demandRecovery, hostsOf, type Scene, Violation } from "./scene.ts";
+import { checkAvailability, checkData } from "./tolerance.ts";
+
+export const MODES = ["ring", "strict", "shards"] as const;
+type Mode = (typeof MODES)[number];
+
+export interface OperatorsRunOptions extends WorldOptions {
+  readonly platform: SimPlatform;
+  /** The commands of a runtime, because shards need its search engine. */
+  readonly commands: CommandSet;
+  /** These replace the choices of the seed. */
+  readonly mode?: Mode | undefined;
+  readonly actions?: readonly ActionName[] | undefined;
+  /** For negative controls: changes what the members report. */
+  readonly distort?: (status: ClusterHealth) => ClusterHealth;
+}
+
+export interface OperatorsRunReport {
+  readonly problems: readonly Problem[];
+  readonly writes: readonly LedgerWrite[];
+  /** The log of the members, with the steps of the node "operator". */
+  readonly log: readonly LogLine[];
+  readonly sometimes: Sometimes;
+}
+
+const NAMES = Object.keys(ACTIONS) as ActionName[];
+/** The number of consecutive seeds that begin with every action in every mode. */
+const SEEDS_PER_ROUND = NAMES.length * MODES.length;
+const RUN_MS = 300_000;
+/** A report has at most this many wrong reads, because one loss causes many. */
+const MOST_READS = 5;
+const SETTINGS = {
+  password: PASSWORD,
+  pingIntervalMs: 300,
+  linkTimeoutMs: 900,
+  dialTimeoutMs: 500,
+  reconnectMaxMs: 500,
+  requestTimeoutMs: 1000,
+  groupHeartbeatMs: 100,
+  groupElectionMs: 500,
+  repairIntervalMs: 1000,
+  repairSettleMs: REPAIR_SETTLE_MS,
+  maxStampAheadMs: REPAIR_SETTLE_MS / 4,
+  diskReserveBytes: 4096,
+} satisfies Partial<SettingValues>;
+
+export async function runOperators(options: OperatorsRunOptions): Promise<OperatorsRunReport> {
+  const number = Number(options.seed);
+  const mode = options.mode ?? MODES[number % MODES.length]!;
+  const scene = sceneOf(options, mode);
+  const { world, cluster, ledger } = scene;
+  const first = NAMES[Math.floor(number / MODES.length) % NAMES.length]!;
+  const second = world.random.fork("actions").pick(NAMES);
+  const actions = options.actions ?? (number <= SEEDS_PER_ROUND ? [first] : [first, second]);
+  let outcome = undefined as { error?: unknown } | undefined;
+  operate(scene, actions, mode).then(
+    () => {
+      outcome = {};
+    },
+    (error: unknown) => {
+      outcome = { error };
+    },
+  );
+  await world.until(() => outcome !== undefined, RUN_MS);
+  for (const node of [...cluster.nodes, ...scene.copies]) node.end();
+  const { error } = outcome ?? { error: new Violation("liveness", "the run did not end") };
+  if (error !== undefined && !(error instanceof Violation)) throw error;
+  // Members are right to log these actions as errors, so only exceptions and invariants count.
+  const facts = { failures: world.failures, log: [], lossExpected: false, clocksAreOff: false };
+  const problems = [
+    ...(error === undefined ? [] : [error.problem]),
+    ...checkLedger(ledger.reads).slice(0, MOST_READS),
+    ...checkErrors([], facts),
+  ];
+  return { problems, writes: ledger.writes, log: cluster.log, sometimes: world.sometimes };
+}
+
+async function operate(scene: Scene, actions: readonly ActionName[], mode: Mode): Promise<void> {
+  const { cluster, ledger, random } = scene;
+  cluster.startAll();
+  await demandRecovery(scene);
+  await ledger.write(cluster.nodes[0]!, 20);
+  void sendRequests(scene, random.fork("client"));
+  for (const name of actions) {
+    scene.note(`${name} in ${mode}`, cluster.nodes);
+    const { impaired, mend } = await ACTIONS[name](scene);
+    if (impaired === undefined) await demandRecovery(scene);
+    await checkAvailability(scene, impaired);
+    if (random.chance(0.4)) await checkData(scene, impaired);
+    mend?.();
+    await demandRecovery(scene);
+  }
+}
+
+/** Writes and reads at random members until the world stops. */
+async function sendRequests({ world, cluster, ledger }: Scene, random: Random): Promise<void> {
+  for (;;) {
+    void ledger.write(random.pick(cluster.nodes), 2);
+    void ledger.readSome(random.pick(cluster.nodes), 4);
+    await sleep(world, random.between(0, 500));
+  }
+}
+
+function sceneOf(options: OperatorsRunOptions, mode: Mode): Scene {
+  const { platform, distort = (status) => status } = options;
+  const world = new World({ ...options, seed: `operators/${options.seed}` });
+  const random = world.random.fork("operator");
+  const path = { ...CALM_PATH, latencyMs: random.pick([0.1, 2]) };
+  const network = new Network(world, { path: () => path });
+  const cluster = new SimCluster(world, network, platform, factsOf(mode, random, options));
+  for (const node of cluster.nodes) node.peers = hostsOf(cluster.nodes);
+  return {
+    world,
+    cluster,
+    random,
+    ledger: new Ledger(cluster, random.fork("ledger")),
+    isStrict: mode !== "ring",
+    copies: [],
+    statusAt: ({ served }) => served && distort(served.clusterHealth!()),
+    note(message, nodes = []) {
+      const fields = { hosts: hostsOf(nodes).join(" ") };
+      cluster.log.push({ level: "info", node: "operator", atMs: world.nowMs, message, fields });
+      world.sometimes.hit(message);
+    },
+  };
+}
+
+function factsOf(mode: Mode, random: Random, options: OperatorsRunOptions): ClusterFacts {
+  const { platform, commands } = options;
+  const members = mode === "shards" ? 6 : random.pick([3, 3, 3, 5, mode === "ring" ? 6 : 3]);
+  const replicas = members === 5 ? 5 : 3;
+  return {
+    places: places({ dc: members }),
+    disks: true,
+    areChanging: true,
+    cluster: { replicas },
+    settings: {
+      ...SETTINGS,
+      fsync: random.pick(["always", "everysec"] as const),
+      groupVoters: replicas,
+      strictDatabases: mode === "ring" ? "" : "all",
+      strictShards: mode === "shards",
+    },
+    services(node, disk) {
+      const shards = mode === "shards" ? new Shards(node) : undefined;
+      return {
+        strict: openStrict({ node, disk, shards, ...platform.strict! }),
+        commands,
+        forwarding: (...parts) => new Forwarding(...parts),
+      };
+    },
+  };
+}
