@@ -31,6 +31,8 @@ type Edit = (table: UserTable) => UserTable;
 const MAX_TABLE_BYTES = 4 * 1024 * 1024;
 const DISK_KEY = Uint8Array.of(AREA.users);
 const NO_USERS: UserTable = { users: [] };
+const LOST_PASSWORD =
+  "If the admin password is lost, restart one node with --ticket-keys, log in with an admin ticket, and run ACL SETUSER: see docs/operations/credentials.md.";
 
 /** Returns the users of a node with all commands. */
 export const usersOf = ({ access }: Pick<CommandHost, "access">): Users => access.users as Users;
@@ -243,9 +245,11 @@ export class Users implements UserDirectory {
     if (table !== this.#applied) {
       const isFirstOfCluster = this.#record?.value !== undefined && this.#applied === this.#own;
       const isStale = this.#own !== NO_USERS && table.file !== this.#own.file;
-      if (isStale && (isFirstOfCluster || this.#applied === NO_USERS)) {
+      const isFirst = isFirstOfCluster || this.#applied === NO_USERS;
+      if (isFirst) this.#noteIgnoredPassword(table);
+      if (isStale && isFirst) {
         log.warn(
-          "The cluster has its own ACL users, so those in this member's configuration are not used. To replace the cluster's users with an ACL file, run ACL LOAD.",
+          `The cluster has its own ACL users, so those in this member's configuration are not used. To replace the cluster's users with an ACL file, run ACL LOAD. ${LOST_PASSWORD}`,
         );
       }
       this.#applied = table;
@@ -260,6 +264,16 @@ export class Users implements UserDirectory {
       this.onChange?.();
     }
     access.setPending(this.isPending);
+  }
+
+  /** This is no warning, because the password still protects a member that has no users yet. */
+  #noteIgnoredPassword({ users }: UserTable): void {
+    const { settings, log } = this.#host;
+    const password = settings.get("password");
+    const rules = users.find(({ name }) => name === DEFAULT_USER);
+    if (password === "" || rules === undefined) return;
+    if (rules.isOn && rules.passwords.includes(hashOf(TEXT.encode(password)))) return;
+    log.info(`The ACL user "default" is defined, so --requirepass is not used. ${LOST_PASSWORD}`);
   }
 
   /** Cancels the commands that were admitted before this member heard that the cluster has users. */
