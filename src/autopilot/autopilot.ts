@@ -5,9 +5,10 @@
  */
 import { messageOf, RingletError } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
-import type { HostPort } from "../base/host-port.ts";
+import { addressKey, formatHostPort, type HostPort } from "../base/host-port.ts";
 import type { Timer } from "../base/runtime.ts";
 import { Settings } from "../base/settings/settings.ts";
+import { asFormer, isFormer } from "../link/former-address.ts";
 import type { TopologyDocument } from "../ring/membership/document.ts";
 import type { Joined } from "../ring/membership/joiner.ts";
 import { sharedAmong } from "../ring/membership/shared-settings.ts";
@@ -31,6 +32,7 @@ import { Survey } from "./survey.ts";
 import {
   CANCELLED,
   DISK_FAILED,
+  duplicateMember,
   noOwner,
   otherOptions,
   STARTING,
@@ -77,6 +79,8 @@ export class Autopilot<Node extends Owner = Owner> {
   #document: TopologyDocument | undefined;
   /** The id of the member in the data directory, until that member is started or discarded. */
   #stored: string | undefined;
+  /** True if the data directory was last used at another address. */
+  #hasMoved = false;
   #discarding: Promise<void> | undefined;
   #member: LocalMember<Node> | undefined;
   /** The id of the last member that ran here. It must not start again without its data. */
@@ -128,12 +132,22 @@ export class Autopilot<Node extends Owner = Owner> {
     const port = await this.#port.listen(listen, this.links.accept);
     if (this.#closed !== undefined) return this.#port.close();
     this.address = { host: advertise.host, port: advertise.port || port };
+    if (stored !== undefined) this.#noteMove(stored.document);
     this.#survey.publish(this.#report());
     this.#ticks = runtime.every(TICK_MS, () => {
       if (this.#maySkipTick()) this.#discovery.tick(false);
       else this.#tick();
     });
     this.#tick();
+  }
+
+  /** A moved directory may be a copy, so only discovery says where its cluster runs. */
+  #noteMove(document: TopologyDocument): void {
+    const self = document.members.find(({ id }) => id === this.#stored)!;
+    this.#hasMoved = addressKey(self.address) !== addressKey(this.address);
+    if (!this.#hasMoved) return;
+    const members = document.members.map((one) => ({ ...one, address: asFormer(one.address) }));
+    this.#document = { ...document, members };
   }
 
   /** The local node, while it accepts clients. */
@@ -294,11 +308,15 @@ export class Autopilot<Node extends Owner = Owner> {
     const members = this.#document?.members.map(({ address }) => address) ?? [];
     const isStandby = hasOwner && this.#member === undefined;
     const current = mates.flatMap(({ view, knows }) => (view?.hasMajority === true ? knows : []));
-    this.#survey.reach([...members, ...(isStandby ? current : [...addresses, ...known])]);
+    const moved = members.some(isFormer) ? current : [];
+    const wanted = [...members, ...(isStandby ? current : [...addresses, ...known, ...moved])];
+    this.#survey.reach(wanted.filter((address) => !isFormer(address)));
   }
 
   /** Takes the next step towards running a member. Returns the reason if something prevents it. */
   #advance(mates: readonly Report[], conflict: Wait | undefined): Wait | undefined {
+    const running = mates.find(({ member, view }) => view && member === this.#stored);
+    if (running !== undefined && this.#closed === undefined) return this.#yieldTo(running);
     if (this.#isStopping || this.#closed !== undefined) {
       this.#bootstrapper.suspend();
       // A member must run to hand its data over.
@@ -316,6 +334,15 @@ export class Autopilot<Node extends Owner = Owner> {
     if (conflict !== undefined && mates.length === 0) return conflict;
     this.#restart(this.#document, this.#stored);
     return STARTING;
+  }
+
+  /** Handles a data directory whose member runs in another instance. */
+  #yieldTo({ address, view }: Report): Wait {
+    if (!this.#hasMoved || !view!.hasMajority) return duplicateMember(this.address, address);
+    this.#discarding ??= this.#discardStored(
+      `of this instance at ${formatHostPort(this.address)} is a copy of the owner that runs at ${formatHostPort(address)}`,
+    );
+    return this.#failure ?? STARTING;
   }
 
   #bootstrap(conflict: Wait | undefined): Wait {
@@ -339,8 +366,8 @@ export class Autopilot<Node extends Owner = Owner> {
 
   /** Starts the member in the data directory, or discards the directory if the member was removed. */
   #restart(document: TopologyDocument, id: string): void {
-    if (!hasMember(document, id)) {
-      this.#discarding ??= this.#discardStored();
+    if (this.#discarding !== undefined || !hasMember(document, id)) {
+      this.#discarding ??= this.#discardStored("belongs to a member that has been replaced");
       return;
     }
     const hasTriedAll =
@@ -351,10 +378,10 @@ export class Autopilot<Node extends Owner = Owner> {
     this.#run(id, undefined);
   }
 
-  async #discardStored(): Promise<void> {
+  async #discardStored(why: string): Promise<void> {
     const { log, host } = this.#parts;
     log.warn(
-      "The data directory belongs to a member that has been replaced. Its files are set aside, and the instance continues as a standby.",
+      `The data directory ${why}. Its files are set aside, and the instance continues as a standby.`,
     );
     try {
       await host.discard("stale");

@@ -6,13 +6,13 @@ import { messageOf } from "../base/errors.ts";
 import { addressKey, formatHostPort } from "../base/host-port.ts";
 import { requiresAuth } from "../base/settings/requires-auth.ts";
 import type { ServedNode } from "../doors/served-node.ts";
+import { isFormer } from "../link/former-address.ts";
 import type {
   DocumentMember,
   TopologyChange,
   TopologyDocument,
 } from "../ring/membership/document.ts";
 import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
-import { moveMember } from "../ring/placement/member.ts";
 import { isMajority } from "../ring/quorum/levels.ts";
 import { isDiskOutdone } from "../ring/report/tolerance.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -169,9 +169,9 @@ export class MemberLoop {
     const peer = this.#ring.topology.memberAt(member.index)!;
     const isUp = this.#ring.isUp(peer);
     // After a restart of all members at new addresses, only the reports say where they are.
-    if (!isUp && report?.view && addressKey(report.address) !== addressKey(peer.address)) {
-      moveMember(peer, report.address);
-      this.#ring.hub.moveTo(member.index, report.address);
+    const dialled = isFormer(peer.address) ? undefined : addressKey(peer.address);
+    if (!isUp && report?.view && addressKey(report.address) !== dialled) {
+      this.#ring.members.found(peer, report.address);
     }
     // Time without a majority does not count, because this member may be the one that is cut off.
     const upAt = isUp || !this.#hasMajority ? now : Math.max(before?.upAt ?? now, this.#steadyAt);

@@ -59,6 +59,12 @@ export function twoClusters(own: Report, others: readonly Report[]): Wait | unde
   return { code: "CLUSTER_CONFLICT", reason };
 }
 
+/** Describes a data directory whose member runs in another instance. */
+export function duplicateMember(own: HostPort, other: HostPort): Wait {
+  const reason = `the data directory of this instance at ${formatHostPort(own)} belongs to the owner that runs at ${formatHostPort(other)}, so one directory is a copy. Stop the instance with the copy, and empty its data directory`;
+  return { code: "DUPLICATE_MEMBER", reason };
+}
+
 /** Describes how an instance's options keep it from becoming a member, if they do. */
 export function otherOptions(
   parts: AutopilotParts,

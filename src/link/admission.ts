@@ -10,6 +10,7 @@ import { type Boot, type Hello, isSameBoot } from "./hello.ts";
 import type { KnownPeer, KnownPeers, PendingConnection } from "./known-peers.ts";
 import type { LinkEvents } from "./link.ts";
 import { takesPlace } from "./precedence.ts";
+import { alreadyConnected, mayRunTogether } from "./second-process.ts";
 import type { OpenLinkSession } from "./session.ts";
 
 export interface AdmissionParts {
@@ -51,6 +52,12 @@ export class Admission {
     }
     if (this.#parts.peers.find(link)?.isHeld === true) return HELD_DOWN;
     const present = this.#parts.peers.find(link)?.session;
+    if (present !== undefined && isSecondProcess(present, hello)) {
+      // If the first process is gone, the ping or the link timeout ends its session. The short
+      // timeout of probe() would let a copy displace a member that is only busy.
+      present.measure();
+      return { code: "NOT_ADMITTED", text: alreadyConnected(present, hello.facts) };
+    }
     if (dialled !== undefined) {
       // There was no session when this dial started. If one has since opened with the same run of
       // the peer, it may already be in use.
@@ -85,6 +92,7 @@ export class Admission {
     dialled: KnownPeer | undefined,
     attempt: number,
   ): boolean {
+    if (isSecondProcess(present, hello)) return false;
     return takesPlace(
       dialled === undefined
         ? { dialledBy: "peer", attempt: hello.attempt, peerBoot: hello.boot }
@@ -99,6 +107,9 @@ export class Admission {
     );
   }
 }
+
+const isSecondProcess = (present: OpenLinkSession, { boot, facts }: Hello): boolean =>
+  !isSameBoot(present.hello.boot, boot) && mayRunTogether(present.peer, facts);
 
 export const HELD_DOWN: Refusal = {
   code: "HELD_DOWN",

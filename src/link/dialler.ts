@@ -3,11 +3,13 @@
  * a delay that grows after each failure.
  */
 import { messageOf } from "../base/errors.ts";
+import { formatHostPort } from "../base/host-port.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { LinkCounters } from "./counters.ts";
 import type { FailureWords } from "./failure.ts";
+import { isFormer } from "./former-address.ts";
 import type { KnownPeer, KnownPeers, PendingConnection } from "./known-peers.ts";
 import type { LinkLimits } from "./limits.ts";
 import { afterTurns } from "./timeout-factor.ts";
@@ -85,6 +87,10 @@ export class Dialler {
     const { address } = peer;
     peer.wait = undefined;
     if (address === undefined || peer.session !== undefined || !this.#isDialling) return;
+    if (isFormer(address)) {
+      peer.failure = `the member was at ${formatHostPort(address)} before the data directories were moved or copied, and has not been found at a configured address`;
+      return;
+    }
     peer.isDialling = true;
     counters.dials++;
     const attempt = ++this.#attempts;

@@ -20,7 +20,8 @@ export interface Contender {
  *    session.
  * 3. Otherwise the dial of the node with the lower link number wins.
  *
- * Simultaneous dials are resolved before this function is called. See Admission.
+ * Admission resolves simultaneous dials, and refuses a second process at another address, before
+ * this function is called.
  */
 export function takesPlace(
   candidate: Contender,

@@ -1,6 +1,7 @@
 /** Creates the parts of a ring member and connects them to each other. */
 
 import { RingletError } from "../base/errors.ts";
+import type { HostPort } from "../base/host-port.ts";
 import { requiresAuth } from "../base/settings/requires-auth.ts";
 import type { LinkRequests } from "../link/requests.ts";
 import { PART_READS } from "../link/ringlet-capabilities.ts";
@@ -19,12 +20,15 @@ import { Heartbeats } from "./dynomite/heartbeats.ts";
 import { Hints } from "./hints/hints.ts";
 import { TakenHints } from "./hints/taken-hints.ts";
 import { setUpKernel, writeTables } from "./kernel-setup.ts";
+import { DuplicateWatch } from "./membership/duplicate-watch.ts";
 import { refusalOfRacks } from "./membership/eviction.ts";
 import type { HeldData } from "./membership/forecast.ts";
 import { ForeignRecords } from "./membership/foreign.ts";
 import { Installation } from "./membership/install.ts";
 import { TopologyKeeper } from "./membership/keeper.ts";
+import { MemberSearch } from "./membership/member-search.ts";
 import { MovingCopies } from "./membership/moving.ts";
+import { PeerSurvey } from "./membership/peer-survey.ts";
 import type { JoinOptions } from "./membership/plans.ts";
 import { sharedSettingsOf } from "./membership/shared-settings.ts";
 import { ClockWatch } from "./peers/clock-watch.ts";
@@ -268,6 +272,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     keptBy: parts.keptBy,
     members: () => members,
     keeper: () => keeper.messenger,
+    listen: parts.listen,
+    duplicateRefusal: () => duplicate.refusal,
     isFounding: () => foundingWaitsFor() !== undefined,
   });
   const dnode = new DnodeKernel({ runtime, clock: parts.clock, store, settings, touch });
@@ -324,6 +330,18 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       if (peer !== undefined) sessions.setFlags(peer);
     },
   });
+  const survey = (addresses: readonly HostPort[]) => surveyOf(parts, addresses);
+  const duplicate: DuplicateWatch = new DuplicateWatch({ ring, peers, hub, survey });
+  const search =
+    parts.persisted?.search &&
+    new MemberSearch({
+      ...parts.persisted.search,
+      runtime,
+      topology,
+      peers,
+      survey,
+      found: (member, address) => members.found(member, address),
+    });
   parts.server?.onTrouble(() => status.sayToAll());
   setUpKernel(store, settings, placement);
   writeTables(store, placement, peers);
@@ -477,6 +495,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     hub,
     capabilities,
     members,
+    search,
+    duplicate,
     antiEntropy,
     repairs,
     keeper,
@@ -484,6 +504,23 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     turns,
     hostRequests,
   };
+}
+
+function surveyOf(parts: RingParts, addresses: readonly HostPort[]): PeerSurvey {
+  const { runtime, transport, codec, crypto, security, secret = security?.key.secret } = parts;
+  const requireEncryption = parts.settings.get("requireEncryption");
+  return new PeerSurvey(
+    {
+      runtime,
+      transport,
+      codec,
+      crypto,
+      requireEncryption,
+      previousSecret: parts.previousSecret,
+      ...(secret && { secret }),
+    },
+    addresses,
+  );
 }
 
 function heldBy(store: EmbeddedStore, placement: Placement): HeldData {

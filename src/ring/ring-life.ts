@@ -85,6 +85,7 @@ export class RingLife {
     await hints.start();
     this.#listener = await hub.listen(listen);
     hub.start();
+    this.#own.search?.start();
     this.#timers.push(
       runtime.every(STATUS_INTERVAL_MS, () => {
         this.remember();
@@ -107,6 +108,8 @@ export class RingLife {
     despiteTrap(() => repairs.stop());
     despiteTrap(() => turns.flush());
     hints.stop();
+    this.#own.search?.stop();
+    this.#own.duplicate.stop();
     this.#own.slowMembers.stop();
     try {
       await members.close();
@@ -138,6 +141,8 @@ export class RingLife {
     hints.tick();
     heldBack.tell(peers.sessions);
     members.tick();
+    this.#own.search?.tick();
+    if (!rest.isOn) this.#own.duplicate.tick();
     this.#own.responsiveness.tick();
     if (!rest.isOn) this.#own.slowMembers.tick();
     heartbeats.tick();

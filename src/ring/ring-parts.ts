@@ -64,10 +64,18 @@ export interface RingParts {
          * has not formed, and becomes undefined when it has.
          */
         readonly founding?: { readonly waitsFor: string | undefined } | undefined;
+        readonly search?: AddressSearch | undefined;
       }
     | undefined;
   /** The backend that holds the keys instead of the store. */
   readonly server?: KeyServer | undefined;
+}
+
+/** The configured addresses at which a restarted member looks for members that it cannot reach. */
+export interface AddressSearch {
+  readonly addresses: readonly PeerAddress[];
+  /** True if the stored addresses are probably wrong, so that the search starts at once. */
+  readonly hasMoved: boolean;
 }
 
 /** The state with which a member resumes after a restart. */

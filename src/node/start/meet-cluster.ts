@@ -38,6 +38,8 @@ import {
   DEFAULT_CLUSTER_NAME,
   DEFAULT_PEER_PORT,
 } from "../../ring/placement/cluster-options.ts";
+import { readPeerList } from "../../ring/placement/peer-list.ts";
+import { parseSeed } from "../../ring/placement/seed.ts";
 import { checkName } from "../../ring/placement/topology.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
@@ -50,6 +52,7 @@ import {
   type MetPeers,
   meetPeers,
 } from "./meet-peers.ts";
+import { locate } from "./moved-directory.ts";
 
 export interface MetCluster {
   readonly persisted: ClusterParts["persisted"];
@@ -101,10 +104,23 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
       `The cluster uses the hash function ${hash}, and --hash ${options.hash} does not change that. ${remedy}.`,
     );
   }
-  const persisted = { topology: stored, votes };
+  // The members of a single machine have moved together in storedTopology().
+  const { topology, search } =
+    persistence === undefined || options.machine?.isAlone === true
+      ? { topology: stored, search: undefined }
+      : await locate(parts, stored, listedAddresses(options));
+  const persisted = { topology, votes, search };
   if (options.peers === undefined) return { persisted, defaults: defaults ?? {} };
-  compareWithList(options, stored!.document, parts.log);
+  // After a move, the addresses of the members are not known yet.
+  if (search?.hasMoved !== true) compareWithList(options, topology!.document, parts.log);
   return { persisted, defaults: defaults ?? defaultsOf(options) };
+}
+
+/** Returns the addresses of members that the options name. */
+function listedAddresses(options: ClusterOptions): HostPort[] {
+  if (options.peers !== undefined) return readPeerList(options).peers.map(({ address }) => address);
+  const seeds = (options.seeds ?? []).map((seed) => parseSeed(seed).address);
+  return [...seeds, ...(options.join ?? []).map(addressOf)];
 }
 
 /**
@@ -155,6 +171,7 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
     cluster: options.name,
     runtime,
     ...(secret === undefined ? {} : { secret }),
+    previousSecret: options.previousSecret,
     requireEncryption: settings.get("requireEncryption"),
     members,
     joining: {

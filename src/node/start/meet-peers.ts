@@ -9,14 +9,9 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import type { TopologyDocument } from "../../ring/membership/document.ts";
-import {
-  foundingTopology,
-  racksPerDatacenter,
-  type Verdict,
-  verdictOn,
-} from "../../ring/membership/founding.ts";
+import { foundingTopology, racksPerDatacenter, verdictOn } from "../../ring/membership/founding.ts";
 import { isRefusedForNow, type Joined } from "../../ring/membership/joiner.ts";
-import { PeerSurvey } from "../../ring/membership/peer-survey.ts";
+import { PeerSurvey, type Sighting } from "../../ring/membership/peer-survey.ts";
 import {
   keepSharedSettings,
   keepTopology,
@@ -121,7 +116,7 @@ export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<Me
   let waitedFor = "";
   let hasSeenCluster = false;
   for (;;) {
-    const verdict = await surveyOnce(parts, topology);
+    const verdict = verdictOn(topology.document, await surveyOnce(parts, othersIn(topology)));
     if (verdict.kind === "conflict") throw new RingletError(verdict.code, verdict.reason);
     // A node that has seen a running cluster never founds another.
     if (verdict.kind !== "join" && !hasSeenCluster) {
@@ -206,7 +201,7 @@ export class Founding implements PendingFounding {
 
   async #watch(ring: Ring): Promise<"found" | "join" | undefined> {
     const { runtime, log } = this.#parts;
-    const survey = surveyOf(this.#parts, this.#topology);
+    const survey = surveyOf(this.#parts, othersIn(this.#topology));
     let reportAt = runtime.monotonic() + FIRST_REPORT_MS;
     let lastConflict = "";
     try {
@@ -229,15 +224,17 @@ export class Founding implements PendingFounding {
   }
 }
 
-/** Resolves to the verdict when every listed node has answered or failed, or after SURVEY_MS. */
-async function surveyOnce(parts: MeetClusterParts, topology: PersistedTopology): Promise<Verdict> {
+/** Resolves when the node at every address has answered or failed, or after SURVEY_MS. */
+export async function surveyOnce(
+  parts: MeetClusterParts,
+  addresses: readonly HostPort[],
+): Promise<Sighting[]> {
   const { runtime } = parts;
-  const survey = surveyOf(parts, topology);
+  const survey = surveyOf(parts, addresses);
   const deadline = runtime.monotonic() + SURVEY_MS;
-  const isPending = () => survey.sightings.some(({ hello, failure }) => !hello && !failure);
   try {
-    while (isPending() && runtime.monotonic() < deadline) await sleep(runtime, CHECK_MS);
-    return verdictOn(topology.document, survey.sightings);
+    while (!survey.hasTriedAll && runtime.monotonic() < deadline) await sleep(runtime, CHECK_MS);
+    return survey.sightings;
   } finally {
     await survey.close();
   }
@@ -245,7 +242,7 @@ async function surveyOnce(parts: MeetClusterParts, topology: PersistedTopology):
 
 function surveyOf(
   { options, runtime, transport, codec, crypto, given }: MeetClusterParts,
-  { document, self }: PersistedTopology,
+  addresses: readonly HostPort[],
 ): PeerSurvey {
   const { security, secret = security?.key.secret } = options;
   const requireEncryption = new Settings(given).get("requireEncryption");
@@ -256,11 +253,15 @@ function surveyOf(
       codec,
       crypto,
       requireEncryption,
+      previousSecret: options.previousSecret,
       ...(secret && { secret }),
     },
-    document.members.flatMap(({ index, address }) => (index === self ? [] : address)),
+    addresses,
   );
 }
+
+const othersIn = ({ document, self }: PersistedTopology): HostPort[] =>
+  document.members.flatMap(({ index, address }) => (index === self ? [] : address));
 
 const sleep = (runtime: Runtime, ms: number): Promise<void> =>
   new Promise((resolve) => runtime.after(ms, resolve));

@@ -6,6 +6,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
+import { isFormer } from "../../link/former-address.ts";
 import {
   type ClusterOptions,
   DEFAULT_DATACENTER,
@@ -147,9 +148,14 @@ function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]
     );
   }
   if (document?.version === 0) {
-    if (document.origin === own.origin) return { kind: "found" };
+    const located = document.members.filter(({ address }) => !isFormer(address));
+    // If members have exchanged addresses, the list no longer says which member this node is.
+    const isAsListed = located.every(
+      ({ id, address }) => (findAt(own.members, address)?.id ?? id) === id,
+    );
+    if (document.origin === own.origin && isAsListed) return { kind: "found" };
     // A list may extend the founders' list. One that omits a founder is probably mistyped.
-    if (document.members.some(({ address }) => findAt(own.members, address) === undefined)) {
+    if (located.some(({ address }) => findAt(own.members, address) === undefined)) {
       return conflict(
         "PEERS_DIFFER",
         `the --peers lists differ: ${nameOf(newest!)} belongs to a running cluster of ${namesOf(document.members)}, and this node lists ${namesOf(own.members)}. To join that cluster, list all of its members and this node`,

@@ -2,10 +2,12 @@
  * Handles membership requests from operators and joining nodes. Each request is validated, and
  * either starts a change or is refused with advice on what to do.
  */
+
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
+import { isFormer } from "../../link/former-address.ts";
 import type { Member } from "../placement/topology.ts";
 import { mayMoveMajority, requireMajorities } from "./cancellation.ts";
 import { ChangeChecks } from "./checks.ts";
@@ -95,7 +97,7 @@ export class MemberRequests {
       if (conflict !== undefined) throw refused(conflict);
       if (same !== undefined) {
         if (!this.#parts.peers.isUp(same)) {
-          const { document } = this.#keeper;
+          const document = this.present;
           const forecast = isFirst ? await this.growth?.forecast() : undefined;
           const growth = forecast?.(document, maxMemoryBytes);
           return { document, self: same.index, membersRequireAuth, settings, growth };
@@ -316,8 +318,9 @@ export class MemberRequests {
     const { document } = this.#keeper;
     const { memberAt } = this.#parts.ring.topology;
     const members = document.members.map((member) => {
-      const { host, port } = memberAt(member.index)?.address ?? member.address;
-      return { ...member, address: { host, port } };
+      const { address } = memberAt(member.index) ?? member;
+      const { host, port } = address;
+      return { ...member, address: isFormer(address) ? address : { host, port } };
     });
     return { ...document, members };
   }

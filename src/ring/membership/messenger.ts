@@ -47,7 +47,7 @@ export interface SpokenForKeeper {
   /** The member that advances changes, or undefined if no such member is reachable. */
   readonly leader: Member | undefined;
   readonly decisions: Pick<Decisions, "told" | "vote">;
-  readonly memberRequests: Pick<MemberRequests, "join" | "cancel">;
+  readonly memberRequests: Pick<MemberRequests, "present" | "join" | "cancel">;
   readonly ownRecovery: Pick<OwnRecovery, "report" | "advance">;
   readonly followers: Pick<Followers, "objectionTo">;
   /** Handles a received document. If `mayWait` is true, the switch to it may be delayed briefly. */
@@ -98,7 +98,15 @@ export class TopologyMessenger implements AgreedTopology {
   get facts(): Readonly<Record<string, unknown>> {
     const { id, index } = this.#parts.ring.topology.self;
     const { strict } = this.#keeper.document;
-    return { member: id, index, ...(strict && { isStrictStored: true }), ...this.#telling.facts };
+    const { facts } = this.#telling;
+    return {
+      member: id,
+      index,
+      ...(strict && { isStrictStored: true }),
+      ...facts,
+      // A starting node compares its list with the addresses that the members have now.
+      ...("document" in facts && { document: this.#keeper.memberRequests.present }),
+    };
   }
 
   readonly visitorLink = (facts: HelloFacts) => visitorLink(facts, this.#known);

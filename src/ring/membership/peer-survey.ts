@@ -9,11 +9,12 @@ import { LinkHub } from "../../link/hub.ts";
 import type { LinkHubOptions } from "../../link/hub-options.ts";
 import type { HelloFacts } from "../../link/link.ts";
 import { LinkRequests } from "../../link/requests.ts";
+import { readDocument } from "./document.ts";
 import { VisitorFrames } from "./visitors.ts";
 
 export type SurveyParts = Pick<
   LinkHubOptions,
-  "runtime" | "transport" | "codec" | "crypto" | "secret" | "requireEncryption"
+  "runtime" | "transport" | "codec" | "crypto" | "secret" | "previousSecret" | "requireEncryption"
 >;
 
 /** What is known about one listed node. */
@@ -25,6 +26,15 @@ export interface Sighting {
   readonly failure?: string | undefined;
   /** True if the last handshake was refused, for example because the secrets differ. */
   readonly isRefused?: boolean | undefined;
+}
+
+/** Returns the member ID in a hello, unless the sender is no member of the cluster with `origin`. */
+export function memberIn({ state }: HelloFacts, origin: string): unknown {
+  // The document of a large cluster does not fit into a hello, so its origin is unknown.
+  const isOfCluster =
+    "documentVersion" in state ||
+    (readDocument(state.document)?.origin ?? state.topology) === origin;
+  return isOfCluster && state.isFounding !== true ? state.member : undefined;
 }
 
 const LIMITS = { reconnectMinMs: 10, reconnectMaxMs: 500 };
@@ -46,6 +56,11 @@ export class PeerSurvey {
       const isRefused = codes.some((code) => code !== "DUPLICATE" && failure?.includes(code));
       return { address, hello: session?.peer, failure, isRefused };
     });
+  }
+
+  /** True once every node has answered or failed. */
+  get hasTriedAll(): boolean {
+    return this.#hubs.every(({ hub }) => hub.hasTriedAll);
   }
 
   async close(): Promise<void> {

@@ -7,6 +7,8 @@
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { MemberRecord } from "../../gossip/member-record.ts";
+import { isFormer } from "../../link/former-address.ts";
+import { addressIn } from "../../link/second-process.ts";
 import { type Member, memberName, moveMember } from "../placement/member.ts";
 import type { Peers } from "./peers.ts";
 
@@ -49,12 +51,26 @@ export class MemberAddresses {
    */
   consider(member: Member, before?: MemberRecord): void {
     const { peers, recordOf } = this.#parts;
-    const address = recordOf(member)?.addresses[0];
-    if (address === undefined || isSame(address, member.address)) return;
     const session = peers.of(member.index)?.session;
+    // The record of a member that has just connected may still be that of its previous run.
+    const address = (session && addressIn(session.peer)) ?? recordOf(member)?.addresses[0];
+    if (address === undefined || isSame(address, member.address)) return;
+    if (isFormer(member.address)) {
+      this.found(member, address);
+      return;
+    }
     const isNews = !before?.addresses.some((known) => isSame(known, address));
-    const isWrong = session?.isDialled === false && NUMBERS.test(member.address.host);
+    const hasLeftAddress = before?.addresses.some((known) => isSame(known, member.address));
+    const isWrong =
+      session !== undefined &&
+      (hasLeftAddress || (!session.isDialled && NUMBERS.test(member.address.host)));
     if (isWrong || (isNews && !peers.isReached(member))) this.#move(member, address);
+  }
+
+  /** Records that a member has moved, so that its configured address is no longer tried. */
+  found(member: Member, address: HostPort): void {
+    this.#configured.set(member, address);
+    if (!isSame(address, member.address)) this.#move(member, address);
   }
 
   /** Moves on to the next known address of each unreachable member. */
@@ -83,4 +99,4 @@ export class MemberAddresses {
 }
 
 const isSame = (one: HostPort, other: HostPort): boolean =>
-  one.host === other.host && one.port === other.port;
+  one.host === other.host && one.port === other.port && isFormer(one) === isFormer(other);

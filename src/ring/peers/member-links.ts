@@ -175,6 +175,11 @@ export class MemberLinks {
     this.#persisted?.forget(removed);
   }
 
+  /** Dials a member at the address at which it has answered. */
+  found(member: Member, address: HostPort): void {
+    this.#addresses.found(member, address);
+  }
+
   /** Returns the known state of a member, which may be this node. */
   of({ id }: Member): MemberKnowledge {
     const moment = this.#moment();

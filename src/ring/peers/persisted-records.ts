@@ -6,8 +6,10 @@
 
 import { crc32 } from "../../base/crc32.ts";
 import { messageOf } from "../../base/errors.ts";
+import type { HostPort } from "../../base/host-port.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
+import { decodeRecord } from "../../gossip/member-record.ts";
 import type { MemberTable } from "../../gossip/member-table.ts";
 import { view } from "../../link/frame.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
@@ -38,14 +40,7 @@ export class PersistedRecords {
    */
   async load(now: () => number): Promise<void> {
     const { table, persistence } = this.#parts;
-    const all = async (area: number) =>
-      await persistence.scan(Uint8Array.of(area), Uint8Array.of(area + 1));
-    const sums = await all(AREA.memberSums);
-    const sumOf = new Map(sums.map(({ key, value }) => [latin1(key, 1), view(value).getUint32(0)]));
-    for (const { key, value } of await all(AREA.members)) {
-      const sum = sumOf.get(latin1(key, 1));
-      if (sum === undefined || sum === crc32(value, crc32(key))) table.merge(value, now());
-    }
+    for (const record of await readRecords(persistence)) table.merge(record, now());
   }
 
   /** Schedules the deletion of records that the table no longer has. */
@@ -104,4 +99,23 @@ export class PersistedRecords {
       { kind: "put", key: sumKey, value: sum },
     ];
   }
+}
+
+/** Reads the address that each member last advertised, by member ID. */
+export async function readAddresses(persistence: Persistence): Promise<Map<string, HostPort>> {
+  const addresses = new Map<string, HostPort>();
+  for (const record of (await readRecords(persistence)).map(decodeRecord)) {
+    if (record?.addresses[0] !== undefined) addresses.set(record.id, record.addresses[0]);
+  }
+  return addresses;
+}
+
+async function readRecords(persistence: Persistence): Promise<Uint8Array[]> {
+  const all = (area: number) => persistence.scan(Uint8Array.of(area), Uint8Array.of(area + 1));
+  const sums = await all(AREA.memberSums);
+  const sumOf = new Map(sums.map(({ key, value }) => [latin1(key, 1), view(value).getUint32(0)]));
+  return (await all(AREA.members)).flatMap(({ key, value }) => {
+    const sum = sumOf.get(latin1(key, 1));
+    return sum === undefined || sum === crc32(value, crc32(key)) ? [value] : [];
+  });
 }

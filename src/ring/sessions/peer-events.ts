@@ -4,6 +4,7 @@
  */
 
 import { despiteTrap } from "../../base/despite-trap.ts";
+import type { HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -13,6 +14,7 @@ import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
 import type { HelloFacts, LinkEvents, LinkSession } from "../../link/link.ts";
 import type { LinkRequests } from "../../link/requests.ts";
 import { FORMAT } from "../../link/ringlet-capabilities.ts";
+import { addressFacts } from "../../link/second-process.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK_FLAG } from "../../store/kernel/kernel-ring.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
@@ -85,6 +87,10 @@ export interface PeerEventsParts {
   readonly keeper: () => AgreedTopology;
   /** Returns true while the node's topology is provisional. */
   isFounding(): boolean;
+  /** The address on which this node listens for peers. */
+  readonly listen: HostPort;
+  /** Returns the reason for refusing all members, while another process runs as this member. */
+  duplicateRefusal(): string | undefined;
   /** Schedules queued frames and replies to be sent at the end of this turn. */
   touch(): void;
 }
@@ -149,6 +155,7 @@ export class PeerEvents implements LinkEvents {
       state: {
         ...status.forHello(),
         ...this.#parts.keeper().facts,
+        ...addressFacts(self.address, this.#parts.listen),
         topology: digest,
         placement: placementSettings(ring.topology),
         // The name `keptBy` is part of the hello message's wire format and must not change.
@@ -173,6 +180,8 @@ export class PeerEvents implements LinkEvents {
     }
     const visitor = this.#parts.keeper().visitorLink(facts);
     if (visitor !== undefined && isOfCluster) return { link: visitor };
+    const duplicate = this.#parts.duplicateRefusal();
+    if (duplicate !== undefined) return { refusal: duplicate };
     return admitPeer(ring.topology, facts, {
       now: runtime.now(),
       handshakeMs,

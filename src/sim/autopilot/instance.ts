@@ -8,13 +8,8 @@ import { collections } from "../../node/groups.ts";
 import { membership } from "../../node/membership.ts";
 import { RingletNode } from "../../node/node.ts";
 import { persistOn } from "../../node/open-disk-table.ts";
-import {
-  keepSharedSettings,
-  keepTopology,
-  readSharedSettings,
-  readTopology,
-  readVotes,
-} from "../../ring/membership/persisted.ts";
+import { meetCluster } from "../../node/start/meet-cluster.ts";
+import { readTopology } from "../../ring/membership/persisted.ts";
 import type { Ring } from "../../ring/ring.ts";
 import { usersOf } from "../../server/users/users.ts";
 import { MemoryPersistence } from "../../store/memory-persistence.ts";
@@ -128,24 +123,28 @@ export class SimInstance {
     if (joined !== undefined) origins.add(joined.topology.document.origin);
     if (this.options.runsNodes === false) return new Promise(() => {});
     const persistence = volume && new DiskInTime(volume.records, process);
-    if (persistence !== undefined && joined !== undefined) {
-      await keepSharedSettings(persistence, joined.settings);
-      await keepTopology(persistence, joined.topology);
-    }
-    const topology = joined?.topology ?? (await readTopology(persistence!))!;
-    const persisted = { topology, votes: persistence && (await readVotes(persistence)) };
+    const options = { listen: address, tokens: "0", ...(secret !== undefined && { secret }) };
+    const { crypto, codec } = platform;
+    const common = { options, transport, crypto, codec };
+    const log = this.#logger();
+    const { persisted, defaults } = await meetCluster({
+      ...common,
+      runtime: process,
+      log,
+      given,
+      persistence,
+      joined,
+    });
     const disk = volume?.disk.lend(process, () => process.isAlive);
     const kernel = platform.takeKernel();
     process.onKill(() => platform.releaseKernel(kernel));
-    const options = { listen: address, tokens: "0", ...(secret !== undefined && { secret }) };
-    const { crypto, codec } = platform;
     const node = new RingletNode({
       runtime: process,
       kernel,
-      log: this.#logger(),
+      log,
       settings: given,
-      defaults: joined?.settings ?? (await readSharedSettings(persistence!)),
-      cluster: membership({ options, transport, crypto, codec, persisted }),
+      defaults,
+      cluster: membership({ ...common, persisted }),
       table: disk && persistOn(disk),
       groups: collections,
       persistence,

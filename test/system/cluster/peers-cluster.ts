@@ -1,5 +1,5 @@
 // Starts in-process nodes with the `peers` option, each of which is known by its number.
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
@@ -45,6 +45,10 @@ export async function peersCluster(count: number, isDurable: boolean, all: Creat
       return nodes;
     },
     logOf: (n: number) => logs[n]!.join("\n"),
+    copyDisk(from: number, to: number) {
+      rmSync(folderOf(to), { recursive: true, force: true });
+      cpSync(folderOf(from), folderOf(to), { recursive: true });
+    },
     emptyDisk: (n: number) => rmSync(folderOf(n), { recursive: true }),
   };
 }

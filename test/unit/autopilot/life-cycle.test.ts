@@ -6,7 +6,9 @@ import type { Ring } from "../../../src/ring/ring.ts";
 import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
 import { GRACE_MS, rollOut, untilExited } from "../../../src/sim/autopilot/episodes.ts";
 import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/instance.ts";
+import { SimDisk } from "../../../src/sim/disk.ts";
 import { World } from "../../../src/sim/world.ts";
+import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 
@@ -67,6 +69,57 @@ async function expectWait(instance: SimInstance, code: string, words: RegExp): P
   expect(instance.pilot.owners).toEqual([]);
   expect(warningsOf(instance)).toEqual([expect.stringMatching(words)]);
 }
+
+describe("copied data directories", () => {
+  async function copyOf({ options: { volume }, host }: SimInstance) {
+    const disk = new SimDisk(deployment.world.random.fork(`copy of ${host}`));
+    disk.restore(volume!.disk.files());
+    const records = new MemoryPersistence();
+    const entries = await volume!.records.scan(Uint8Array.of(0), Uint8Array.of(0xff));
+    await records.write(entries.map((entry) => ({ kind: "put", ...entry })));
+    return { disk, records };
+  }
+
+  const discovering = (hosts: readonly string[]) => async () =>
+    hosts.map((host) => ({ host, port: 8101 }));
+
+  it("form a separate cluster if discovery returns only the copies, also after a restart", async () => {
+    deployment.hasVolumes = true;
+    const owners = await cluster(3, {
+      discover: discovering(["10.0.0.1", "10.0.0.2", "10.0.0.3"]),
+    });
+    const volumes = await Promise.all(owners.map(copyOf));
+    const hosts = ["10.1.0.1", "10.1.0.2", "10.1.0.3"];
+    const discover = discovering(hosts);
+    for (const count of [2, 3]) {
+      const copies = hosts
+        .slice(0, count)
+        .map((host, i) => deployment.start({ host, volume: volumes[i], discover }));
+      await until(() => copies.every(({ pilot }) => pilot.owner && pilot.state.isReady));
+      for (const database of [0, 1]) {
+        const replies = await deployment.ask(copies[0]!, database, [["GETSET", "key", "changed"]]);
+        expect(replies).toEqual([count === 2 ? "value" : "changed"]);
+      }
+      await advance(4000);
+      for (const copy of copies) copy.crash("process");
+    }
+    expect(owners.map(({ ring }) => ring!.linkCounters.refusals.NOT_ADMITTED ?? 0)).toEqual([
+      0, 0, 0,
+    ]);
+    await expectData();
+  });
+
+  it("are set aside if discovery finds their owner", async () => {
+    deployment.hasVolumes = true;
+    const owners = await cluster(3);
+    const copy = deployment.start({ volume: await copyOf(owners[0]!) });
+    await expectData();
+    expect(deployment.owners).toEqual(owners);
+    expect(warningsOf(copy).join()).toContain(
+      `${copy.host}:8101 is a copy of the owner that runs at ${owners[0]!.host}:8101`,
+    );
+  });
+});
 
 describe("an idle cluster", () => {
   it("runs about one tick per second on each owner, and notices a crash at once", async () => {

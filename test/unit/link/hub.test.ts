@@ -211,6 +211,31 @@ test("a restarted node replaces its previous sessions", async () => {
   expect(sessionOf(again, 0).isDialled).toBe(true);
 });
 
+test.each([[{ address: "second:8101" }], [{ address: "first:8101", listensAnywhere: true }]])(
+  "a second process with %j is admitted only when the first has gone silent",
+  async (state) => {
+    const { world, network, nodes } = await startNodes([{}, {}]);
+    const [one, first] = nodes as [TestNode, TestNode];
+    first.state = { address: "first:8101" };
+    await world.advance(1000);
+    const second = new TestNode(network, 1);
+    second.state = state;
+    second.hub.setPeers([{ link: 0, address: one.address }]);
+    second.hub.start();
+    await world.advance(20_000);
+    expect(one.ends).toEqual([]);
+    const refusal = `connected at first:8101, so the process at ${state.address} is refused`;
+    for (const { warnings } of [one, second]) expect(warnings.join()).toContain(refusal);
+
+    const { acceptor, dialler } = network.connections[0]!;
+    acceptor.isStalled = true;
+    dialler.isStalled = true;
+    await first.hub.close();
+    await world.advance(15_000);
+    expect(sessionOf(one, 1).peer.state).toEqual(state);
+  },
+);
+
 test("a session closes with overflow if its queue exceeds maxLinkQueueBytes plus two long frames", async () => {
   const { world, network, nodes } = await startNodes([
     { limits: { maxLinkQueueBytes: 10_000, linkTimeoutMs: 60_000 } },
