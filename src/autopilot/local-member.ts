@@ -63,7 +63,8 @@ export class LocalMember<Node extends Owner> {
   tick(observed: Observed, newest: TopologyDocument): void {
     if (this.#running === undefined) return;
     const { node, loop } = this.#running;
-    if (node.served.node.ring!.isClosed) this.#end("closed");
+    const { isClosed, rollback } = node.served.node.ring!;
+    if (isClosed) this.#end(rollback.verdict?.mayReplace ? "stale" : "closed");
     else if (hasMember(newest, this.id)) {
       loop.tick(observed);
       if (this.#hasHandedOver) this.#leave(node, true);
@@ -108,7 +109,10 @@ export class LocalMember<Node extends Owner> {
       this.#changed();
       await ending;
       this.#changed();
-      if (ring!.isClosed) throw traps.failure ?? new Error("the node was shut down");
+      const { verdict } = ring!.rollback;
+      if (ring!.isClosed && !verdict?.mayReplace) {
+        throw traps.failure ?? verdict?.error ?? new Error("the node was shut down");
+      }
       await node.drain();
       if (this.#ending === "left") await Promise.race([ring!.keeper.letGo(), closing]);
     } finally {

@@ -3,10 +3,12 @@
  * the persisted log, exchanges hellos, bootstraps or joins the group, and manages the membership
  * while it is the leader. Its owner processes the Raft member's Ready output.
  */
+
 import { FieldWriter } from "../base/fields.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { Configuration } from "../raft/configuration.ts";
+import { RaftError } from "../raft/error.ts";
 import type { LeaseTerms } from "../raft/lease.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { EntryMemory } from "../raft/log.ts";
@@ -138,6 +140,8 @@ export class OwnMember {
   #raft: Raft | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
+  /** The term and the end of the log, as last reported to the DirectoryWatch. */
+  #reported = START;
   #begun: Promise<void> | undefined;
 
   constructor(parts: OwnMemberParts, owner: MemberOwner) {
@@ -248,6 +252,10 @@ export class OwnMember {
   fail(error: unknown): string {
     this.#founding.leave();
     this.#parts.links.flush();
+    const { directory } = this.#parts.links;
+    const code = error instanceof RaftError ? error.code : undefined;
+    if (code === "RAFT_COMMIT_BEYOND_LOG") directory?.noteShortLog();
+    else if (code === "RAFT_COMMITTED_LOST") directory?.noteConflictingLog();
     return this.#standstill.fail(error);
   }
 
@@ -374,6 +382,12 @@ export class OwnMember {
   }
 
   sendMessage(message: Message): void {
+    if (
+      message.type === "ask-vote" &&
+      message.isPre &&
+      this.#parts.links.directory?.defersElections
+    )
+      return;
     this.sendTo(message.to, { type: "raft", message });
   }
 
@@ -460,9 +474,17 @@ export class OwnMember {
       raft.startNewLog(newLog);
     }
     this.delays.tick(raft.configuration.voters, raft.leader, raft.log.last.index);
+    this.#reportStored(raft);
     this.#manageMembers(raft);
     this.#owner.ticked(raft);
     this.#owner.touch();
+  }
+
+  #reportStored({ term, log }: Raft): void {
+    const before = this.#reported;
+    if (term === before.term && log.last.index === before.index) return;
+    this.#reported = { term, index: log.last.index };
+    this.#parts.links.directory?.noteStored(term !== before.term);
   }
 
   #manageMembers(raft: Raft): void {

@@ -57,6 +57,7 @@ export interface ClusterParts {
    * topology is built from `options`.
    */
   readonly persisted?: RingParts["persisted"];
+  readonly onOldDirectory?: RingParts["onOldDirectory"];
 }
 
 /** The parts of a node that exist before its store is created. */
@@ -176,6 +177,7 @@ export class Membership {
       program: capabilities,
       memory: keeper?.memory,
       persisted: this.#parts.persisted,
+      onOldDirectory: this.#parts.onOldDirectory,
     });
   }
 

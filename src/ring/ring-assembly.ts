@@ -51,6 +51,7 @@ import { ReplyGates } from "./quorum/reply-gate.ts";
 import { LagMeter } from "./report/datacenter-lag.ts";
 import { REQUEST_KIND, type RingPort } from "./ring-api.ts";
 import type { RingParts } from "./ring-parts.ts";
+import { RollbackGuard } from "./rollback/rollback-guard.ts";
 import { PeerEvents } from "./sessions/peer-events.ts";
 import { Readiness } from "./sessions/readiness.ts";
 import { Status } from "./sessions/status.ts";
@@ -219,6 +220,16 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   if (parts.server === undefined) store.switchRingFormat = () => format.require();
   const lag = new LagMeter({ ...parts, ring, peers, hints, heldBack, catchingUp, omitted });
+  const graves = () => (typeof antiEntropy === "string" ? {} : antiEntropy.graves);
+  const rollback: RollbackGuard = new RollbackGuard({
+    ...parts,
+    ring,
+    peers,
+    graves,
+    decisions: () => keeper.version + (status.users ?? 0),
+    announce: () => status.sayToAll(),
+    changed: () => readiness.publish(),
+  });
   const status: Status = new Status({
     slowMembers,
     lag,
@@ -233,7 +244,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     outboxes,
     catchingUp,
     trouble: () => parts.server?.trouble,
-    graves: () => (typeof antiEntropy === "string" ? {} : antiEntropy.graves),
+    graves,
+    mark: () => rollback.mark,
   });
   const clockWatch = new ClockWatch({ clock: parts.clock, settings, log, peers });
   const foundingWaitsFor = () => parts.persisted?.founding?.waitsFor;
@@ -245,11 +257,13 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     clock: clockWatch,
     hasTriedAll: () => hub.hasTriedAll,
     hasLeft: () => keeper.isOut,
+    hasOldDirectory: () => rollback.isOld,
     formatAwaitsMembers: () => format.awaitsUnseen,
     announce: () => status.sayToAll(),
   });
   const gossiping = dynomite?.gossipOf({ ...parts, codec: dynomite.codec }, peers, () => hub);
   const sessions = new PeerEvents({
+    rollback,
     ring,
     runtime,
     clock: parts.clock,
@@ -490,6 +504,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     format,
     clockWatch,
     readiness,
+    rollback,
     gossiping,
     heartbeats,
     hub,

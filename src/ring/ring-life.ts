@@ -81,6 +81,7 @@ export class RingLife {
     const { runtime, listen } = this.#parts;
     const { catchingUp, gossiping, hints, hub, members, readiness, status } = this.#own;
     this.#own.format.start();
+    await this.#own.rollback.start();
     await members.start();
     await hints.start();
     this.#listener = await hub.listen(listen);
@@ -112,7 +113,7 @@ export class RingLife {
     this.#own.duplicate.stop();
     this.#own.slowMembers.stop();
     try {
-      await members.close();
+      await Promise.all([this.#own.rollback.close(), members.close()]);
     } finally {
       gossiping?.close();
       heartbeats.close();
@@ -150,6 +151,7 @@ export class RingLife {
     this.#own.format.consider();
     if (!rest.isOn) catchingUp.begin();
     repairs.tick();
+    this.#own.rollback.tick();
   }
 
   /** Persists the state from which this node resumes after a restart. */

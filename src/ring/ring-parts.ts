@@ -20,6 +20,7 @@ import type { GuardedClock } from "./peers/guarded-clock.ts";
 import type { StorageKind } from "./peers/peer-admission.ts";
 import type { Placement } from "./placement/placement.ts";
 import type { RingPort } from "./ring-api.ts";
+import type { OldDirectory } from "./rollback/decision.ts";
 
 /** The dependencies of a ring member. */
 export interface RingParts {
@@ -67,6 +68,11 @@ export interface RingParts {
         readonly search?: AddressSearch | undefined;
       }
     | undefined;
+  /**
+   * Called if the data directory has gone back in time, so that the node must stop. If omitted, the
+   * node checks only the directories of the other members.
+   */
+  readonly onOldDirectory?: ((verdict: OldDirectory) => void) | undefined;
   /** The backend that holds the keys instead of the store. */
   readonly server?: KeyServer | undefined;
 }

@@ -54,6 +54,7 @@ import {
   type RingDriver,
 } from "./ring-assembly.ts";
 import { RingLife } from "./ring-life.ts";
+import type { RollbackGuard } from "./rollback/rollback-guard.ts";
 import type { RetryHandler } from "./turns.ts";
 
 export class Ring implements RingDriver {
@@ -136,6 +137,11 @@ export class Ring implements RingDriver {
   /** The agreed membership, and changes to it. */
   get keeper(): TopologyKeeper {
     return this.#own.keeper;
+  }
+
+  /** Detects data directories that have gone back in time. */
+  get rollback(): RollbackGuard {
+    return this.#own.rollback;
   }
 
   get mayHoldForeignKeys(): boolean {

@@ -3,6 +3,7 @@
  * process, clock and network. It can be paused, killed and restarted. A restart loses its data
  * unless it has a disk.
  */
+
 import { RingletError } from "../base/errors.ts";
 import type { LogFields, Logger } from "../base/logger.ts";
 import { memberDoors } from "../doors/member-doors.ts";
@@ -19,6 +20,8 @@ import { dynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
 import type { TopologyDocument } from "../ring/membership/document.ts";
 import { keepTopology, readTopology, readVotes } from "../ring/membership/persisted.ts";
 import { Ring } from "../ring/ring.ts";
+import type { OldDirectory } from "../ring/rollback/decision.ts";
+import { forgetOldRecords } from "../ring/rollback/records.ts";
 import { usersOf } from "../server/users/users.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
@@ -423,7 +426,24 @@ export class SimNode {
       : { datacenter, rack, tokens, seeds };
     const options = { name: "sim", listen, ...layout, ...facts.cluster };
     const { crypto, codec } = platform;
-    return { options, transport, crypto, codec, dynomite: dynomitePeers(codec) };
+    const onOldDirectory = (verdict: OldDirectory) => {
+      this.#cluster.world.schedule(0, `old ${host}`, () => this.#stopAsOld(verdict), this.#process);
+    };
+    return { options, transport, crypto, codec, dynomite: dynomitePeers(codec), onOldDirectory };
+  }
+
+  /** Stops a node whose disk has gone back in time, and restarts it without its data if it may. */
+  #stopAsOld({ mayReplace, error }: OldDirectory): void {
+    this.#logger()[mayReplace ? "warn" : "error"](`${error.code}: ${error.message}`);
+    this.crash("process");
+    this.#hasForgotten = true;
+    if (!mayReplace) {
+      this.refusal = error;
+      return;
+    }
+    this.#cluster.lastLossMs = this.#cluster.world.nowMs;
+    this.disk!.empty();
+    void forgetOldRecords(this.#records!).then(() => this.start());
   }
 
   #logger(): Logger {

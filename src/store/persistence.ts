@@ -74,6 +74,8 @@ export const AREA = {
   bucket: 0x09,
   /** The state that a Durable Object needs after hibernation, apart from its table. */
   hibernation: 0x0a,
+  /** The marks by which members recognize a data directory that has gone back in time. */
+  marks: 0x0b,
   /** The table's records, and the journal of changes since the records were written. */
   records: 0x10,
   journal: 0x11,

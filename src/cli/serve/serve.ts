@@ -100,8 +100,7 @@ const LEFT = "it has left the cluster";
 export function whenLeft(node: Node, listener: () => void): void {
   let watched = node.served.node.ring;
   watched?.keeper.onLeave(listener);
-  if (watched?.isFounding !== true) return;
-  // A node that waits for --peers restarts with a new ring if it has to join a cluster.
+  // A node restarts with a new ring if it has to join a cluster, or to replace old data.
   node.onMember(() => {
     if (node.served.node.ring === watched) return;
     watched = node.served.node.ring;

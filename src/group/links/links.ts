@@ -5,6 +5,18 @@ import type { FieldWriter } from "../../base/fields.ts";
 /** Appends a packet to a writer. */
 export type WritePacket<Packet> = (writer: FieldWriter, packet: Packet) => void;
 
+/** The part of a cluster member that detects a data directory which has gone back in time. */
+export interface DirectoryWatch {
+  /** Reports that the log has grown or, with `isUrgent`, that the term has changed. */
+  noteStored(isUrgent: boolean): void;
+  /** Reports that the log lacks entries that this node has acknowledged. */
+  noteShortLog(): void;
+  /** Reports that the leader lacks entries that this node has committed. */
+  noteConflictingLog(): void;
+  /** True while this node must not start an election, because another member has a newer log. */
+  readonly defersElections: boolean;
+}
+
 /**
  * Connects a group to other nodes by name, with one link per node. Packets arrive in order or not
  * at all.
@@ -16,6 +28,8 @@ export interface GroupLinks {
   readonly members: readonly string[];
   /** The other nodes that are currently connected. */
   readonly up: readonly string[];
+  /** Undefined on a standalone node. */
+  readonly directory?: DirectoryWatch | undefined;
   /** Returns a collision-resistant hash that is the same on all nodes. */
   hash(bytes: Uint8Array): Uint8Array;
   /**

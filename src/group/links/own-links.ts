@@ -33,6 +33,10 @@ export class OwnLinks implements GroupLinks {
     return this.#links.self;
   }
 
+  get directory(): GroupLinks["directory"] {
+    return this.#links.directory;
+  }
+
   get members(): readonly string[] {
     return this.#who().members;
   }

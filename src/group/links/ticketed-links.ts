@@ -93,6 +93,10 @@ export class TicketedLinks implements GroupLinks {
     return this.#parts.links.self;
   }
 
+  get directory(): GroupLinks["directory"] {
+    return this.#parts.links.directory;
+  }
+
   get members(): readonly string[] {
     return this.#parts.links.members;
   }

@@ -136,8 +136,11 @@ function recoveryAdvice({
 /** Explains why a member has left its group after an error, and what to do. */
 export function failureOf(name: string, error: unknown): string {
   const group = name === STRICT_NAME ? `the ${name}` : `the group ${name}`;
-  const isFull = (error as { readonly code?: unknown } | undefined)?.code === "DISK_FULL";
-  return isFull
+  const code = (error as { readonly code?: unknown } | undefined)?.code;
+  if (code === "RAFT_COMMIT_BEYOND_LOG") {
+    return `this node has left ${group} because its data directory has gone back in time: unless the node replaces its data by itself, start it with an empty directory`;
+  }
+  return code === "DISK_FULL"
     ? `this node has left ${group} because its disk is full: free disk space, then restart the node`
     : `this node has left ${group} because of an error: fix the cause that is in its log, then restart the node`;
 }

@@ -23,7 +23,7 @@ export interface PersistedTopology {
 }
 
 const DOCUMENT = Uint8Array.of(AREA.topology, 1);
-const VOTES = Uint8Array.of(AREA.topology, 2);
+export const VOTES = Uint8Array.of(AREA.topology, 2);
 const SETTINGS = Uint8Array.of(AREA.topology, 3);
 
 /**
@@ -33,7 +33,9 @@ const SETTINGS = Uint8Array.of(AREA.topology, 3);
 export async function readTopology(
   persistence: Persistence,
 ): Promise<PersistedTopology | undefined> {
-  const persisted = (await read(persistence, DOCUMENT)) as Partial<PersistedTopology> | undefined;
+  const persisted = (await readJson(persistence, DOCUMENT)) as
+    | Partial<PersistedTopology>
+    | undefined;
   const document = readDocument(persisted?.document);
   const isMember = document?.members.some(({ index }) => index === persisted!.self);
   return isMember === true
@@ -44,26 +46,26 @@ export async function readTopology(
 export const keepTopology = (
   persistence: Persistence,
   persisted: PersistedTopology,
-): Promise<void> => write(persistence, DOCUMENT, persisted);
+): Promise<void> => writeJson(persistence, DOCUMENT, persisted);
 
 export const readVotes = async (persistence: Persistence): Promise<Votes | undefined> =>
-  (await read(persistence, VOTES)) as Votes | undefined;
+  (await readJson(persistence, VOTES)) as Votes | undefined;
 
 export const keepVotes = (persistence: Persistence, votes: Votes): Promise<void> =>
-  write(persistence, VOTES, votes);
+  writeJson(persistence, VOTES, votes);
 
 /** Reads the settings that the cluster supplied. Returns undefined if the member has not joined. */
 export async function readSharedSettings(
   persistence: Persistence,
 ): Promise<SharedSettings | undefined> {
-  const settings = (await read(persistence, SETTINGS)) as SharedSettings | undefined;
+  const settings = (await readJson(persistence, SETTINGS)) as SharedSettings | undefined;
   return settings && sharedAmong(settings);
 }
 
 export const keepSharedSettings = (
   persistence: Persistence,
   settings: SharedSettings,
-): Promise<void> => write(persistence, SETTINGS, settings);
+): Promise<void> => writeJson(persistence, SETTINGS, settings);
 
 /** Deletes the topology and the settings that the cluster supplied. */
 export const forgetTopology = (persistence: Persistence): Promise<void> =>
@@ -72,7 +74,8 @@ export const forgetTopology = (persistence: Persistence): Promise<void> =>
     true,
   );
 
-async function read(persistence: Persistence, key: Uint8Array): Promise<unknown> {
+/** Reads a value in the format above. Returns undefined if it is missing or damaged. */
+export async function readJson(persistence: Persistence, key: Uint8Array): Promise<unknown> {
   const value = await persistence.get(key);
   if (value === undefined || value.length < SUM_BYTES) return undefined;
   const json = value.subarray(SUM_BYTES);
@@ -80,7 +83,12 @@ async function read(persistence: Persistence, key: Uint8Array): Promise<unknown>
   return sum === crc32(json) ? JSON.parse(new TextDecoder().decode(json)) : undefined;
 }
 
-function write(persistence: Persistence, key: Uint8Array, content: unknown): Promise<void> {
+/** Resolves when the value is synced. */
+export function writeJson(
+  persistence: Persistence,
+  key: Uint8Array,
+  content: unknown,
+): Promise<void> {
   const json = new TextEncoder().encode(JSON.stringify(content));
   const value = new Uint8Array(SUM_BYTES + json.length);
   value.set(json, SUM_BYTES);

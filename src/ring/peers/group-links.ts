@@ -72,6 +72,10 @@ export class RingGroupLinks implements GroupLinks {
     return this.#crypto.hmacSha256(NOTHING, bytes);
   }
 
+  get directory(): GroupLinks["directory"] {
+    return this.#ring.rollback;
+  }
+
   get members(): readonly string[] {
     return this.#ring.topology.members.map(placeName);
   }

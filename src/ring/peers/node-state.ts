@@ -8,6 +8,7 @@ import { toHex } from "../../base/hex.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { FloorFrame } from "../../link/frame.ts";
+import { isMark, type Mark } from "../rollback/history.ts";
 import { floorsFromJson, floorsToJson } from "../stamps/floors.ts";
 import { readStamp } from "../stamps/stamp-text.ts";
 import { type ReportedLag, readLags } from "./lag-report.ts";
@@ -82,6 +83,8 @@ export interface NodeState {
   readonly lacksLua: boolean;
   /** The version of the ACL users that the node holds. Undefined if it has none. */
   readonly users?: number | undefined;
+  /** The newest mark in the node's data directory. Undefined up to release 0.5.0. */
+  readonly mark?: Mark | undefined;
   /** The indexes of the members that the node finds slow. Undefined up to release 0.3.0. */
   readonly slow?: readonly number[] | undefined;
   /** True if the node spends so much time in scripts that it answers late. */
@@ -144,6 +147,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat,
     lacksLua,
     users,
+    mark,
     slow,
     isBusy,
     lags,
@@ -183,6 +187,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat: postponesFormat === true,
     lacksLua: lacksLua === true,
     users: Number.isSafeInteger(users) ? (users as number) : undefined,
+    mark: isMark(mark) ? mark : undefined,
     slow: isListOf(slow, "number") ? (slow as number[]) : undefined,
     isBusy: isBusy === true || undefined,
     lags: readLags(lags),

@@ -1,5 +1,6 @@
 // The interface through which Raft groups and the cluster-wide map use the links of a ring.
 
+import type { DirectoryWatch } from "../../group/links/links.ts";
 import type { Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { MemberEvent } from "./peers.ts";
@@ -9,6 +10,7 @@ export interface RingLinks
   extends Pick<RingPort, "topology" | "isUp" | "onRequest" | "request" | "dnode"> {
   /** The maximum size of a request, without the header of its frame. By default there is no limit. */
   readonly maxBodyBytes?: number;
+  readonly rollback?: DirectoryWatch;
   /** Calls `listener` for each member event. Returns a function that removes the listener. */
   onMembers(listener: (event: MemberEvent) => void): () => void;
   /**

@@ -48,6 +48,7 @@ import type { HeldBack } from "../quorum/backpressure.ts";
 import type { HostFrames } from "../quorum/host-frames.ts";
 import type { Outboxes } from "../quorum/outboxes.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
+import type { RollbackGuard } from "../rollback/rollback-guard.ts";
 import { raiseFloors } from "../stamps/floors.ts";
 import type { Readiness } from "./readiness.ts";
 import { readStatus, type Status } from "./status.ts";
@@ -73,6 +74,7 @@ export interface PeerEventsParts {
   readonly outboxes: Outboxes;
   readonly catchingUp: CatchingUp;
   readonly readiness: Readiness;
+  readonly rollback: RollbackGuard;
   readonly status: Status;
   readonly format: FormatSwitch;
   readonly requests: LinkRequests;
@@ -157,6 +159,7 @@ export class PeerEvents implements LinkEvents {
         ...this.#parts.keeper().facts,
         ...addressFacts(self.address, this.#parts.listen),
         topology: digest,
+        directory: this.#parts.rollback.facts,
         placement: placementSettings(ring.topology),
         // The name `keptBy` is part of the hello message's wire format and must not change.
         keptBy,
@@ -210,6 +213,12 @@ export class PeerEvents implements LinkEvents {
     }
     if (this.#parts.keeper().isVisitor(session)) {
       this.#parts.keeper().visited(session);
+      return;
+    }
+    // This check comes first, because a newer topology can make this node delete its data.
+    const rollback = ring.isClosed ? undefined : this.#parts.rollback.refusalOf(session);
+    if (rollback !== undefined) {
+      session.close(rollback);
       return;
     }
     // The peer's hello may carry the newer topology that makes the peer a member.
@@ -347,6 +356,7 @@ export class PeerEvents implements LinkEvents {
     const before = peer.state;
     peer.state = state;
     this.#parts.format.heard(peer);
+    this.#parts.rollback.heard(peer.member, state);
     if (before === undefined || state.slow?.join() !== before.slow?.join())
       this.#parts.slowMembers.countVotes();
     ring.onPeerState?.();

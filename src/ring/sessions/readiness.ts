@@ -20,6 +20,8 @@ export interface ReadinessParts {
   readonly hasTriedAll: () => boolean;
   /** Returns true if this node is no longer a member. */
   readonly hasLeft: () => boolean;
+  /** Returns true if this node's data directory has gone back in time. */
+  readonly hasOldDirectory: () => boolean;
   /** Returns true if the ring format switch is only waiting for members to connect. */
   readonly formatAwaitsMembers: () => boolean;
   /** Returns the reason why the cluster has not formed yet, or undefined if it has. */
@@ -49,6 +51,9 @@ export class Readiness {
   get refusal(): string | undefined {
     const { reason } = this.#parts.clock;
     if (reason !== undefined) return `ERR ${NOT_ALLOWED}: ${reason}`;
+    if (this.#parts.hasOldDirectory()) {
+      return `LOADING ${NOT_ALLOWED}: its data directory has gone back in time, and it waits for the other members`;
+    }
     if (this.#parts.hasLeft()) return `LOADING ${NOT_ALLOWED}: it has left the cluster`;
     if (this.isDatacenterClosing || this.#parts.ring.sets.some(({ local }) => local.length === 0)) {
       return `LOADING ${NOT_ALLOWED}: its datacenter joins or leaves the cluster, and no member of it answers reads`;

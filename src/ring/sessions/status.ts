@@ -38,6 +38,8 @@ export interface StatusParts {
   readonly format: Pick<FormatSwitch, "current" | "isPostponed">;
   /** Returns the value of NodeState.trouble. */
   trouble(): NodeState["trouble"];
+  /** Returns the value of NodeState.mark. */
+  mark(): NodeState["mark"];
   /** Returns the value of NodeState.graves. */
   graves(): Readonly<Record<string, string>>;
 }
@@ -167,6 +169,7 @@ export class Status {
       postponesFormat: this.#parts.format.isPostponed,
       lacksLua: store.scripts === undefined,
       users: this.users,
+      mark: this.#parts.mark(),
       slow: this.#parts.slowMembers.votes,
       isBusy: this.#parts.slowMembers.isBusy || undefined,
       lags: ring.topology.datacenters.length > 1 ? this.#parts.lag.own : undefined,

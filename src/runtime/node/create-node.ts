@@ -4,7 +4,7 @@
  */
 
 import type { BackendOptions } from "../../backend/options.ts";
-import { RingletError } from "../../base/errors.ts";
+import { messageOf, RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { checkAnswerAs, sentinelPortOf } from "../../base/settings/answer-as.ts";
 import { SettingError, Settings } from "../../base/settings/settings.ts";
@@ -78,17 +78,21 @@ export async function createNode(
   return (await import("./bucket/start-with-bucket.ts")).startWithBucket(given, startInCluster);
 }
 
-/** Like startNode(), but a node with `peers` may restart to join its cluster. */
+/** Like startNode(), but a member may restart to join its cluster, or to replace old data. */
 async function startInCluster(given: NodeOptions, supervised?: Supervised): Promise<Node> {
   const cluster = given.cluster && {
     ...given.cluster,
     options: { ...given.cluster.options, ...(supervised && { machine: supervised.machine }) },
   };
-  if (cluster?.options.peers === undefined) return startNode({ ...given, cluster }, supervised);
+  const hasData = Boolean(given.settings.dataFolder);
+  if (cluster === undefined || (cluster.options.peers === undefined && !hasData)) {
+    return startNode({ ...given, cluster }, supervised);
+  }
   const { startWithPeers } = await import("./cluster/peers-node.ts");
   return startWithPeers(
     (peersStart) => startNode({ ...given, cluster: { ...cluster, peersStart } }, supervised),
     given.log,
+    hasData,
   );
 }
 
@@ -297,6 +301,18 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     hasClosed = resolve;
   });
   traps.onTrap(() => ignoreTrapRejections(closed));
+  /** Set if the node closes because its data directory has gone back in time. */
+  let oldData: RingletError | undefined;
+  const handleOldData = async () => {
+    try {
+      if (oldData?.code === "DATA_REPLACED") await data!.setAside();
+    } catch (cause) {
+      const message = `${oldData!.message}. Its files could not be set aside (${messageOf(cause)}). Start this member with an empty directory`;
+      oldData = new RingletError("DATA_OLD", message, { cause });
+    }
+    if (oldData?.code === "DATA_OLD")
+      log.error(`DATA_OLD: ${oldData.message}.`, { code: oldData.code });
+  };
   const close = () => {
     closing ??= traps
       .despiteTraps([
@@ -309,9 +325,10 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         () => strict?.group.close(),
         () => strict?.store?.search?.close(),
         () => served.close(),
+        () => oldData && handleOldData(),
         () => data?.close(),
       ])
-      .finally(() => hasClosed(traps.failure));
+      .finally(() => hasClosed(traps.failure ?? oldData));
     return closing;
   };
   let leaving: Promise<void> | undefined;
@@ -396,6 +413,11 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     const yields = member !== undefined || bucket !== undefined;
     client = new FollowingClient(served.clientParts(codec, yields));
     traps.onTrap(() => void close().catch(() => {}));
+    void member?.oldDirectory.then(({ error }) => {
+      if (closing !== undefined) return;
+      oldData = error;
+      close().catch(() => {});
+    });
     const isPlain = clientTls === undefined || ports[0]?.tls === false;
     const scheme = isMemcached ? "memcached" : isPlain ? "redis" : "rediss";
     return withClientAddress<Omit<Node, "address" | "url">>(

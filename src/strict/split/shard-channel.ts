@@ -47,6 +47,10 @@ export class ShardChannel implements GroupLinks {
     return this.#links.self;
   }
 
+  get directory(): GroupLinks["directory"] {
+    return this.#links.directory;
+  }
+
   get members(): readonly string[] {
     return this.#links.members;
   }

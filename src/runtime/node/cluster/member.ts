@@ -2,6 +2,7 @@
  * Sets up cluster membership on Node.js. This module is loaded only for members, so that standalone
  * nodes start faster.
  */
+
 import type { Logger } from "../../../base/logger.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError, type Settings } from "../../../base/settings/settings.ts";
@@ -13,6 +14,7 @@ import type { NodeParts } from "../../../node/node.ts";
 import { dynomitePeers } from "../../../ring/dynomite/dynomite-peers.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts";
 import { buildTopology } from "../../../ring/placement/topology.ts";
+import type { OldDirectory } from "../../../ring/rollback/decision.ts";
 import { Conversions } from "../../../server/conversion/conversions.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 import type { Transport } from "../../../transport/transport.ts";
@@ -40,6 +42,8 @@ export interface MemberParts {
   readonly tls: TlsOptions | undefined;
   readonly membership: NonNullable<NodeParts["cluster"]>;
   readonly doors: MemberDoors;
+  /** Resolves if the node must stop because its data directory has gone back in time. */
+  readonly oldDirectory: Promise<OldDirectory>;
   readonly Conversions: typeof Conversions;
   /**
    * Determines the topology before the node is created, from persisted state or by joining a
@@ -83,11 +87,22 @@ export async function memberOf(
   let undo: (() => Promise<void>) | undefined;
   const common = { options, transport, crypto: nodeLinkCrypto, codec };
   const audiences = [options.name ?? DEFAULT_CLUSTER_NAME];
+  let onOldDirectory: ClusterParts["onOldDirectory"];
+  const oldDirectory = new Promise<OldDirectory>((resolve) => {
+    onOldDirectory = resolve;
+  });
   return {
     audiences,
+    oldDirectory,
     tls,
     membership: (node) =>
-      membership({ ...common, dynomite: dynomitePeers(codec), capabilities, persisted })(node),
+      membership({
+        ...common,
+        dynomite: dynomitePeers(codec),
+        capabilities,
+        persisted,
+        onOldDirectory,
+      })(node),
     doors: memberDoors,
     Conversions,
     meet: async (persistence, explicit) => {

@@ -1,7 +1,9 @@
 /**
- * Starts a node with `--peers`. If listed nodes are missing at its first start, the node runs with
- * a provisional topology and serves no data. The missing nodes may turn out to be the members of an
- * existing cluster. The node then restarts within the process, and joins that cluster.
+ * Starts a member that may have to restart within the process because of what its peers report:
+ *
+ * - If nodes in `--peers` are missing at its first start, the node runs with a provisional topology
+ *   and serves no data. If they turn out to be an existing cluster, the node restarts to join it.
+ * - If its data directory has gone back in time, the node restarts without the old files.
  */
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
@@ -29,6 +31,7 @@ interface Subscription {
 export async function startWithPeers<Started extends Node>(
   start: (hooks: PeersStart) => Promise<Started>,
   log: Logger,
+  hasData: boolean,
 ): Promise<Started> {
   const stop = new AbortController();
   let founding: PendingFounding | undefined;
@@ -39,14 +42,13 @@ export async function startWithPeers<Started extends Node>(
     },
   };
   let current = await start(hooks);
-  if (founding === undefined) return current;
+  if (founding === undefined && !hasData) return current;
 
   const subscriptions = new Set<Subscription>();
   let restart: Promise<void> | undefined;
   let failure: RingletError | undefined;
 
   const startAgain = async () => {
-    log.info("Nodes in --peers belong to a running cluster. This node restarts to join it.");
     founding = undefined;
     await current.close();
     stop.signal.throwIfAborted();
@@ -54,7 +56,10 @@ export async function startWithPeers<Started extends Node>(
     for (const one of subscriptions) one.cancel = one.subscribe(current);
   };
   const settle = async () => {
-    while ((await founding?.complete(current.served.node.ring!)) === "join") {
+    for (;;) {
+      if ((await founding?.complete(current.served.node.ring!)) === "join") {
+        log.info("Nodes in --peers belong to a running cluster. This node restarts to join it.");
+      } else if ((await current.closed)?.code !== "DATA_REPLACED") return;
       restart = startAgain();
       await restart;
       restart = undefined;
@@ -76,7 +81,11 @@ export async function startWithPeers<Started extends Node>(
       try {
         return await asked.ready(options);
       } catch (error) {
-        if (restart === undefined && asked === current) throw failure ?? error;
+        const { isOld, verdict } = asked.served.node.ring!.rollback;
+        const isClosing =
+          verdict !== undefined || (isOld && (error as RingletError)?.code === "STRICT_FAILED");
+        const reason = isClosing ? await unlessAborted(asked.closed, options?.signal) : undefined;
+        if (restart === undefined && asked === current) throw failure ?? reason ?? error;
         await unlessAborted(restart ?? Promise.resolve(), options?.signal);
       }
     }
@@ -100,7 +109,10 @@ export async function startWithPeers<Started extends Node>(
     ready,
     close,
     [Symbol.asyncDispose]: close,
-    closed: settled.then(async () => (await current.closed) ?? failure),
+    closed: settled.then(async () => {
+      const reason = await current.closed;
+      return reason?.code === "DATA_REPLACED" ? failure : (reason ?? failure);
+    }),
     onMember: (listener) => follow((node) => node.onMember(listener)),
     onCapability: (listener) => follow((node) => node.onCapability(listener)),
   });

@@ -47,6 +47,8 @@ export interface DataFolder {
   readonly hasPendingSnapshot: boolean;
   /** Called after the node has started. Marks the directory as containing table files. */
   begun(): Promise<void>;
+  /** Sets the data aside after the node has closed. Only the membership remains. */
+  setAside(): Promise<void>;
   /** Closes the files and releases the lock. */
   close(): Promise<void>;
 }
@@ -191,6 +193,27 @@ async function openLocked(
       hasBegun = true;
       restrictModes(folder, log);
       if (wasMarked === undefined) await persistence.write([{ kind: "put", ...MARK }], false);
+    },
+    setAside: async () => {
+      const { setOldFilesAside } = await import("./old-files.ts");
+      const { forgetOldRecords } = await import("../../../ring/rollback/records.ts");
+      hasBegun = false;
+      await persistence.sync();
+      const aside = await setOldFilesAside(folder).catch((cause) => {
+        throw unusable(folder, cause);
+      });
+      await persistence.write(
+        [
+          { kind: "delete", key: MARK.key },
+          { kind: "put", ...CREATED },
+        ],
+        false,
+      );
+      await forgetOldRecords(persistence);
+      log.warn(
+        "The old files were set aside, and the other members supply the data. Delete the old files when the cluster is healthy.",
+        { folder: aside },
+      );
     },
     close: async () => {
       await persistence.sync().catch(() => {});

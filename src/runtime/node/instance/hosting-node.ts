@@ -21,7 +21,10 @@ export async function startHostingNode(
     statsListen: undefined,
     hasInstanceStats: options.statsListen !== undefined,
   });
-  void node.closed.then((failure) => failure && events.failed(failure));
+  void node.closed.then((failure) => {
+    // An instance whose old files were set aside continues as a standby.
+    if (failure !== undefined && failure.code !== "DATA_REPLACED") events.failed(failure);
+  });
   const { served, close, closed } = node;
   served.dispatcher.clustering.ports.hasPlainReadOnly = true;
   const clients = new HostedClients(served);

@@ -27,6 +27,7 @@ function start(wall: () => number = () => 0) {
     clock,
     hasTriedAll: () => true,
     hasLeft: () => false,
+    hasOldDirectory: () => false,
     formatAwaitsMembers: () => false,
     announce() {},
   });
@@ -98,6 +99,7 @@ describe("a member of a cluster whose members start in name order", () => {
       clock,
       hasTriedAll: () => true,
       hasLeft: () => false,
+      hasOldDirectory: () => false,
       formatAwaitsMembers: () => false,
       announce() {},
       foundingWaitsFor: () => undefined,

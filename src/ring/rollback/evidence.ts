@@ -1,0 +1,58 @@
+/** Finds out from the hellos of two members whether the directory of one has gone back in time. */
+import type { NodeState } from "../peers/node-state.ts";
+import type { Range } from "../placement/ranges.ts";
+import { readStamp } from "../stamps/stamp-text.ts";
+import { type History, isHistory, missingMs, readSeenMarks, type SeenMark } from "./history.ts";
+
+/** The field `directory` of a hello. Releases up to 0.5.0 omit it. */
+export interface DirectoryFacts {
+  /** Undefined if the member has no directory, or if its process has started with an empty one. */
+  readonly history: History | undefined;
+  readonly seen: readonly SeenMark[];
+  /** True if the member knows that its directory is old. */
+  readonly isOld: boolean;
+}
+
+/** What a member has said in its hello. */
+export interface Statement {
+  /** The member's ID. */
+  readonly member: string;
+  readonly state: Pick<NodeState, "runId" | "forgetful">;
+  readonly directory: DirectoryFacts | undefined;
+}
+
+export function readDirectoryFacts(json: unknown): DirectoryFacts | undefined {
+  if (typeof json !== "object" || json === null) return undefined;
+  const { history, seen, isOld } = json as Record<string, unknown>;
+  return {
+    history: isHistory(history) ? history : undefined,
+    seen: readSeenMarks(seen),
+    isOld: isOld === true,
+  };
+}
+
+/** Returns true if a member's directory lacks one of the marks. */
+export function lacksMark(
+  { member, state, directory }: Statement,
+  seen: readonly SeenMark[],
+): boolean {
+  const history = directory?.history;
+  if (history === undefined) return false;
+  // The process may have written further marks since its hello.
+  const earlier = seen.filter((mark) => mark.member === member && mark.run !== state.runId);
+  return earlier.some((mark) => missingMs(history, mark) > 0);
+}
+
+/**
+ * Returns true if a replica's data ends before a tombstone that was freed in one of its ranges. A
+ * tombstone is freed only after all replicas have had it. This check needs no marks, so it works
+ * with older releases. A fenced replica may have lost its newest writes in a power failure.
+ */
+export function endsBeforeGrave(
+  { stamp, fenced }: Pick<NodeState, "stamp" | "fenced">,
+  ranges: readonly Range[],
+  graves: NodeState["graves"],
+): boolean {
+  if (fenced) return false;
+  return ranges.some(({ name, isMoving }) => !isMoving && stamp < (readStamp(graves[name]) ?? 0n));
+}

@@ -1,0 +1,319 @@
+/**
+ * Keeps a member whose data directory has gone back in time out of the cluster. Both sides compare
+ * their hellos before a session carries any frame, so no vote, hint or repair of that member arrives.
+ * See docs/internals/old-directories.md.
+ */
+import { despiteTrap } from "../../base/despite-trap.ts";
+import { formatHostPort } from "../../base/host-port.ts";
+import type { LinkSession } from "../../link/link.ts";
+import { RepeatedLog } from "../../link/repeated-log.ts";
+import { type NodeState, stateFromJson } from "../peers/node-state.ts";
+import type { Peers } from "../peers/peers.ts";
+import { rangesOf } from "../placement/ranges.ts";
+import type { Member } from "../placement/topology.ts";
+import type { RingPort } from "../ring-api.ts";
+import type { RingParts } from "../ring-parts.ts";
+import {
+  decide,
+  MAJORITY_WAIT_MS,
+  type OldDirectory,
+  oldDirectory,
+  type Situation,
+} from "./decision.ts";
+import {
+  type DirectoryFacts,
+  endsBeforeGrave,
+  lacksMark,
+  readDirectoryFacts,
+  type Statement,
+} from "./evidence.ts";
+import { type Mark, missingMs, type SeenMark } from "./history.ts";
+import { OwnMarks } from "./own-marks.ts";
+import { SeenMarks } from "./seen-marks.ts";
+
+export interface RollbackParts
+  extends Pick<
+    RingParts,
+    "runtime" | "store" | "settings" | "log" | "placement" | "persistence" | "onOldDirectory"
+  > {
+  readonly ring: Pick<RingPort, "topology" | "runId" | "isFenced"> & { lose(reason: string): void };
+  readonly peers: Peers;
+  graves(): NodeState["graves"];
+  /** Returns a number that changes with each decision on the topology or the users. */
+  decisions(): number;
+  /** Sends this node's state to the connected members. */
+  announce(): void;
+  /** Called when `isOld` changes. */
+  changed(): void;
+}
+
+/** What this node has learned since it found that its directory is old. */
+interface Finding {
+  readonly evidence: string;
+  readonly foundAt: number;
+  /** The latest hello of each member, and its Runtime.monotonic() time. */
+  readonly answers: Map<string, Statement & { readonly heardAt: number }>;
+  mayBeFullRestore: boolean;
+  /** The time of the newest missing mark. */
+  missingUpTo: number;
+  isResuming: boolean;
+}
+
+/**
+ * The interval between the marks of an idle member, as a share of `repairSettleMs`. Copies count as
+ * moments apart if they differ by less than the rest, because no tombstone is freed that soon.
+ */
+const IDLE_SHARE = 1 / 4;
+/** How long a member that resumes with old files leaves elections to the others, in ms. */
+const DEFERRAL_MS = 10_000;
+
+export class RollbackGuard {
+  /** Set once this node must stop. */
+  verdict: OldDirectory | undefined;
+  readonly #parts: RollbackParts;
+  readonly #seen = new SeenMarks();
+  /** Undefined without a data directory. */
+  readonly #own: OwnMarks | undefined;
+  readonly #refusals: RepeatedLog;
+  #finding: Finding | undefined;
+  #defersUntil = Number.NEGATIVE_INFINITY;
+  /** True if a Raft group has failed here, so that the node cannot resume without a restart. */
+  #hasLeftGroup = false;
+  #stamp = 0n;
+  #decisions = 0;
+
+  constructor(parts: RollbackParts) {
+    const { runtime, persistence, ring, peers, settings } = parts;
+    this.#parts = parts;
+    this.#refusals = new RepeatedLog(parts.log);
+    if (persistence === undefined || parts.onOldDirectory === undefined) return;
+    this.#own = new OwnMarks({
+      runtime,
+      persistence,
+      run: ring.runId,
+      seen: () => this.#seenMarks,
+      isLinked: () => peers.open.length > 0,
+      idleMs: () => settings.get("repairSettleMs") * IDLE_SHARE,
+      announce: () => despiteTrap(parts.announce),
+    });
+    peers.onChange(({ kind }) => {
+      if (kind === "up" || kind === "down") this.noteStored(true);
+    });
+  }
+
+  /** Loads the marks. Call it before the node links with any member. */
+  async start(): Promise<void> {
+    const dataEndsAt = Number(this.#parts.store.newestStamp >> 16n);
+    if (this.#own !== undefined) this.#seen.load(await this.#own.load(dataEndsAt));
+  }
+
+  /** Writes a last mark, so that every copy from before the stop is recognized. */
+  close(): Promise<void> | undefined {
+    return this.#own?.flush();
+  }
+
+  /** True while this node stays out of the cluster because its directory is old. */
+  get isOld(): boolean {
+    return this.#finding !== undefined;
+  }
+
+  /** The newest mark that is on the disk. */
+  get mark(): Mark | undefined {
+    return this.#own?.history?.marks.at(-1);
+  }
+
+  get facts(): DirectoryFacts {
+    const history = this.#own?.isNew ? undefined : this.#own?.history;
+    return { history, seen: this.#seenMarks, isOld: this.isOld };
+  }
+
+  /** Returns the reason why a new session must be closed before its first frame, if there is one. */
+  refusalOf({ link, peer, remoteAddress }: LinkSession): string | undefined {
+    const { ring, runtime, settings, peers } = this.#parts;
+    const state = stateFromJson(peer.state);
+    if (state === undefined) return undefined;
+    const id = String(peer.state.member ?? ring.topology.memberAt(link)?.id);
+    const member = ring.topology.members.find((one) => one.id === id);
+    const address = member === undefined ? remoteAddress : formatHostPort(member.address);
+    const directory = readDirectoryFacts(peer.state.directory);
+    const statement = { member: id, state, directory };
+    let isPeerOld: boolean;
+    if (directory === undefined) isPeerOld = this.#compareGraves(member, state, address);
+    else {
+      isPeerOld = lacksMark(statement, this.#seenMarks);
+      // An old peer may have run among copies, and have seen the marks of a copy of this node.
+      if (!isPeerOld || settings.get("acceptDataLoss")) this.#checkOwn(directory.seen, address);
+    }
+    if (this.#finding !== undefined) {
+      this.#finding.answers.set(id, { ...statement, heardAt: runtime.monotonic() });
+      return `the data directory of ${formatHostPort(ring.topology.self.address)} has gone back in time`;
+    }
+    if (isPeerOld || directory?.isOld) {
+      const remedy =
+        directory === undefined
+          ? "start that member with an empty directory"
+          : "see the log of that member";
+      const refusal = `the data directory of ${address} has gone back in time; ${remedy}`;
+      this.#refusals.say(id, refusal, `Refused a member, because ${refusal}.`);
+      return refusal;
+    }
+    this.#refusals.forget(id);
+    const linked = new Set([ring.topology.self.id, ...peers.open.map((one) => one.member.id)]);
+    for (const mark of directory?.seen ?? [])
+      if (!linked.has(mark.member)) this.#seen.relayed(mark);
+    return undefined;
+  }
+
+  /** Records the state of a connected member. */
+  heard({ id }: Member, { mark }: NodeState): void {
+    if (mark !== undefined) this.#seen.heard(id, mark);
+  }
+
+  tick(): void {
+    if (this.#own === undefined) return;
+    if (this.#finding !== undefined) {
+      this.#consider(this.#finding);
+      return;
+    }
+    const stamp = this.#parts.store.newestStamp;
+    const decisions = this.#parts.decisions();
+    if (stamp !== this.#stamp) this.noteStored(false);
+    if (decisions !== this.#decisions) this.noteStored(true);
+    this.#stamp = stamp;
+    this.#decisions = decisions;
+    this.#own.tick();
+  }
+
+  // ---- For Raft groups; see DirectoryWatch ----
+
+  noteStored(isUrgent: boolean): void {
+    this.#own?.changed(isUrgent);
+  }
+
+  noteShortLog(): void {
+    this.#hasLeftGroup = true;
+    this.#find("its Raft log lacks entries that it has acknowledged", false);
+  }
+
+  noteConflictingLog(): void {
+    // If all peers have passed the check of their marks, this node's copy was made only a moment
+    // after theirs. Otherwise, this node may be the only one that is intact.
+    if (this.#parts.peers.open.some(({ state }) => state?.mark === undefined)) return;
+    this.#hasLeftGroup = true;
+    this.#find("the other members have continued the Raft log without its last entries", false);
+  }
+
+  get defersElections(): boolean {
+    return this.#parts.runtime.monotonic() < this.#defersUntil;
+  }
+
+  // ---- This node's own directory ----
+
+  get #seenMarks(): SeenMark[] {
+    return this.#seen.list(this.#parts.ring.topology.members);
+  }
+
+  #checkOwn(seen: readonly SeenMark[], witness: string): void {
+    const own = this.#own;
+    if (own?.history === undefined) return;
+    const { ring, settings } = this.#parts;
+    for (const mark of seen) {
+      const ms = mark.member === ring.topology.self.id ? missingMs(own.history, mark) : 0;
+      if (ms === 0) continue;
+      // The clock of the member's earlier directory was ahead.
+      if (own.isNew) own.supersede(mark.at);
+      else {
+        const isBrief = ms <= settings.get("repairSettleMs") * (1 - IDLE_SHARE);
+        const evidence = `${witness} has seen this member with data that was about ${Math.ceil(ms / 1000)} s newer`;
+        this.#find(evidence, isBrief && mark.isLive !== true, mark.at);
+      }
+    }
+  }
+
+  /** Checks both directories without marks. Returns true if the peer's directory is old. */
+  #compareGraves(member: Member | undefined, state: NodeState, witness: string): boolean {
+    const { ring, store, placement, graves } = this.#parts;
+    const shared = rangesOf(placement).own.filter(({ members }) => members.includes(member!));
+    if (
+      endsBeforeGrave({ stamp: store.newestStamp, fenced: ring.isFenced }, shared, state.graves)
+    ) {
+      this.#find(`${witness} knows of deletions that this member has forgotten`, false);
+    }
+    return endsBeforeGrave(state, shared, graves());
+  }
+
+  #find(evidence: string, mayBeFullRestore: boolean, missingUpTo = 0): void {
+    if (this.#own === undefined) return;
+    if (this.#finding !== undefined) {
+      this.#finding.mayBeFullRestore &&= mayBeFullRestore;
+      this.#finding.missingUpTo = Math.max(this.#finding.missingUpTo, missingUpTo);
+      return;
+    }
+    const { runtime, log, peers, changed } = this.#parts;
+    const foundAt = runtime.monotonic();
+    this.#finding = {
+      evidence,
+      foundAt,
+      answers: new Map(),
+      mayBeFullRestore,
+      missingUpTo,
+      isResuming: false,
+    };
+    log.warn(
+      "The data directory has gone back in time. This member serves nothing until enough other members have answered.",
+      { reason: evidence },
+    );
+    changed();
+    for (const session of peers.sessions) session.close("its data directory has gone back in time");
+  }
+
+  #consider(finding: Finding): void {
+    if (this.verdict !== undefined || finding.isResuming) return;
+    const decision = decide(this.#situationOf(finding));
+    if (decision === "resume") void this.#resume(finding);
+    else if (decision !== "wait") {
+      this.verdict = oldDirectory(decision === "replace", finding.evidence);
+      this.#parts.onOldDirectory!(this.verdict);
+    }
+  }
+
+  #situationOf({ answers, foundAt, mayBeFullRestore }: Finding): Situation {
+    const { ring, runtime, placement, settings } = this.#parts;
+    const now = runtime.monotonic();
+    const members = ring.topology.members.map(({ id }) => id);
+    const all = [...answers.values()];
+    const seen = [...this.#seenMarks, ...all.flatMap(({ directory }) => directory?.seen ?? [])];
+    const conditionOf = (one: Statement) => {
+      if (one.directory?.isOld || lacksMark(one, seen)) return "old";
+      return one.state.forgetful ? "empty" : "intact";
+    };
+    const current = all.filter(
+      ({ member, heardAt }) => members.includes(member) && now - heardAt <= MAJORITY_WAIT_MS,
+    );
+    return {
+      members,
+      ranges: rangesOf(placement).own.map((range) => range.members.map(({ id }) => id)),
+      others: new Map(current.map((one) => [one.member, conditionOf(one)])),
+      mayBeFullRestore,
+      acceptsLoss: settings.get("acceptDataLoss") && !this.#hasLeftGroup,
+      waitedMs: now - foundAt,
+    };
+  }
+
+  /** Returns to the cluster with the old files, as a member does after a power loss. */
+  async #resume(finding: Finding): Promise<void> {
+    const { ring, runtime, log, changed } = this.#parts;
+    finding.isResuming = true;
+    log.warn(
+      finding.mayBeFullRestore
+        ? "All members seem to be restored from copies that were made moments apart. This member continues with its files, and fetches what is newer from the others."
+        : "This member continues with its old data directory, because of --accept-data-loss. Remove the flag before the next start.",
+    );
+    ring.lose("its data directory has gone back in time");
+    this.#own!.supersede(Math.max(finding.missingUpTo, runtime.now()));
+    await this.#own!.flush();
+    this.#defersUntil = runtime.monotonic() + DEFERRAL_MS;
+    this.#finding = undefined;
+    despiteTrap(changed);
+  }
+}

@@ -1,0 +1,216 @@
+// Restores old disks in a simulated cluster that has a ring database (0) and a strict database (1).
+import { describe, expect, it } from "vitest";
+import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { breadth } from "../../../breadth.ts";
+import { groupOf, strictRing } from "../membership/strict-ring.ts";
+import { QUORUM, SIX, THREE } from "../simulated-ring.ts";
+
+const QUICK = { repairSettleMs: 6000, maxStampAheadMs: 1000, repairIntervalMs: 1000 };
+
+async function scene(settings: Partial<SettingValues> = {}, shape = THREE) {
+  const ring = await strictRing(shape, { ...QUORUM, ...QUICK, strictDatabases: "1", ...settings });
+  const [a, b, c] = ring.nodes as [SimNode, SimNode, SimNode];
+  const inBoth = async (node: SimNode, line: string) => {
+    const client = await ring.connect(node);
+    return [await client.run(line), await client.run("SELECT 1", line)];
+  };
+  const whole = async () => {
+    await ring.whole();
+    await ring.until(() => ring.nodes.every((node) => node.isWhole && groupOf(node).isReady));
+  };
+  const logged = (text: string) =>
+    ring.nodes.filter(({ host }) =>
+      ring.cluster.log.some(({ node, message }) => node === host && message.includes(text)),
+    );
+  await inBoth(a, "SET deleted 1");
+  await ring.settle(1500);
+  return {
+    ring,
+    a,
+    b,
+    c,
+    inBoth,
+    whole,
+    /** Returns the numbers of the nodes that have logged a text. */
+    logged: (text: string) => logged(text).map((node) => ring.nodes.indexOf(node)),
+    /** Deletes a key and adds one. Unless `ms` is given, waits until the tombstone is freed. */
+    async change(ms?: number) {
+      expect(await inBoth(a, "DEL deleted")).toEqual([1, 1]);
+      await inBoth(a, "SET added 1");
+      await ring.settle(ms ?? 1000);
+      const isFreed = ({ served }: SimNode) => served!.node.ring!.tombstones.keys === 0;
+      if (ms === undefined) await ring.until(() => ring.nodes.every(isFreed));
+    },
+    async expectCurrent() {
+      await whole();
+      await ring.settle(3000);
+      for (const node of ring.nodes) {
+        expect(await inBoth(node, "EXISTS deleted")).toEqual([0, 0]);
+        expect(await inBoth(node, "EXISTS added")).toEqual([1, 1]);
+      }
+    },
+  };
+}
+
+describe("one member on an old disk", () => {
+  it("copies the data again, each time that it is restored", async () => {
+    const { c, change, expectCurrent, logged } = await scene({}, breadth(THREE, SIX));
+    const image = await c.copyDisk();
+    await change();
+    for (const starts of [3, 5]) {
+      await c.restoreDisk(image);
+      c.start();
+      await expectCurrent();
+      expect(c.starts).toBe(starts);
+    }
+    expect(logged("DATA_REPLACED")).toEqual([2]);
+  });
+
+  it("delivers no old hint, although it starts first and repeatedly, and the others have restarted", async () => {
+    const { ring, a, b, c, inBoth, whole, change, expectCurrent, logged } = await scene();
+    b.crash("process");
+    await ring.settle(2000);
+    await (await ring.connect(c)).run("RINGLET CONSISTENCY DC_ONE", "SET deleted hinted");
+    await inBoth(c, "SET other 1");
+    await ring.settle(1500);
+    expect(c.served!.node.ring!.hints.oldestOf(1)).toBeDefined();
+    c.crash("process");
+    const image = await c.copyDisk();
+    for (const node of [b, c]) node.start();
+    await whole();
+    await change();
+    for (const node of [a, b]) node.crash("process");
+    await c.restoreDisk(image);
+    for (let i = 0; i < 3; i++) {
+      c.start();
+      await ring.settle(3000);
+    }
+    for (const node of [a, b]) node.start();
+    await expectCurrent();
+    expect(logged("DATA_REPLACED")).toEqual([2]);
+  });
+
+  it("forms no majority with a member that has missed a write, and has only heard of its marks", async () => {
+    const { ring, a, b, c, change, expectCurrent, logged } = await scene();
+    b.crash("process");
+    await ring.settle(3000);
+    const image = await c.copyDisk();
+    await change(6000);
+    await c.restoreDisk(image);
+    b.start();
+    await ring.until(() => b.served?.node.ring?.peers[0]?.session !== undefined);
+    a.crash("process");
+    c.start();
+    await ring.until(() => logged("DATA_OLD").length > 0);
+    expect(groupOf(b).own.raft!.leader).toBeUndefined();
+    for (const node of [a, c]) node.start();
+    await expectCurrent();
+    expect(logged("DATA_REPLACED")).toEqual([2]);
+  });
+
+  it("is recognized by its Raft log if the image is newer than its last mark", async () => {
+    const { ring, change, expectCurrent, logged } = await scene();
+    const follower = ring.nodes.findLast((node) => groupOf(node).own.raft!.role !== "leader")!;
+    follower.served!.node.ring!.rollback.tick = () => {};
+    await ring.settle();
+    const image = await follower.copyDisk();
+    await change(200);
+    await follower.restoreDisk(image);
+    follower.start();
+    await expectCurrent();
+    expect(logged("its Raft log lacks entries")).toEqual([ring.nodes.indexOf(follower)]);
+  });
+});
+
+it("two of three members on old disks stop, until the operator accepts the loss", async () => {
+  const { ring, a, b, c, inBoth, whole, change, logged } = await scene();
+  const images = [await b.copyDisk(), await c.copyDisk()];
+  await change();
+  for (const node of [b, c]) await node.restoreDisk(images.shift()!);
+  for (const node of [b, c]) node.start();
+  await ring.until(() => logged("DATA_OLD").length === 2);
+  expect(ring.nodes.map(({ isRunning }) => isRunning)).toEqual([true, false, false]);
+  const client = await ring.connect(a);
+  expect(await client.run("RINGLET CONSISTENCY DC_ONE", "EXISTS deleted")).toBe(0);
+
+  Object.assign(ring.cluster.facts.settings, { acceptDataLoss: true });
+  for (const node of [b, c]) node.start();
+  await whole();
+  await ring.settle(3000);
+  // The key returns in the ring, which shows that the other tests would notice that.
+  expect(await inBoth(a, "EXISTS deleted")).toEqual([1, 0]);
+  expect(await inBoth(c, "EXISTS added")).toEqual([1, 1]);
+});
+
+describe("no disk counts as old", () => {
+  it.each(["always", "everysec", "no"] as const)(
+    "after power losses with fsync %s",
+    async (fsync) => {
+      const { ring, a, c, inBoth, whole, change, expectCurrent, logged } = await scene({ fsync });
+      await change(100);
+      for (const ms of [1, 101, 1003]) {
+        await inBoth(a, "INCR count");
+        await ring.settle(ms);
+        c.crash("power");
+        c.start();
+        await whole();
+        await ring.settle(1000);
+      }
+      await expectCurrent();
+      expect(logged("back in time")).toEqual([]);
+    },
+  );
+
+  it("after a long outage, a move, or the loss of the disk", async () => {
+    const { ring, c, whole, change, expectCurrent, logged } = await scene();
+    c.crash("process");
+    await ring.settle(2000);
+    await change(5 * QUICK.repairSettleMs);
+    c.start();
+    await expectCurrent();
+    const move = () => {
+      c.moveTo("10.0.7.7");
+      Object.assign(ring.cluster.facts, { places: ring.nodes.map(({ place }) => place) });
+    };
+    for (const action of [() => c.empty(), () => c.crash("process"), move]) {
+      action();
+      c.start();
+      await whole();
+      await ring.settle(1000);
+    }
+    await expectCurrent();
+    expect(logged("back in time")).toEqual([]);
+  });
+});
+
+describe("a restore of all members", () => {
+  it.each([
+    { apartMs: 0, startsApartMs: 0 },
+    { apartMs: 1200, startsApartMs: 0 },
+    { apartMs: 1200, startsApartMs: 12_000 },
+    { apartMs: 20, startsApartMs: 3000 },
+  ])("works with %o", async ({ apartMs, startsApartMs }) => {
+    const { ring, a, inBoth, change, expectCurrent, logged } = await scene();
+    await change(300);
+    const images = [];
+    for (const node of ring.nodes) {
+      if (apartMs > 0) await inBoth(a, "INCR count");
+      await ring.settle(apartMs);
+      images.push(await node.copyDisk());
+    }
+    await inBoth(a, "FLUSHDB");
+    await ring.settle(2000);
+    for (const node of ring.nodes) await node.restoreDisk(images.shift()!);
+    for (const node of ring.nodes) {
+      node.start();
+      await ring.settle(startsApartMs);
+    }
+    await expectCurrent();
+    expect(logged("DATA_OLD")).toEqual([]);
+    if (apartMs === 0) expect(logged("back in time")).toEqual([]);
+    const counts = await inBoth(a, "INCRBY count 0");
+    if (apartMs > 1000) expect(counts).toEqual([3, 3]);
+    for (const node of ring.nodes) expect(await inBoth(node, "INCRBY count 0")).toEqual(counts);
+  });
+});
