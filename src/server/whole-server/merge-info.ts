@@ -26,7 +26,7 @@ const ADDED_SECTIONS: ReadonlySet<string> = new Set([
 const ADDED_FIELDS =
   /^(rdb_changes_|rdb_last_load_|current_save_|aof_(current_size|base_size|unsynced_|rewrites$|pending_|delayed_))/;
 const LARGEST_FIELDS =
-  /^(client_recent_max_|paused_timeout_|number_of_|aof_rewrite_|search_(number_of|building)_)/;
+  /^(client_recent_max_|paused_timeout_|number_of_|aof_rewrite_|kernel_memory_full|search_(number_of|building)_)/;
 /** Durations, shares and facts about the machine, which are not added up either. */
 const LARGEST_MEASURES =
   /_(rewrite_time_sec|consecutive_failures|exceeded_time|stale_perc|fork_perc|duration_usec|system_memory)$/;

@@ -5,6 +5,8 @@ import { describeRing } from "../../../src/ring/report/view.ts";
 import { Deployment } from "../../../src/sim/autopilot/deployment.ts";
 import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
 import type { SimInstance } from "../../../src/sim/autopilot/instance.ts";
+import { SimDisk } from "../../../src/sim/disk.ts";
+import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { World } from "../../../src/sim/world.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
@@ -46,6 +48,30 @@ it.each([
     expect(health.data.machines).toBe(machines);
     if (machines === 0) expect(health.summary).toContain("are on the machine a");
   }
+});
+
+it.each([
+  ["a b c", false],
+  ["a a a", true],
+])("judges an owner that cannot store, on the machines %s", async (names, isReady) => {
+  for (const machine of names.split(" ")) {
+    const disk = new SimDisk(deployment.world.random.fork(machine));
+    deployment.start({ machine, volume: { disk, records: new MemoryPersistence() } });
+  }
+  const [owner, other] = (await settled()) as [SimInstance, SimInstance];
+  const { settings, store } = owner.pilot.owner!.served.node;
+  settings.set("maxMemoryBytes", 1);
+  await deployment.world.advance(5000);
+  expect(healthAt(other).summary).toMatch(/^Degraded: .* out of memory/);
+  expect(owner.pilot.state.isReady).toBe(true);
+  settings.set("maxMemoryBytes", 0);
+  await deployment.world.advance(5000);
+  const failure = vi.spyOn(store, "refusal", "get").mockReturnValue("MISCONF");
+  await deployment.world.advance(2000);
+  expect([owner.pilot.state.isReady, other.pilot.state.isReady]).toEqual([isReady, true]);
+  failure.mockRestore();
+  await deployment.world.advance(2000);
+  expect(owner.pilot.state.isReady).toBe(true);
 });
 
 it.each([1, 3])("reports no failure while %i of 3 owners hand over", async (count) => {
