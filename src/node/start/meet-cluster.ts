@@ -41,6 +41,7 @@ import {
 import { readPeerList } from "../../ring/placement/peer-list.ts";
 import { parseSeed } from "../../ring/placement/seed.ts";
 import { checkName } from "../../ring/placement/topology.ts";
+import { dataLimitBytes } from "../../store/fullness.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
 import type { ClusterParts } from "../membership.ts";
@@ -181,7 +182,7 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
       strict: given.strictDatabases === undefined ? undefined : strictNameOf(given.strictDatabases),
       requiresAuth: requiresAuth(settings),
       agreed,
-      maxMemoryBytes: settings.get("maxMemoryBytes"),
+      maxMemoryBytes: dataLimitBytes(settings),
     },
   });
   const { texts = [], isWarning } = joined.growth ?? {};

@@ -25,7 +25,7 @@ export interface GrowthSurveyParts extends CrossTagParts, RefusedScriptsParts {
 
 /**
  * Completes a survey for a topology, whose change may be only planned. `joiningBytes` is the
- * --maxmemory of the joining member, if it is known.
+ * memory limit of the joining member, if it is known.
  */
 type Surveyed = (document?: TopologyDocument, joiningBytes?: number) => GrowthReport;
 

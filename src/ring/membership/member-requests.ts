@@ -43,7 +43,7 @@ const NO_AUTHENTICATION =
 
 /**
  * Describes the effect of a document's change on the capacity and on the commands of clients.
- * `joiningBytes` is the --maxmemory of the joining member, if it is known.
+ * `joiningBytes` is the memory limit of the joining member, if it is known.
  */
 export type GrowthForecast = (document: TopologyDocument, joiningBytes?: number) => GrowthNotes;
 

@@ -10,13 +10,16 @@ it("does not count a ring member at its ceiling, or without its directory", asyn
   expect(Math.abs(capacityMib - usedBytes / 2 ** 20)).toBeLessThan(3);
 });
 
-it.each([{}, { strict: "all" }])("reports a standalone node at its ceiling: %j", async (options) => {
-  await using node = await createNode({ ...options, listen: false, memoryCeiling: "16mb" });
-  const fill = async () => {
-    for (let key = 0; key < 200; key++) await node.set(`${key}`, "x".repeat(100_000));
-  };
-  await expect(fill()).rejects.toThrow("OOM");
-  expect((await node.health()).summary).toMatch(/^Degraded: .* is out of memory/);
-  await node.execute(["FLUSHALL"]);
-  expect((await node.health()).status).toBe("healthy");
-});
+it.each([{}, { strict: "all" }])(
+  "reports a standalone node at its ceiling: %j",
+  async (options) => {
+    await using node = await createNode({ ...options, listen: false, memoryCeiling: "16mb" });
+    const fill = async () => {
+      for (let key = 0; key < 200; key++) await node.set(`${key}`, "x".repeat(100_000));
+    };
+    await expect(fill()).rejects.toThrow("OOM");
+    expect((await node.health()).summary).toMatch(/^Degraded: .* is out of memory/);
+    await node.execute(["FLUSHALL"]);
+    expect((await node.health()).status).toBe("healthy");
+  },
+);

@@ -38,7 +38,9 @@ export async function fillAndDelete(flags: readonly string[]) {
   await expect.poll(metrics).toContain('ringlet_cluster_health{status="healthy"} 1');
 
   rmSync(join(folder, "2"), { recursive: true });
-  await expect.poll(status).toContain(`${small.port} cannot write to its disk. Availability: cannot`);
+  await expect
+    .poll(status)
+    .toContain(`${small.port} cannot write to its disk. Availability: cannot`);
   expect(await small.page("/metrics")).toContain("ringlet_disk_refusing 1");
   expect((await small.send(["SET", "key", 1]))[0]).toMatch(/^-MISCONF/);
   const [written, synced] = await first.send(["SET", "key", 1], ["WAITAOF", 0, 2, 300]);

@@ -6,8 +6,8 @@ import { Deployment } from "../../../src/sim/autopilot/deployment.ts";
 import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
 import type { SimInstance } from "../../../src/sim/autopilot/instance.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
-import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { World } from "../../../src/sim/world.ts";
+import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 
