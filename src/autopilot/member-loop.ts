@@ -219,6 +219,10 @@ export class MemberLoop {
         (maySpread ? spreadingChange(this.#watched, this.#standbys) : undefined);
       return wanted && (() => memberRequests.change({ ...wanted, version }));
     }
+    const dead = this.#ring.keeper.lastWrites.silent.filter(({ index }) =>
+      this.#watched.some((one) => one.member.index === index && one.condition === "dead"),
+    );
+    if (dead.length > 0) return () => memberRequests.giveUp(dead);
     if (change.step === "reading" || change.step === "settling") return undefined;
     const joiners = this.#watched.filter(({ member }) => change.comes.includes(member.index));
     const isStuck = joiners.some((one) => this.#hasFailed(one)) || this.#waitsForAbsent(change);

@@ -403,7 +403,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     requests,
     outboxes,
     foreign,
-
+    readiness,
     persisted: parts.persisted?.topology,
     votes: parts.persisted?.votes,
     persistence: parts.persistence,

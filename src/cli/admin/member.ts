@@ -113,12 +113,36 @@ export async function member(
     note(
       "Waiting for the handover, which continues if you interrupt this command. ringlet member status shows its progress.",
     );
-    const end = await session.ask(["RINGLET", "MEMBER", "WAIT"]);
+    const end = await session
+      .ask(["RINGLET", "MEMBER", "WAIT"])
+      .finally(reportWaits(options, note));
     const isOlder = end instanceof RingletError && end.message.includes("syntax error");
     return started + outputOf(isOlder ? STILL_RUNNING : end);
   } finally {
     session.close();
   }
+}
+
+/** The interval at which a waiting command asks what the change waits for, in ms. */
+const STATUS_MS = 3000;
+
+/** Prints each new reason for which the change waits. Returns a function that stops the reports. */
+function reportWaits(access: NodeAccess, note: (text: string) => void): () => void {
+  let last: string | undefined;
+  let isStopped = false;
+  const timer = setTimeout(async () => {
+    // The waiting connection reports a failure of the node.
+    const status = await askNode(access, ["RINGLET", "MEMBER", "STATUS"]).then(replyText, () => "");
+    if (isStopped) return;
+    const [wait] = /It waits for .*/.exec(status) ?? [];
+    if (wait !== undefined && wait !== last) note(`${wait}.`);
+    last = wait;
+    timer.refresh();
+  }, STATUS_MS);
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+  };
 }
 
 const STILL_RUNNING =

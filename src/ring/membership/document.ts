@@ -57,6 +57,11 @@ export interface TopologyChange {
    */
   readonly givenUp?: readonly number[] | undefined;
   /**
+   * The indexes of the leaving members that must report their writes as delivered, because they were
+   * up when the change started (last-writes.ts). Releases up to 0.5.0 omit it.
+   */
+  readonly awaited?: readonly number[] | undefined;
+  /**
    * How long joining members may take to start, in ms. If omitted, the default for a process that
    * asked to join applies. The name `patienceMs` is part of the topology document's wire and disk
    * format and must not change.

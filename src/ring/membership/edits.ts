@@ -14,6 +14,7 @@ import {
   type TopologyChange,
   type TopologyDocument,
 } from "./document.ts";
+import { leavingWithRack } from "./rack-changes.ts";
 
 /** The unique id of a change, and its start time in ms since the Unix epoch. */
 export interface Beginning {
@@ -138,6 +139,27 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
       rack: change.racks?.[member.index] ?? member.rack,
       tokens: change.beside[member.index] ?? member.tokens,
     })),
+  };
+}
+
+/** Returns the document in which the current change no longer waits for some leaving members. */
+export function withoutWritesOf(
+  document: TopologyDocument,
+  indexes: readonly number[],
+): TopologyDocument {
+  const change = document.change!;
+  const withRack = leavingWithRack(document).flatMap(({ index }) =>
+    indexes.includes(index) ? index : [],
+  );
+  const givenUp = [...new Set([...(change.givenUp ?? []), ...withRack])];
+  return {
+    ...document,
+    version: document.version + 1,
+    change: {
+      ...change,
+      awaited: change.awaited?.filter((index) => !indexes.includes(index)),
+      ...(givenUp.length > 0 && { givenUp }),
+    },
   };
 }
 

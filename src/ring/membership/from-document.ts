@@ -18,9 +18,12 @@ export function topologyFrom(
 ): Topology {
   const hash = document.hash as HashName;
   const known = new Map<string, Member>(before?.members.map((member) => [member.id, member]));
+  const leaving = document.change?.step === "waiting" ? [] : (document.change?.goes ?? []);
   const members = document.members.map((member) => {
     const same = known.get(member.id);
     const next = memberOf(member, hash, same);
+    const isLeaving = leaving.includes(member.index);
+    if (isLeaving || same?.isLeaving) Object.assign(next, { isLeaving });
     return same === undefined ? next : Object.assign(same, { ...next, address: same.address });
   });
   const byIndex = new Map(members.map((member) => [member.index, member]));

@@ -30,6 +30,7 @@ export interface TopologyKeeperParts {
   readonly peers: Peers;
   readonly requests: LinkRequests;
   readonly outboxes: Outboxes;
+  readonly readiness: { isDatacenterClosing: boolean; publish(): void };
   /** The topology that the previous process persisted. */
   readonly persisted: PersistedTopology | undefined;
   readonly votes: Votes | undefined;

@@ -21,7 +21,7 @@ import {
   type TopologyKeeperParts,
   underWay,
 } from "./keeper-parts.ts";
-import { waitForLastWrites } from "./last-writes.ts";
+import { LastWrites } from "./last-writes.ts";
 import { MemberRequests } from "./member-requests.ts";
 import type { Progress, TopologyMessage } from "./messages.ts";
 import { type SpokenForKeeper, TopologyMessenger } from "./messenger.ts";
@@ -45,6 +45,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   readonly messenger: TopologyMessenger;
   readonly decisions: Decisions;
   readonly #steps: Steps;
+  readonly lastWrites: LastWrites;
   /** Handles requests from operators and joining nodes. */
   readonly memberRequests: MemberRequests;
   readonly recovery: Recovery;
@@ -63,6 +64,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.#first = firstDocuments(parts.ring.topology);
     this.#installedAt = parts.runtime.monotonic();
     this.#steps = new Steps(this, parts);
+    this.lastWrites = new LastWrites(this, parts);
     this.#awaited = new AwaitedDocument({ ...parts, hasVersion: this.hasVersion });
     this.memberRequests = new MemberRequests(this, parts);
     this.recovery = new Recovery(this, parts);
@@ -133,6 +135,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.take(this.#awaited.document);
     foreign.tick();
     this.messenger.others.forgetGone(this.presentForMs > PARTING_MS);
+    this.lastWrites.tick();
     this.messenger.tick();
     this.copies.tick();
     if (runtime.monotonic() < this.#lookAt || this.decisions.isBusy) return;
@@ -163,21 +166,16 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   /** The progress that this node reports to other members. */
   get progress(): Progress {
     const { isLinked } = this.#steps;
-    const { lastWritesWait } = this;
+    const { wait } = this.lastWrites;
     return {
       version: this.version,
       isReady: this.isReady,
       isClean: this.#parts.foreign.isClean,
       isLinked,
       leftMs: this.copies.leftMs,
-      awaitsWrites: lastWritesWait !== undefined || undefined,
-      waitsFor: this.followers.waitFor(this.document) ?? lastWritesWait,
+      awaitsWrites: wait !== undefined || undefined,
+      waitsFor: this.followers.waitFor(this.document) ?? wait?.text,
     };
-  }
-
-  /** Describes the writes of a leaving rack that this node waits for. Undefined if there are none. */
-  get lastWritesWait(): string | undefined {
-    return waitForLastWrites(this, this.#parts);
   }
 
   /**
@@ -189,7 +187,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     const goes = change?.goes.includes(this.#parts.ring.topology.self.index) === true;
     if (goes && change!.step === "settling") return this.#hasLetGo;
     // A leader of an older release ignores Progress.awaitsWrites, but waits for leaving members.
-    if (goes && this.lastWritesWait !== undefined) return false;
+    if (goes && this.lastWrites.wait !== undefined) return false;
     if (change?.movesVotesLate === true) {
       return holdsVotes(change) ? this.copies.isDone : this.followers.haveLetGo(this.document);
     }

@@ -44,7 +44,7 @@ export async function handOver(
     }
     if (runtime.monotonic() >= until) {
       const state = isLeaving()
-        ? "The handover continues. If this member stops, the others copy the remaining data from each other, provided that they are a majority of its replicas"
+        ? "The handover continues. If this member stops, the others copy the remaining data from each other, provided that they are a majority of its replicas and have its last writes. ringlet member status shows what the change waits for"
         : `The handover has not begun (${waitsFor}). If this member stops, remove it with ringlet member remove`;
       throw new RingletError(
         "LEAVE_TIMEOUT",

@@ -8,6 +8,7 @@ import { toHex } from "../../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import { isFormer } from "../../link/former-address.ts";
+import { nameOf, namesOf } from "../placement/peer-list.ts";
 import type { Member } from "../placement/topology.ts";
 import { mayMoveMajority, requireMajorities } from "./cancellation.ts";
 import { ChangeChecks } from "./checks.ts";
@@ -19,6 +20,7 @@ import {
   requireQuiet,
   TemporaryRefusal,
   withoutChange,
+  withoutWritesOf,
 } from "./edits.ts";
 import { forecastText } from "./forecast.ts";
 import { switchAdvice, switchForecast, withHash } from "./hash-switch.ts";
@@ -158,6 +160,12 @@ export class MemberRequests {
    * RING_BUSY or RING_REFUSED.
    */
   async part({ action, member: wanted, accepts }: MemberChangeRequest): Promise<string> {
+    const { change } = this.#keeper.document;
+    if (action === "remove" && change !== undefined) {
+      const accepted = accepts?.writes?.map((name) => this.#memberNamed(name)) ?? [];
+      const going = accepted.filter(({ index }) => change.goes.includes(index));
+      if (going.length > 0 && going.includes(this.#memberNamed(wanted))) return this.giveUp(going);
+    }
     requireQuiet(this.#keeper.document);
     const isUp = this.#parts.peers.isUp(this.#memberNamed(wanted));
     if (action === "leave" && !isUp) {
@@ -170,16 +178,54 @@ export class MemberRequests {
   }
 
   /**
+   * Lets the current change continue without the undelivered writes of leaving members that are
+   * down. Rejects with RING_BUSY, RING_REFUSED or RING_UNDECIDED.
+   */
+  async giveUp(members: readonly Member[]): Promise<string> {
+    const { peers, log } = this.#parts;
+    const running = members.find((member) => peers.isUp(member));
+    if (running !== undefined) {
+      throw refused(
+        `${nameOf(running)} is up, and can still deliver its writes; nothing was changed. Wait for the change, or stop that member first`,
+      );
+    }
+    const next = withoutWritesOf(
+      this.#keeper.document,
+      members.map(({ index }) => index),
+    );
+    const decided = await this.#keeper.decide(next);
+    if (decided === undefined) throw undecided(this.#keeper);
+    if (JSON.stringify(decided.change) !== JSON.stringify(next.change)) throw overtaken();
+    const names = namesOf(members);
+    log.warn(
+      "The membership change continues without members that are down. Writes that only they held are lost.",
+      { members: names },
+    );
+    return `${changeText(next.change!)}. It no longer waits for the writes of ${names}`;
+  }
+
+  /**
    * Starts a change of several members, and resolves to a description of the change. Rejects with
    * RING_BUSY or RING_REFUSED.
    */
-  async change(wanted: WantedChange): Promise<string> {
+  async change(wanted: WantedChange, runningAtPlan?: readonly Member[]): Promise<string> {
     requireQuiet(this.#keeper.document);
     const plan = this.#planOf(wanted);
+    const wereRunning = runningAtPlan ?? this.#runningIn(plan);
     const going = plan.goes.map((index) => this.#parts.ring.topology.memberAt(index)!);
     await this.#checks.tidied();
     this.#checks.requireAll(going);
     const { writes = [] } = wanted.accepts ?? {};
+    const running = this.#runningIn(plan);
+    const failed = wereRunning.find(
+      (one) => !running.includes(one) && !writes.includes(nameOf(one)),
+    );
+    if (failed !== undefined) {
+      throw new TemporaryRefusal(
+        `${nameOf(failed)} has become unreachable since its removal was planned, and may hold the only copy of acknowledged writes; nothing was changed. Try again when it is back, or create a new plan to remove it without those writes`,
+      );
+    }
+    const awaited = running.map(({ index }) => index);
     const lost = this.#checks.requireWrites(going, writes);
     // Report an invalid plan before contacting other members.
     const next = this.#planned(plan);
@@ -189,11 +235,17 @@ export class MemberRequests {
     if (wanted.version !== undefined && wanted.version !== this.#keeper.document.version) {
       throw new RingletError("RING_BUSY", "the members have changed since this change was planned");
     }
-    const { change } = await this.#begin({ ...plan, givenUp }, wanted.recovery);
+    const { change } = await this.#begin({ ...plan, givenUp, awaited }, wanted.recovery);
     const waits = plan.comes.map(({ address }) => formatHostPort(address)).join(", ");
     return waits === ""
       ? changeText(change!)
       : `${changeText(change!)}. Start ${waits} with --join within ${ANNOUNCED_MS / 60_000} minutes`;
+  }
+
+  /** Returns the leaving members that are up. */
+  #runningIn({ goes }: MemberPlan): Member[] {
+    const { peers, ring } = this.#parts;
+    return ring.topology.members.filter((one) => goes.includes(one.index) && peers.isUp(one));
   }
 
   /**
@@ -212,8 +264,10 @@ export class MemberRequests {
    */
   plan(change: WantedChange, forecast?: GrowthForecast): string {
     const document = this.present;
-    const next = this.#planned(this.#planOf(change));
-    this.#plan = { start: () => this.change(change), version: document.version };
+    const plan = this.#planOf(change);
+    const next = this.#planned(plan);
+    const running = this.#runningIn(plan);
+    this.#plan = { start: () => this.change(change, running), version: document.version };
     const notes = [...(forecast?.(next).texts ?? []), switchAdvice(document, next)];
     return forecastText(document, next, this.#parts.held(), notes.filter(Boolean));
   }
@@ -370,12 +424,15 @@ export class MemberRequests {
     if (decided.change?.id === id) return decided;
     // Another proposal won.
     requireQuiet(decided);
-    throw new RingletError(
-      "RING_BUSY",
-      "the topology was updated at the same time: see ringlet member status, and try again",
-    );
+    throw overtaken();
   }
 }
+
+const overtaken = (): RingletError =>
+  new RingletError(
+    "RING_BUSY",
+    "the topology was updated at the same time: see ringlet member status, and try again",
+  );
 
 const undecided = ({ decisions }: DecidingKeeper): RingletError =>
   new RingletError(

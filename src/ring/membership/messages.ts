@@ -20,7 +20,7 @@ export interface Progress {
   readonly isLinked: boolean;
   /** The estimated remaining copy time, in ms. Omitted if the member is not copying. */
   readonly leftMs?: number | undefined;
-  /** True while the member delivers or awaits the writes of a leaving rack. Older releases omit it. */
+  /** True while the member delivers or awaits the writes of a leaving member. Older releases omit it. */
   readonly awaitsWrites?: true | undefined;
   /**
    * A human-readable description of what still depends on the leaving members, and of what an

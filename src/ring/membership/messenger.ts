@@ -141,7 +141,14 @@ export class TopologyMessenger implements AgreedTopology {
     if (version < this.#keeper.version && this.#keeper.document.change === undefined) {
       this.#parts.foreign.expect();
     }
-    this.others.heard(session, { version, isReady: false, isClean: false, isLinked: false });
+    // A hello confirms nothing except the version. The first report follows it.
+    this.others.heard(session, {
+      version,
+      isReady: false,
+      isClean: false,
+      isLinked: false,
+      awaitsWrites: true,
+    });
     return true;
   }
 

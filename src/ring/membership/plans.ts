@@ -52,8 +52,9 @@ export interface MemberPlan {
   readonly lost?: readonly string[] | undefined;
   /** The copies of the data that may be removed: racks ("datacenter/rack") and datacenters. */
   readonly copies?: readonly string[] | undefined;
-  /** See TopologyChange for this field and the next. */
+  /** See TopologyChange for this field and the next two. */
   readonly givenUp?: readonly number[] | undefined;
+  readonly awaited?: readonly number[] | undefined;
   readonly patienceMs?: number | undefined;
   /** See WantedChange. */
   readonly refillsRack?: boolean | undefined;
@@ -68,7 +69,7 @@ export function planned(
   beginning: Beginning,
 ): TopologyDocument {
   requireQuiet(document);
-  const { goes, lost = [], copies = [], givenUp = [], patienceMs } = plan;
+  const { goes, lost = [], copies = [], givenUp = [], awaited, patienceMs } = plan;
   let after = document;
   /** Maps the index of each replaced member to the index of its replacement. */
   const heirs = new Map<number, number>();
@@ -91,6 +92,7 @@ export function planned(
     ...(plan.mayReassign && movesVotesLate(document, come, going) && { movesVotesLate: true }),
     ...(lost.length > 0 && { lost }),
     ...(givenUp.length > 0 && { givenUp }),
+    ...(awaited !== undefined && { awaited }),
     ...(patienceMs !== undefined && { patienceMs }),
     beside: Object.assign(
       {},

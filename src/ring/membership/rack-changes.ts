@@ -60,7 +60,14 @@ export function leavingWithRack({ members, change }: TopologyDocument): Document
 /**
  * Returns true if a datacenter refuses its clients, so that its last writes can be delivered. If
  * members join in the same change, it may be the only one that serves clients until they have copied.
+ * LastWrites closes it then.
  */
-export const isClosing = ({ members, change }: TopologyDocument, datacenter: string): boolean =>
-  change?.comes.length === 0 &&
+export const isClosing = (document: TopologyDocument, datacenter: string): boolean =>
+  document.change?.comes.length === 0 && removesDatacenter(document, datacenter);
+
+export const removesDatacenter = (
+  { members, change }: TopologyDocument,
+  datacenter: string,
+): boolean =>
+  change !== undefined &&
   members.every((one) => one.datacenter !== datacenter || change.goes.includes(one.index));

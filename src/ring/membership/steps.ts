@@ -6,6 +6,7 @@ import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts
 import { isMajority, neededToWrite } from "../quorum/levels.ts";
 import { votingStepOf } from "./document.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
+import type { LastWrites } from "./last-writes.ts";
 import { repairingIn } from "./rack-changes.ts";
 
 export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
@@ -14,8 +15,7 @@ export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
   readonly mayLag: boolean;
   /** True if this node has finished its work for the current step. */
   readonly isReady: boolean;
-  /** Defined while this node delivers or awaits the writes of a leaving rack. */
-  readonly lastWritesWait: string | undefined;
+  readonly lastWrites: Pick<LastWrites, "wait">;
   /** How long this node has been using the current document, in ms. */
   readonly presentForMs: number;
   hasVersion(member: Member, version: number): boolean;
@@ -86,10 +86,10 @@ export class Steps {
     );
   }
 
-  /** True while any connected member delivers or awaits the writes of a leaving rack. */
+  /** True while any connected member delivers or awaits the writes of a leaving member. */
   get #awaitsWrites(): boolean {
     return (
-      this.#keeper.lastWritesWait !== undefined ||
+      this.#keeper.lastWrites.wait !== undefined ||
       this.#parts.peers.open.some(({ member }) => this.#keeper.toldBy(member)?.awaitsWrites)
     );
   }
@@ -128,7 +128,8 @@ export class Steps {
   #isHeard(set: ReplicaSet): boolean {
     const { givenUp = [], goes = [], step } = this.#keeper.document.change ?? {};
     const hasEnded = ({ index }: Member) =>
-      step === "settling" && goes.includes(index) && !this.#isUp(index);
+      givenUp.includes(index) ||
+      (step === "settling" && goes.includes(index) && !this.#isUp(index));
     return [set.local, ...set.remote].every((all, i) => {
       const replicas = all.filter(({ index }) => !givenUp.includes(index));
       const beside = besideOf(set, i).filter((member) => !hasEnded(member));

@@ -8,13 +8,14 @@ import { isMajority } from "../quorum/levels.ts";
 import { isPiloted, type TopologyDocument } from "./document.ts";
 import type { Followers } from "./following.ts";
 import type { TopologyKeeperParts } from "./keeper-parts.ts";
+import type { LastWrites } from "./last-writes.ts";
 import type { Progress } from "./messages.ts";
 import { repairingIn } from "./rack-changes.ts";
 
 export interface WaitingKeeper {
   readonly document: TopologyDocument;
   readonly followers: Followers;
-  readonly lastWritesWait: string | undefined;
+  readonly lastWrites: Pick<LastWrites, "wait" | "silenceText">;
   /** Returns the progress that a member last reported. */
   toldBy(member: Member): Progress | undefined;
 }
@@ -24,7 +25,7 @@ export function waitOf(
   keeper: WaitingKeeper,
   { peers, ring }: Pick<TopologyKeeperParts, "peers" | "ring">,
 ): string | undefined {
-  const { document, followers } = keeper;
+  const { document, followers, lastWrites } = keeper;
   const { change } = document;
   if (change === undefined) return undefined;
   const { members, memberAt } = ring.topology;
@@ -55,5 +56,5 @@ export function waitOf(
     return `it waits for ${namesOf(down)}, which ${down.length === 1 ? "is" : "are"} down: start ${down.length === 1 ? "it" : "them"} again${orCancel}`;
   }
   const told = members.flatMap((member) => keeper.toldBy(member)?.waitsFor ?? []);
-  return followers.waitFor(document) ?? keeper.lastWritesWait ?? told[0];
+  return lastWrites.silenceText ?? followers.waitFor(document) ?? lastWrites.wait?.text ?? told[0];
 }

@@ -25,6 +25,8 @@ export interface Member {
   readonly place?: string | undefined;
   /** True for an owner under the autopilot. Its rack and tokens mean nothing to an operator. */
   readonly isPiloted?: boolean | undefined;
+  /** True from the "writing" step of the change that removes the member. */
+  readonly isLeaving?: boolean | undefined;
   readonly datacenter: string;
   readonly rack: string;
   /** The member's tokens in ring order. */

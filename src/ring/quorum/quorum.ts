@@ -80,6 +80,23 @@ export function requireReach(
 }
 
 /**
+ * Returns the number of acknowledgements that `self` needs from one datacenter for a write. Even at
+ * DC_ONE, a leaving member waits for a member that stays, because its hints leave with it.
+ */
+export function acknowledgementsFor(
+  level: ConsistencyLevel,
+  replicas: readonly Member[],
+  beside: readonly Member[],
+  self: Member,
+): number {
+  const need = neededToWrite(level, replicas.length, beside.length);
+  if (!self.isLeaving || level !== "DC_ONE") return need;
+  const all = [...replicas, ...beside];
+  const leaving = all.filter(({ isLeaving }) => isLeaving).length;
+  return leaving === all.length ? need : leaving + 1;
+}
+
+/**
  * Like requireReach(), but for a write, which also goes to the additional owners of a moving range.
  */
 export function requireTakers(
@@ -89,10 +106,10 @@ export function requireTakers(
   isUsable: Usable,
 ): void {
   requireReach(set, level, self, isUsable);
-  if (set.beside === undefined) return;
+  if (set.beside === undefined && !self.isLeaving) return;
   for (const [i, group] of groupsOf(set, level).entries()) {
     const all = [...group, ...besideOf(set, i)];
-    const need = neededToWrite(level, group.length, all.length - group.length);
+    const need = acknowledgementsFor(level, group, besideOf(set, i), self);
     const usable = all.filter(isUsable);
     if (usable.length >= need) continue;
     throw new QuorumFailure(usable.includes(self) ? 1 : 0, need, all.length, false);

@@ -167,7 +167,9 @@ export class Readiness {
     // too.
     const { someAreOfC } = this.#parts.peers;
     const mine = someAreOfC ? SELF_FLAG.withDnode : SELF_FLAG.coordinating;
-    const coordinating = this.refusal === undefined && !this.isStarting ? mine : 0;
+    // Only the host knows the acknowledgements that the writes of a leaving member need.
+    const needsHost = this.isStarting || this.#parts.ring.topology.self.isLeaving;
+    const coordinating = this.refusal === undefined && !needsHost ? mine : 0;
     const fenced = this.#parts.ring.isFenced ? SELF_FLAG.fenced : 0;
     this.#parts.store.kernel.ringSetSelf(coordinating | fenced);
     if (!this.isStarting && !this.#hasAnnouncedStart) {

@@ -119,7 +119,8 @@ export class BatchedCommands {
     const { port } = this.#context;
     const { self } = port.topology;
     if (options.level !== "DC_ONE" || !set.local.includes(self)) return false;
-    return found.writes ? isBlind(found, args) && port.isUp(self) : mayBeRead(port, self);
+    if (!found.writes) return mayBeRead(port, self);
+    return isBlind(found, args) && port.isUp(self) && !self.isLeaving;
   }
 
   /** Runs a transaction whose keys belong to `set`. Rejects with RingletError. */

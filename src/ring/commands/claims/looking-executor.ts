@@ -15,10 +15,15 @@ import {
   countsEveryDatacenter,
   isSafe,
   neededReplicas,
-  neededToWrite,
   readLevelOfWrite,
 } from "../../quorum/levels.ts";
-import { groupsOf, QuorumFailure, type Reach, requireTakers } from "../../quorum/quorum.ts";
+import {
+  acknowledgementsFor,
+  groupsOf,
+  QuorumFailure,
+  type Reach,
+  requireTakers,
+} from "../../quorum/quorum.ts";
 import { maxBatchBytes } from "../../quorum/replication-frames.ts";
 import { LIMIT_AHEAD_MS, latestStart, nextStamp, stampLimit } from "../../stamps/stamp-limit.ts";
 import type { RingContext } from "../ring-context.ts";
@@ -260,7 +265,7 @@ export class LookingExecutor {
       const others = all.filter((member) => member !== self);
       if (others.length === 0) continue;
       const own = all.length - others.length;
-      const need = neededToWrite(level, replicas.length, beside.length);
+      const need = acknowledgementsFor(level, replicas, beside, self);
       const replicate = async (frame: Uint8Array) => {
         const { ok, got } = await port.send(others, frame, need - own, { deadline });
         if (!ok) throw new QuorumFailure(got + own, need, all.length, true);

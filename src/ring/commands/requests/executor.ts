@@ -22,6 +22,7 @@ import {
   readLevelOfWrite,
 } from "../../quorum/levels.ts";
 import {
+  acknowledgementsFor,
   groupsOf,
   mayBeRead,
   QuorumFailure,
@@ -366,8 +367,10 @@ export class Executor {
       const members = all.filter((member) => member !== self);
       if (members.length === 0) continue;
       const own = members.length < all.length ? share : 0;
-      const need = neededToWrite(level, replicas.length, beside.length) - own;
-      for (const asked of ask(members, need, i === 0)) {
+      const need = writes
+        ? acknowledgementsFor(level, replicas, beside, self)
+        : neededToWrite(level, replicas.length, 0);
+      for (const asked of ask(members, need - own, i === 0)) {
         heard.push(asked.then((outcome) => ({ ...outcome, own, n: all.length })));
       }
     }

@@ -123,6 +123,8 @@ export class KeeperMember {
       requiresAuth: () => false,
       sharedSettings: () => ({}),
       held: () => ({ keys: 0, bytes: 0, share: 1 }),
+      isOwed: () => false,
+      isFetchingFrom: () => false,
       left() {},
       // Works like Installation, without the parts that need clients, hints or disks.
       install: (next: TopologyDocument, before: TopologyDocument) => {

@@ -115,6 +115,44 @@ describe.each(["dc2", "dc1/rack3"] as const)("the removal of %s", (copy) => {
     await expectNoLoss();
   });
 
+  /** Cuts off the leaving members while they deliver their writes. */
+  async function startSilent() {
+    const started = await start(copy);
+    const { ring, leaving, keeper, link, cut, remove, waitsFor } = started;
+    link.bandwidth = 50;
+    await cut(50);
+    await remove();
+    await ring.until(() => keeper.document.change?.step === "copying");
+    ring.partition("block", ...leaving);
+    await waitsFor(/cannot reach.*ringlet member cancel/);
+    await ring.settle(breadth(5000, 70_000));
+    expect(keeper.document.change?.step).toBe("copying");
+    return started;
+  }
+
+  it("waits for a link that fails, and acknowledges no write behind it", async () => {
+    const { ring, leaving, link, writer, expectNoLoss } = await startSilent();
+    for (const line of ["SET a 1", "MSET a 1 b 2", "INCR n", "RPUSH list a", "DEL key0"]) {
+      expect(JSON.stringify(await writer.run(line))).toMatch(/LOADING|Quorum/);
+    }
+    link.bandwidth = 1000;
+    ring.partition("unblock", ...leaving);
+    await expectNoLoss();
+  });
+
+  it("continues without a silent member after the command that its status prints", async () => {
+    const { ring, staying, keeper } = await startSilent();
+    const operator = await ring.connect(staying[1]!);
+    const status = String(await operator.run("RINGLET MEMBER STATUS"));
+    const [, member, all] = /`ringlet member remove (\S+) --lose-writes (\S+)`/.exec(status)!;
+    const remove = `RINGLET MEMBER REMOVE ${member}`;
+    expect(JSON.stringify(await operator.run(remove))).toContain("RING_BUSY");
+    expect(await operator.run(`${remove} LOSE-WRITES ${all!.replaceAll(",", " ")}`)).toContain(
+      "no longer waits",
+    );
+    await ring.until(() => keeper.document.members.length === staying.length);
+  });
+
   it("keeps the writes that are acknowledged during the change", async () => {
     const { ring, keeper, link, write, cut, remove, expectNoLoss } = await start(copy);
     await cut(1);
@@ -129,7 +167,56 @@ describe.each(["dc2", "dc1/rack3"] as const)("the removal of %s", (copy) => {
   });
 });
 
+describe("the removal of a rack", () => {
+  it("completes if the rack fails after its report", async () => {
+    const { ring, leaving, keeper, write, cut, remove, expectNoLoss } = await start("dc1/rack3");
+    await cut(1);
+    keeper.onChange(({ change }) => {
+      if (change?.step === "reading") ring.partition("block", ...leaving);
+    });
+    await remove();
+    await ring.until(() => keeper.document.change?.step === "reading");
+    await write(2);
+    await expectNoLoss();
+  });
+
+  it("does not start if the rack has become unreachable since the plan", async () => {
+    const { ring, leaving, staying } = await start("dc1/rack3");
+    const operator = await ring.connect(staying[0]!);
+    await operator.run(`RINGLET MEMBER PLAN REMOVE ${placeOf(leaving[0]!)} LOSE-COPY dc1/rack3`);
+    ring.partition("block", ...leaving);
+    await ring.settle(7000);
+    expect(JSON.stringify(await operator.run("RINGLET MEMBER COMMIT"))).toContain(
+      "has become unreachable",
+    );
+  });
+});
+
 describe("the removal of a datacenter", () => {
+  it("refuses its clients before the last cancellable step ends, if a member joins", async () => {
+    const { ring, leaving, staying, keeper, writer, cut, waitsFor } = await start("dc2");
+    await cut(1);
+    keeper.onChange(({ change }) => {
+      if (change?.step === "reading") ring.partition("block", ...leaving);
+    });
+    const place = { ...staying[0]!.place, host: "10.0.1.9" };
+    const adds = [{ address: { host: place.host, port: PEER_PORT }, datacenter: "dc1" }];
+    await begin(ring, { adds, removes: leaving.map(placeOf), accepts: { copies: ["dc2"] } });
+    await ring.settle(1000);
+    expect(await writer.run("SET early value")).toBe("OK");
+    ring.cluster.join(place);
+    await ring.until(() => keeper.document.change?.step === "reading");
+    expect(ringOf(leaving[0]!).keeper.document.change?.step).toBe("copying");
+    expect(JSON.stringify(await writer.run("SET late value"))).toContain("LOADING");
+
+    await waitsFor(/--lose-writes \S+,/);
+    const operator = await ring.connect(staying[0]!);
+    const names = leaving.map(placeOf);
+    await operator.run(`RINGLET MEMBER REMOVE ${names[0]} LOSE-WRITES ${names.join(" ")}`);
+    await ring.until(() => keeper.document.change === undefined);
+    expect(await operator.run("GET early")).toBe("value");
+  });
+
   it("waits for a value that is being fetched", async () => {
     const { ring, leaving, staying, link, writer, acknowledged, cut, remove, expectNoLoss } =
       await start("dc2", { repairIntervalMs: 0 });
@@ -225,12 +312,25 @@ describe("a member that leaves its rack", () => {
     },
   );
 
+  it("is awaited if its link fails before it has delivered those writes", async () => {
+    const { ring, leaving, keys } = await startLeaving(5);
+    ring.partition("block", leaving);
+    await ring.settle(15_000);
+    expect(ringOf(ring.nodes[0]!).keeper.underWay?.waitsFor).toContain("--lose-writes");
+    ring.partition("unblock", leaving);
+    await dismiss(ring, leaving);
+    const reader = await ring.connect(ring.nodes[4]!);
+    expect(await reader.run(`EXISTS ${keys.join(" ")}`)).toBe(keys.length);
+  });
+
   it("does not block the change if it fails while it is being copied", async () => {
-    const { ring, leaving } = await startLeaving(5, { moveBytesPerSecond: 65_536 });
+    const { ring, leaving, keys } = await startLeaving(5, { moveBytesPerSecond: 65_536 });
     const { keeper } = ringOf(ring.nodes[4]!);
     await ring.until(() => keeper.copies.records > 0);
     expect(keeper.copies.isDone).toBe(false);
     ring.cluster.letGo(leaving);
     await ring.until(() => keeper.document.members.length === 5);
+    const reader = await ring.connect(ring.nodes[4]!);
+    expect(await reader.run(`EXISTS ${keys.join(" ")}`)).toBe(keys.length);
   });
 });
