@@ -273,6 +273,10 @@ export class RingCommands {
     return this.#forwarding.executorOf(set);
   }
 
+  get recentExecutors(): Forwarding["recent"] {
+    return this.#forwarding.recent;
+  }
+
   /** Returns true if a queued command must run at the executor of its transaction. */
   hasKeys({ name, args }: Pick<ClientCommand, "name" | "args">): boolean {
     const found = this.#context.commands.get(name);

@@ -202,15 +202,20 @@ export class ClientState implements Client {
   }
 
   /**
-   * The index in RingPort.sets of the replica set that received the client's last write, or -1 if
-   * unknown. The kernel updates this value for the writes that it runs.
+   * Returns the index in RingPort.sets of the replica set that received the client's last write, -1
+   * if it is unknown, or undefined if there was no write since the previous call.
    */
-  get writtenSet(): number {
-    const number = this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET]!;
+  takeWrittenSet(): number | undefined {
+    const { bytes } = this.#store.memory;
+    const number = bytes[this.kernelConnection + WRITTEN_SET]!;
+    if (number === 0) return undefined;
+    bytes[this.kernelConnection + WRITTEN_SET] = 0;
     return number === LAST_NUMBER ? -1 : number - 1;
   }
+
+  /** Records a write for takeWrittenSet(). The kernel does so for the writes that it runs. */
   set writtenSet(index: number) {
-    const number = Math.min(index + 1, LAST_NUMBER);
+    const number = index === -1 ? LAST_NUMBER : Math.min(index + 1, LAST_NUMBER);
     this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET] = number;
     this.readFromExecutor();
   }

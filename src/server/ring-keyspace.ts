@@ -28,6 +28,7 @@ import { ServedKeys } from "../ring/blocking/served-keys.ts";
 import { Waiters } from "../ring/blocking/waiters.ts";
 import { defineRunCommands } from "../ring/commands/batches/run-commands.ts";
 import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
+import { SEVERAL_GROUPS } from "../ring/commands/batches/split-run.ts";
 import { keysOfRun } from "../ring/commands/claims/key-lists.ts";
 import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
 import { isSameSet } from "../ring/commands/command-keys.ts";
@@ -168,7 +169,7 @@ export class RingKeyspace extends LocalKeyspace {
     if (ring.keeper !== undefined) ring.keeper.memberRequests.growth = this.growth;
     this.holders = new WriteHolders({
       ...parts,
-      executorOf: (set) => this.commands.executorOf(set),
+      executors: () => this.commands.recentExecutors,
     });
     this.commands = new RingCommands({
       port: ring,
@@ -315,8 +316,14 @@ export class RingKeyspace extends LocalKeyspace {
     const waitsForPops = !row.write && !this.#served.isEmpty;
     const queue = waitsForPops ? undefined : client.entryQueue;
     const after = queue === undefined ? this.#earlier(client) : undefined;
-    const firstKey = blocking?.keys[0] ?? (row.facts.keys.first || FIRST_KEY_OF_SCRIPT);
-    if (row.write) this.#noteWritten(client, words[firstKey]);
+    if (row.write && blocking === undefined) {
+      const firstKey = row.facts.keys.first || FIRST_KEY_OF_SCRIPT;
+      const isOfOneSet = isScript || row.facts.keys.last === firstKey;
+      this.#noteWritten(
+        client,
+        isOfOneSet ? words.slice(firstKey, firstKey + 1) : keysOf(row, words),
+      );
+    }
     if (blocking !== undefined) return this.#block(client, row, words, blocking, after);
     const routed = this.commands.run({
       name: row.fullName,
@@ -412,6 +419,7 @@ export class RingKeyspace extends LocalKeyspace {
     const { session } = client;
     const { tracker } = session;
     const after = this.#earlier(session);
+    if (run.writes && run.group === SEVERAL_GROUPS) session.writtenSet = -1;
     const start = run.requests.byteOffset;
     const end = start + run.requests.length;
     if (tracker === undefined) {
@@ -523,8 +531,10 @@ export class RingKeyspace extends LocalKeyspace {
         writtenKeys,
         probePeer: client.facts.probePeer,
         onBlocked: client.onBlocked,
-        run: (name, words) =>
-          this.runFor(client, name, words, undefined)!.then((whole) => this.#limited(whole)),
+        run: (name, words) => {
+          if (row.write) this.#noteWritten(client, writtenKeys);
+          return this.runFor(client, name, words, undefined)!.then((whole) => this.#limited(whole));
+        },
       },
     );
     if (reply === undefined) return (writer) => writer.nullArray();
@@ -547,10 +557,12 @@ export class RingKeyspace extends LocalKeyspace {
     return isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
   }
 
-  /** Records the replica set of a write, for WAIT. */
-  #noteWritten(session: ClientState, key: Uint8Array | undefined): void {
+  /** Records the replica set of a write, for WAIT. It is unknown if the keys have several. */
+  #noteWritten(session: ClientState, keys: readonly Uint8Array[]): void {
     const { ring } = this;
-    session.writtenSet = key === undefined ? -1 : ring.sets.indexOf(ring.replicasOf(key));
+    const set = keys[0] && ring.replicasOf(keys[0]);
+    const isOne = set && keys.every((key, i) => i === 0 || isSameSet(set, ring.replicasOf(key)));
+    session.writtenSet = isOne ? ring.sets.indexOf(set) : -1;
   }
 
   /**
@@ -648,10 +660,10 @@ export class RingKeyspace extends LocalKeyspace {
       const client = this.#optionsOf(session, queue.runsScripts);
       const entries = owner === SEVERAL_OWNERS ? undefined : session.entryQueue;
       const after = entries === undefined ? this.#earlier(session) : undefined;
+      session.writtenSet = this.ring.sets.indexOf(set);
       const replies = await (owner === SEVERAL_OWNERS
         ? commands.splitTransaction(onKeys, client, after)
         : commands.transaction(set, onKeys, watched, client, after, entries));
-      session.writtenSet = this.ring.sets.indexOf(set);
       return merge(replies, runQueued);
     } catch (error) {
       const text = commands.errorTextOf(error, "exec");

@@ -3,26 +3,32 @@
  *
  * The format of REQUEST_KIND.holds:
  *   request   u8    1 if the write must be on disk
- *             u64   Raft log index for a strict database, 0 for the ring, or ALL_ACKNOWLEDGED
+ *             u64   Raft log index for a strict database, 0 for the ring, ALL_ACKNOWLEDGED or COPIED
  *             u16   in the ring: the index of the client's member
  *             u16   in the ring: the member to check. Another receiver forwards the request to it.
  *             u64   in the ring: the refusals of the member that forwards (RefusedWrites.count)
  *             u16*  in the ring: the lost members (see write-routes.ts)
+ *             u16   with COPIED: the member whose data the receiver must have copied, followed by u16 0
+ *             u64   with COPIED: the longest time since that copy began, in ms
  *   response  u8    1 if the member has all of the data
+ *             u64   optional: the response covers only the writes of this many recent ms
  *
  * Members up to release 0.4.0 neither send nor read the ring's fields, and answer only for themselves.
+ * Members up to release 0.5.0 answer COPIED with 0.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { CatchingUp } from "../ring/catch-up/catch-up-driver.ts";
+import type { RecentExecutors } from "../ring/commands/requests/recent-executors.ts";
 import { placeName } from "../ring/placement/member.ts";
-import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
+import type { Member } from "../ring/placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler, type RingPort } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState } from "./client-state.ts";
-import { WriteRoutes } from "./write-routes.ts";
+import { type HistoryRing, WriteHistory, type WriteHistoryParts } from "./write-history.ts";
+import { type Confirmation, membersOf, WriteProof } from "./write-proof.ts";
 
 export interface HoldersRing extends RingPort {
   readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf" | "refusals">;
@@ -33,10 +39,10 @@ export interface HoldersRing extends RingPort {
   mayOweWrites(member: Member, areRemote: boolean): boolean;
 }
 
-export interface WriteHoldersParts {
+export interface WriteHoldersParts extends WriteHistoryParts {
   readonly runtime: Runtime;
-  readonly ring: HoldersRing;
-  readonly executorOf: (set: ReplicaSet) => Member | undefined;
+  readonly ring: HoldersRing & HistoryRing;
+  readonly executors: () => RecentExecutors;
   readonly strict: () => StrictKeyspace | undefined;
   readonly persisted: PersistedTable | undefined;
 }
@@ -49,6 +55,8 @@ const PAUSE_MS = 5;
 const LONGEST_PAUSE_MS = 250;
 /** Stands for all writes that the receiver's shard has acknowledged. Each shard has its own log. */
 const ALL_ACKNOWLEDGED = Number.MAX_SAFE_INTEGER;
+/** Stands for the ring data of another member. See write-proof.ts. */
+const COPIED = ALL_ACKNOWLEDGED - 1;
 
 /** The body of a request. */
 interface Question {
@@ -56,13 +64,16 @@ interface Question {
   readonly entry: number;
   readonly route?: { readonly origin: number; readonly target: number; readonly lost: number[] };
   readonly refusals?: number;
+  readonly copy?: { readonly source: number; readonly withinMs: number };
 }
 
 export class WriteHolders {
+  readonly history: WriteHistory;
   readonly #parts: WriteHoldersParts;
 
   constructor(parts: WriteHoldersParts) {
     this.#parts = parts;
+    this.history = new WriteHistory(parts);
     parts.ring.onRequest(REQUEST_KIND.holds, (request) => this.#answer(request));
   }
 
@@ -76,7 +87,7 @@ export class WriteHolders {
 
   /** Starts polling the other members. `changed` is called after each response. */
   ask(session: ClientState, onDisk: boolean, changed: () => void): ReplicaPoll {
-    const { ring, runtime, executorOf } = this.#parts;
+    const { ring, runtime, executors } = this.#parts;
     const strict = this.#parts.strict();
     const { self, members } = ring.topology;
     if (strict?.covers(session.database) === true) {
@@ -84,44 +95,50 @@ export class WriteHolders {
       const entry = shards ? ALL_ACKNOWLEDGED : (strict.group.status?.applied ?? 0);
       const sets = shards?.map((one) => members.filter((m) => one.members.includes(placeName(m))));
       const holds: Holds = async (member, timeoutMs) =>
-        this.#isReached(member) && this.#request(member, { onDisk, entry }, timeoutMs);
-      return new ReplicaPoll(sets ?? [members], self, runtime, holds).begin(changed);
+        this.#isReached(member) &&
+        (await this.#request(member, { onDisk, entry }, timeoutMs)).holds;
+      return new ReplicaPoll(sets ?? [members], ring, runtime, holds).begin(changed);
     }
-    const written = ring.sets[session.writtenSet];
-    const sets = written === undefined ? ring.sets : [written];
-    const routes = new WriteRoutes({
-      self,
-      sets,
-      executorOf,
+    const { history } = this;
+    const write = history.lastOf(session);
+    const proof = new WriteProof(write, {
+      ring,
+      history,
+      executors: executors(),
       isReached: this.#isReached,
       confirm: ({ from, to, lost, isLast }, timeoutMs) => {
         const route = { origin: self.index, target: to.index, lost: lost.map((one) => one.index) };
         const question = { onDisk: onDisk && isLast, entry: 0, route };
         if (from !== self) return this.#request(from, question, timeoutMs);
         return ring.mayOweWrites(to, false)
-          ? Promise.resolve(false)
+          ? Promise.resolve({ holds: false })
           : this.#request(to, question, timeoutMs);
       },
+      hasCopied: async (replica, { index: source }, timeoutMs) => {
+        const copy = { source, withinMs: Math.floor(runtime.monotonic() - write.endedBy!) };
+        return (await this.#request(replica, { onDisk, entry: COPIED, copy }, timeoutMs)).holds;
+      },
     });
-    const mayHold = (member: Member) => this.#isReached(member) && ring.isReadable(member);
-    const holds: Holds = async (member, timeoutMs) =>
-      mayHold(member) && (await routes.hasReached(member, timeoutMs)) && mayHold(member);
-    return new ReplicaPoll(sets.map(membersOf), self, runtime, holds).begin(changed);
+    const holds: Holds = (member, timeoutMs) => proof.isHeldBy(member, timeoutMs);
+    return new ReplicaPoll(proof.sets.map(membersOf), ring, runtime, holds).begin(changed);
   }
 
   /** Returns true for a connected member, except for a Dynomite node, which cannot be asked. */
   readonly #isReached = (member: Member): boolean =>
     this.#parts.ring.isUp(member) && this.#parts.ring.dnode(member) === undefined;
 
-  async #request(member: Member, question: Question, timeoutMs: number): Promise<boolean> {
+  async #request(member: Member, question: Question, timeoutMs: number): Promise<Confirmation> {
     const body = encodeQuestion(question);
     try {
       const answer = await this.#parts.ring.request(member, REQUEST_KIND.holds, body, timeoutMs);
-      return new FieldReader(answer).u8() === 1;
+      const reader = new FieldReader(answer);
+      const holds = reader.u8() === 1;
+      if (reader.isAtEnd) return { holds };
+      return { holds, validFrom: this.#parts.runtime.monotonic() - reader.integer() };
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       // Release 0.1.0 does not know the request, but it has applied the writes before it.
-      return error.code === "UNKNOWN_KIND" && question.entry === 0 && !question.onDisk;
+      return { holds: error.code === "UNKNOWN_KIND" && question.entry === 0 && !question.onDisk };
     }
   }
 
@@ -135,7 +152,8 @@ export class WriteHolders {
       const next = memberAt(target);
       if (next === undefined || ring.mayOweWrites(next, isRemote)) return false;
       const forwarded = { ...question, refusals: isRemote ? ring.missedWrites.refusals.count : 0 };
-      return !ring.isUp(next) || this.#request(next, forwarded, deadline - runtime.monotonic());
+      if (!ring.isUp(next)) return true;
+      return (await this.#request(next, forwarded, deadline - runtime.monotonic())).holds;
     }
     // This member begins to copy the writes of a lost member only when it has lost that member too.
     if (lost.flatMap((index) => memberAt(index) ?? []).some(this.#isReached)) return false;
@@ -143,6 +161,31 @@ export class WriteHolders {
     if (ring.missedWrites.mayLackWritesOf([link, ...lost], isRemote)) return false;
     if (ring.missedWrites.refusals.mayLack(link, question.refusals)) return false;
     return !question.onDisk || (await persisted?.sync()) === true;
+  }
+
+  /**
+   * Encodes the response about a hop. This member cannot vouch for the writes that it has passed on
+   * to another executor, nor for those that were in flight when its link to the target closed.
+   */
+  #hopAnswer(holds: boolean, { route }: Question): Uint8Array {
+    const { ring, runtime, executors } = this.#parts;
+    const target = route && ring.topology.memberAt(route.target);
+    let validFrom = executors().relayedAt;
+    if (target && !ring.isUp(target)) validFrom = Math.max(validFrom, this.history.lostAt(target));
+    const writer = new FieldWriter().u8(holds ? 1 : 0);
+    if (Number.isFinite(validFrom)) writer.integer(Math.floor(runtime.monotonic() - validFrom));
+    return writer.done();
+  }
+
+  async #hasCopied({ onDisk, copy }: Question): Promise<boolean> {
+    const { ring, runtime, persisted } = this.#parts;
+    const source = ring.topology.memberAt(copy!.source);
+    if (source === undefined) return false;
+    const since = runtime.monotonic() - copy!.withinMs;
+    if (source !== ring.topology.self && !ring.missedWrites.refusals.hasCopied(source, since)) {
+      return false;
+    }
+    return !onDisk || (await persisted?.sync()) === true;
   }
 
   /** Waits for the omitted values that are being fetched. Returns false on a failure or a timeout. */
@@ -167,19 +210,21 @@ export class WriteHolders {
     const question = decodeQuestion(body);
     const { onDisk, entry } = question;
     const answer = (holds: boolean) => new FieldWriter().u8(holds ? 1 : 0).done();
-    if (entry === 0) return answer(await this.#confirm(question, link, deadline));
+    if (entry === 0)
+      return this.#hopAnswer(await this.#confirm(question, link, deadline), question);
+    if (entry === COPIED) return answer(await this.#hasCopied(question));
     if (entry === ALL_ACKNOWLEDGED && !(await strict?.isCaughtUp())) return answer(false);
     while (entry !== ALL_ACKNOWLEDGED && (strict?.group.status?.applied ?? 0) < entry) {
       if (runtime.monotonic() > deadline) return answer(false);
       await new Promise<void>((resolve) => runtime.after(PAUSE_MS, resolve));
     }
-    await (onDisk ? strict!.disk?.sync() : undefined);
-    return answer(!onDisk || strict!.disk !== undefined);
+    return answer(!onDisk || (await strict!.disk?.sync()) === true);
   };
 }
 
-function encodeQuestion({ onDisk, entry, route, refusals = 0 }: Question): Uint8Array {
+function encodeQuestion({ onDisk, entry, route, refusals = 0, copy }: Question): Uint8Array {
   const writer = new FieldWriter().u8(onDisk ? 1 : 0).u64(BigInt(entry));
+  if (copy !== undefined) writer.u16(copy.source).u16(0).integer(copy.withinMs);
   if (route !== undefined) writer.u16(route.origin).u16(route.target).integer(refusals);
   for (const index of route?.lost ?? []) writer.u16(index);
   return writer.done();
@@ -190,6 +235,9 @@ function decodeQuestion(body: Uint8Array): Question {
   const question = { onDisk: reader.u8() === 1, entry: Number(reader.u64()) };
   if (reader.isAtEnd) return question;
   const route = { origin: reader.u16(), target: reader.u16(), lost: [] as number[] };
+  if (question.entry === COPIED) {
+    return { ...question, copy: { source: route.origin, withinMs: reader.integer() } };
+  }
   const refusals = reader.integer();
   while (!reader.isAtEnd) route.lost.push(reader.u16());
   return { ...question, route, refusals };
@@ -201,25 +249,26 @@ type Holds = (member: Member, timeoutMs: number) => Promise<boolean>;
 /** Polls the replicas of a write and tracks which of them have it. */
 export class ReplicaPoll {
   readonly #sets: readonly (readonly Member[])[];
-  readonly #self: Member;
+  readonly #ring: Pick<RingPort, "topology" | "runIdOf">;
   readonly #runtime: Pick<Runtime, "after">;
   readonly #holds: Holds;
-  readonly #holders = new Set<Member>();
+  /** The process in which each member has confirmed the write. */
+  readonly #holders = new Map<Member, string>();
   readonly #pending: Set<Member>;
   #isEnded = false;
 
   /** `sets` holds the replica set of the write, or all possible sets if it is unknown. */
   constructor(
     sets: readonly (readonly Member[])[],
-    self: Member,
+    ring: Pick<RingPort, "topology" | "runIdOf">,
     runtime: Pick<Runtime, "after">,
     holds: Holds,
   ) {
     this.#sets = sets;
-    this.#self = self;
+    this.#ring = ring;
     this.#runtime = runtime;
     this.#holds = holds;
-    this.#pending = new Set(sets.flat().filter((member) => member !== self));
+    this.#pending = new Set(sets.flat().filter((member) => member !== ring.topology.self));
   }
 
   begin(changed: () => void): this {
@@ -230,7 +279,7 @@ export class ReplicaPoll {
   /** The number of other members that have confirmed the write so far. */
   get others(): number {
     const counts = this.#sets.map(
-      (set) => set.filter((one) => one === this.#self || this.#holders.has(one)).length,
+      (set) => set.filter((one) => one === this.#ring.topology.self || this.#isHolder(one)).length,
     );
     return Math.max(0, Math.min(...counts) - 1);
   }
@@ -244,22 +293,24 @@ export class ReplicaPoll {
     this.#isEnded = true;
   }
 
+  /** A member that has disconnected or restarted since its confirmation may have lost the write. */
+  #isHolder(member: Member): boolean {
+    return this.#holders.has(member) && this.#holders.get(member) === this.#ring.runIdOf(member);
+  }
+
   async #follow(member: Member, changed: () => void): Promise<void> {
     let timeoutMs = TIMEOUT_MS;
     for (let pause = PAUSE_MS; !this.#isEnded; pause = Math.min(pause * 2, LONGEST_PAUSE_MS)) {
-      const holds = await this.#holds(member, timeoutMs);
-      timeoutMs = Math.min(timeoutMs * 2, MAX_TIMEOUT_MS);
-      if (holds) this.#holders.add(member);
-      this.#pending.delete(member);
+      if (!this.#isHolder(member)) {
+        const run = this.#ring.runIdOf(member);
+        if ((await this.#holds(member, timeoutMs)) && run !== undefined)
+          this.#holders.set(member, run);
+        timeoutMs = Math.min(timeoutMs * 2, MAX_TIMEOUT_MS);
+        this.#pending.delete(member);
+      }
+      if (!this.#isEnded) changed();
       if (this.#isEnded) return;
-      changed();
-      if (holds) return;
       await new Promise<void>((resolve) => this.#runtime.after(pause, resolve));
     }
   }
 }
-
-const membersOf = ({ local, remote }: ReplicaSet): readonly Member[] => [
-  ...local,
-  ...remote.flat(),
-];

@@ -19,9 +19,8 @@ export interface Hop {
 
 export interface WriteRoutesParts {
   readonly self: Member;
-  /** The replica set of the write, or all possible sets if it is unknown. */
-  readonly sets: readonly ReplicaSet[];
-  executorOf(set: ReplicaSet): Member | undefined;
+  /** The replica sets that the write may have gone to, with the members that may have run it. */
+  readonly executors: ReadonlyMap<ReplicaSet, readonly Member[]>;
   isReached(member: Member): boolean;
   /** Resolves to true if all earlier writes for a hop have been applied at its end. */
   confirm(hop: Hop, timeoutMs: number): Promise<boolean>;
@@ -29,14 +28,11 @@ export interface WriteRoutesParts {
 
 export class WriteRoutes {
   readonly #parts: WriteRoutesParts;
-  /** The executors are chosen only once, because a successor has not sent the write. */
-  readonly #executors: ReadonlyMap<ReplicaSet, Member | undefined>;
   /** The pending and the confirmed hops into other datacenters, which their replicas share. */
   readonly #crossings = new Map<string, Promise<boolean>>();
 
   constructor(parts: WriteRoutesParts) {
     this.#parts = parts;
-    this.#executors = new Map(parts.sets.map((set) => [set, parts.executorOf(set)]));
   }
 
   /** Resolves to true if the write has reached a replica. */
@@ -45,10 +41,10 @@ export class WriteRoutes {
     const senders = new Set([self]);
     const owners = new Set<Member>();
     const lost = new Set<Member>();
-    for (const [set, executor = self] of this.#executors) {
+    for (const [set, executors] of this.#parts.executors) {
       const datacenter = [set.local, ...set.remote].findIndex((all) => all.includes(replica));
       if (datacenter === -1) continue;
-      (isReached(executor) ? senders : lost).add(executor);
+      for (const executor of executors) senders.add(executor);
       if (datacenter === 0) continue;
       const receivers = set.remote[datacenter - 1]!;
       for (const owner of [...receivers, ...besideOf(set, datacenter)]) {

@@ -1,7 +1,9 @@
 /**
  * Tracks whether this node may lack a write that it has refused, so that WAIT does not count it.
  * Neither the key nor the stamp of such a write is known. The differences of all readable partners
- * must therefore be copied without a further refusal. Only WAIT starts that copy.
+ * must therefore be copied without a further refusal.
+ *
+ * WAIT uses the same copies for a write whose route has failed (server/write-proof.ts).
  */
 import { RingletError } from "../../base/errors.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
@@ -38,6 +40,8 @@ export class RefusedWrites {
   readonly #receiverCounts = new Map<number, number>();
   /** For each partner, all counts when its differences were last copied. */
   readonly #copiedAtCounts = new Map<number, string>();
+  /** When the last copy without a refusal from each member began, in ms of Runtime.monotonic(). */
+  readonly #copiedAt = new WeakMap<Member, number>();
   /** When differences may be copied again, in ms of Runtime.monotonic(). */
   #retryAt = 0;
 
@@ -63,16 +67,36 @@ export class RefusedWrites {
    * not forward those that it refuses.
    */
   mayLack(link: number, forwarded = 0): boolean {
-    const { ring, runtime, store, partners } = this.#parts;
+    const { ring, partners } = this.#parts;
     if (forwarded > 0) this.#receiverCounts.set(link, forwarded);
-    const counts = [this.count, ...this.#receiverCounts.values()].join();
+    const counts = this.#counts;
     const due = partners().filter(
       (one) => ring.isReadable(one) && (this.#copiedAtCounts.get(one.index) ?? "0") !== counts,
     );
     if (due.length === 0) return false;
-    const mayCopy = runtime.monotonic() >= this.#retryAt;
-    if (mayCopy && store.makeRoom(MIN_FREE_BYTES)) void this.#copyDifferences(due, counts);
+    this.#beginCopy(due);
     return true;
+  }
+
+  /**
+   * Returns true if this node has copied all that a member had at `time`, in ms of
+   * Runtime.monotonic(). Otherwise, starts that copy.
+   */
+  hasCopied(source: Member, time: number): boolean {
+    if ((this.#copiedAt.get(source) ?? Number.NEGATIVE_INFINITY) >= time) return true;
+    if (this.#parts.ring.isReadable(source)) this.#beginCopy([source]);
+    return false;
+  }
+
+  get #counts(): string {
+    return [this.count, ...this.#receiverCounts.values()].join();
+  }
+
+  #beginCopy(sources: readonly Member[]): void {
+    const { runtime, store } = this.#parts;
+    const mayCopy = runtime.monotonic() >= this.#retryAt;
+    if (mayCopy && store.makeRoom(MIN_FREE_BYTES))
+      void this.#copyDifferences(sources, this.#counts);
   }
 
   /** Copies the leaves in which members differ, or everything if they cannot be compared. */
@@ -82,10 +106,12 @@ export class RefusedWrites {
     this.#retryAt = Number.POSITIVE_INFINITY;
     try {
       for (const from of sources) {
+        const startedAt = runtime.monotonic();
         const compares = store.ringFormat >= RING_FORMAT.datacenters;
         const leaves = compares ? await comparer()?.leavesApart(from, true) : undefined;
         await copies.fetch(from, movingRequest(leaves, "refused"));
         this.#copiedAtCounts.set(from.index, counts);
+        if (this.count === count) this.#copiedAt.set(from, startedAt);
       }
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;

@@ -28,6 +28,7 @@ import {
   type RequestId,
 } from "./execute-request.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
+import { RecentExecutors } from "./recent-executors.ts";
 
 /** A request that changes nothing. */
 type ReadRequest = Extract<ExecuteRequest, { readonly kind: "read" | "readRuns" | "versions" }>;
@@ -85,11 +86,13 @@ const RELAY_ATTEMPTS = 3;
 const STAMP_BYTES = 8;
 
 export class Forwarding {
+  readonly recent: RecentExecutors;
   readonly #context: RingContext;
   #writes = 0n;
 
   constructor(context: RingContext) {
     this.#context = context;
+    this.recent = new RecentExecutors(context);
   }
 
   /**
@@ -222,7 +225,10 @@ export class Forwarding {
         // The client's earlier writes must have reached the executor before this one runs.
         const answered = own.answered?.(executor, keys);
         if (answered !== undefined) await answered;
-        return await this.#send({ executor, set }, this.#askingForStamp(request, set), deadline);
+        const sent = this.#askingForStamp(request, set);
+        const response = await this.#send({ executor, set }, sent, deadline);
+        this.recent.note(set, executor);
+        return response;
       } catch (error) {
         if (!WAS_NOT_RUN.has(codeOf(error))) throw error;
         says ??= saidByServer(error as Error);
@@ -255,7 +261,10 @@ export class Forwarding {
         await responsiveness?.hold(held.via, deadline);
         if (this.#context.runtime.monotonic() >= deadline) throw held;
         if (claims?.hasResigned(held.via)) throw notHere("the executor is shutting down");
-        return await this.#send({ executor: held.via }, { ...request, options }, deadline);
+        const relayed = { ...request, options };
+        const response = await this.#send({ executor: held.via }, relayed, deadline);
+        this.recent.relayedAt = this.#context.runtime.monotonic();
+        return response;
       } catch (error) {
         // The holder may have given up its claim in the meantime.
         if (!WAS_NOT_RUN.has(codeOf(error))) throw error;

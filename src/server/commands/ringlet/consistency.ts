@@ -47,6 +47,7 @@ const READS: Readonly<Record<ConsistencyLevel, ReadsFrom>> = {
 
 /** Sets the client's consistency levels. A standalone node satisfies every level by itself. */
 export function setLevels({ host, session }: SessionCall, levels: SessionLevels): void {
+  host.ring?.holders.history.collect(session);
   if (host.ring === undefined) session.levels = levels;
   else session.setLevels(levels);
 }

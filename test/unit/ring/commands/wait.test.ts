@@ -54,11 +54,13 @@ async function start(sizes: Record<string, number>, { settings, ...options }: Ri
     /** The member that receives the writes for its datacenter comes first. */
     remote: remote.flat().map(({ address }) => cluster.node(address.host)) as typeof local,
     /** Writes a new key, and returns the client. */
-    async write(node: SimNode) {
+    async write(node: SimNode, lines?: readonly string[]) {
       const client = await ring.connect(node);
       key = `key${writes++}`;
-      expect(await ring.finish(client(["SET", key, "v"]))).toEqual(["OK"]);
-      return async (line: string) => (await ring.finish(client(line.split(" "))))[0];
+      const run = async (line: string) => (await ring.finish(client(line.split(" "))))[0];
+      if (lines === undefined) expect(await run(`SET ${key} v`)).toBe("OK");
+      for (const line of lines ?? []) expect(String(await run(line))).toMatch(/^(OK|QUEUED|1)$/);
+      return run;
     },
     /** Returns the number of members that store the last key, minus one as in WAIT. */
     copies: () =>
@@ -162,6 +164,81 @@ describe("a replica that does not have the write", () => {
       }
     },
   );
+});
+
+describe("after a failure since the write", () => {
+  it.each(
+    [
+      "SET key0 v",
+      "EVAL return(redis.call('set',KEYS[1],1)) 1 key0",
+      "MULTI;SET key0 v;EXEC",
+    ].slice(0, breadth(1, 3)),
+  )(
+    "a replica that the dead executor did not reach is counted once it has copied %s",
+    async (lines) => {
+      const { local, write, copies, cut, world } = await start({ dc1: 3 }, { disks: true });
+      await cut(local[0], local[2]);
+      const run = await write(local[1], lines.split(";"));
+      local[0].crash("process");
+      await world.advance(1000);
+      expect(copies()).toBe(0);
+      expect([await run("WAIT 1 3000"), copies()]).toEqual([1, 1]);
+      expect(await run("WAITAOF 1 1 3000")).toEqual([1, 1]);
+    },
+  );
+
+  it("no replica is counted if the only holder is down or has restarted empty", async () => {
+    const { local, write, copies, cut, world, whole } = await start(
+      { dc1: 3 },
+      { settings: { writeConsistency: "dc_one" } },
+    );
+    const heal = await cut(local[0], local[2]);
+    const { settings } = local[1].served!.node;
+    settings.set("maxMemoryBytes", 1);
+    const run = await write(local[1], ["INCR key0", "RINGLET CONSISTENCY DC_QUORUM"]);
+    local[0].crash("process");
+    await world.advance(1000);
+    settings.set("maxMemoryBytes", 0);
+    expect([await run("WAIT 1 700"), copies()]).toEqual([0, -1]);
+    heal();
+    local[0].start();
+    await whole();
+    expect([await run("WAIT 1 700"), copies()]).toEqual([0, -1]);
+    expect([await run("INCR key0"), await run("WAIT 2 0"), copies()]).toEqual([1, 2, 2]);
+  });
+
+  it("a replica that fails while WAIT blocks is counted again only with the write", async () => {
+    const { local, write, copies, world } = await start({ dc1: 3 });
+    const run = await write(local[1]);
+    world.schedule(300, "crash", () => local[2].crash("process"));
+    expect([await run("WAIT 3 2000"), copies()]).toEqual([1, 1]);
+    local[2].start();
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it("a write that was relayed to the holder of the claim is followed", async () => {
+    const { local, write, copies, cut } = await start({ dc1: 5 });
+    const [holder, , member, , other] = local as SimNode[];
+    await cut(holder!, member!);
+    await cut(holder!, other!);
+    await write(holder!);
+    const run = await write(member!);
+    expect(copies()).toBe(2);
+    expect(await run("WAIT 4 700")).toBe(4);
+    expect(other!.served!.node.store.databases[0]!.size).toBe(2);
+  });
+});
+
+it("considers all replica sets of a write with several keys", async () => {
+  const { ask, nodes, world } = await startRing({ places: TWO_PER_RACK });
+  const pairs = Array.from({ length: 20 }, (_, i) => [`key${i}`, "v"]).flat();
+  for (const full of nodes.slice(4)) {
+    const { settings } = full.served!.node;
+    settings.set("maxMemoryBytes", 1);
+    expect(await ask(nodes[0], ["MSET", ...pairs], ["WAIT", "2", "700"])).toEqual(["OK", 1]);
+    settings.set("maxMemoryBytes", 0);
+    await world.advance(100);
+  }
 });
 
 describe("a replica that has refused the write", () => {
