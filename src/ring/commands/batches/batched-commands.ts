@@ -94,6 +94,7 @@ export class BatchedCommands {
     const { found, args, set, deadline } = command;
     let routedBy = port.sets.includes(set) ? port.sets : undefined;
     return {
+      deadline,
       split: (add) => {
         if (routedBy === port.sets) return undefined;
         routedBy = port.sets;

@@ -50,6 +50,8 @@ export interface RoutedEntry extends KeyedEntry, EntryRoute {
 
 /** Splits a command such as MGET again if a membership change divides its keys before it has run. */
 export interface Splittable {
+  /** When the command times out, in ms of Runtime.monotonic(). */
+  readonly deadline: number;
   /** Adds the parts and returns their merged reply. Returns undefined if the keys have one set. */
   split(add: (part: RoutedEntry) => Promise<Uint8Array>): Promise<Uint8Array> | undefined;
   /**
@@ -70,11 +72,12 @@ export interface EntrySender {
   groupOf(entry: RoutedEntry): ReplicaSet;
   /**
    * Forwards a host run, with `isAlone` in a batch of its own. Rejects with RingletError if its batch
-   * fails.
+   * fails. `deadline` replaces the timeout of a batch of its own.
    */
   addEntries(
     route: EntryRoute,
     entries: readonly KeyedEntry[],
     isAlone: boolean,
+    deadline?: number,
   ): Promise<EntryReplies>;
 }

@@ -14,6 +14,8 @@ interface Waiting {
   /** True if the entry needs a batch of its own, so that its size or its failure affects no other. */
   isAlone: boolean;
   isAnswered: boolean;
+  /** Set once a replica has refused the command, so that further attempts get no new timeout. */
+  deadline: number | undefined;
   resolve(reply: Uint8Array): void;
   reject(error: unknown): void;
 }
@@ -62,10 +64,18 @@ export class EntryQueue {
   }
 
   /** Adds an entry to the current command, and resolves to its reply. Rejects with RingletError. */
-  add(routed: RoutedEntry, command = this.#command): Promise<Uint8Array> {
+  add(routed: RoutedEntry, command = this.#command, deadline?: number): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      const isAlone = routed.bytes > MAX_SHARED_BYTES;
-      this.#waiting.push({ routed, command, isAlone, isAnswered: false, resolve, reject });
+      const isAlone = routed.bytes > MAX_SHARED_BYTES || deadline !== undefined;
+      this.#waiting.push({
+        routed,
+        command,
+        isAlone,
+        isAnswered: false,
+        deadline,
+        resolve,
+        reject,
+      });
     });
   }
 
@@ -108,7 +118,9 @@ export class EntryQueue {
     const before = this.#waiting;
     this.#waiting = [];
     for (const waiting of before) {
-      const reply = waiting.routed.splittable?.split((part) => this.add(part, waiting.command));
+      const reply = waiting.routed.splittable?.split((part) =>
+        this.add(part, waiting.command, waiting.deadline),
+      );
       if (reply === undefined) this.#waiting.push(waiting);
       else reply.then(waiting.resolve, waiting.reject);
     }
@@ -138,13 +150,14 @@ export class EntryQueue {
   }
 
   async #send(set: ReplicaSet, { entries, writes }: Run): Promise<void> {
-    const { routed, isAlone } = entries[0]!;
+    const { routed, isAlone, deadline } = entries[0]!;
     const { level, reader } = routed;
     try {
       const { replies, isNextAlone } = await this.#sender.addEntries(
         { set, level, writes, reader },
         entries.map((waiting) => waiting.routed),
         isAlone,
+        deadline,
       );
       for (const [i, reply] of replies.entries()) {
         this.#replyBytes += reply.length;
@@ -154,7 +167,11 @@ export class EntryQueue {
       if (isNextAlone) entries[replies.length]!.isAlone = true;
     } catch (error) {
       const pause = routed.splittable?.pauseAfter(error);
-      if (pause !== undefined) return pause;
+      if (pause !== undefined) {
+        entries[0]!.isAlone = true;
+        entries[0]!.deadline = routed.splittable!.deadline;
+        return pause;
+      }
       for (const waiting of entries) {
         waiting.isAnswered = true;
         waiting.reject(error);

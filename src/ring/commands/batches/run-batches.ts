@@ -63,6 +63,8 @@ interface Destination {
 }
 
 interface Batch {
+  /** Replaces the timeout for a command that is sent again, in ms of Runtime.monotonic(). */
+  deadline?: number;
   readonly to: Destination;
   readonly bytes: GrowingBytes;
   hostRuns: HostRunWriter | undefined;
@@ -246,11 +248,13 @@ export class RunBatches implements EntrySender {
     route: EntryRoute,
     entries: readonly KeyedEntry[],
     isAlone: boolean,
+    deadline?: number,
   ): Promise<EntryReplies> {
     const { set, writes } = route;
     const to = { set, writes, level: LEVELS.indexOf(route.level), first: this.#readerOf(route) };
     const lane = isAlone ? newLane() : this.#laneOf(to);
     const batch = this.#batchOf(lane, to);
+    if (deadline !== undefined) batch.deadline = deadline;
     const start = batch.bytes.length + RUN_HEADER_BYTES;
     batch.hostRuns ??= new HostRunWriter(batch.bytes);
     appendRun(batch.bytes, 0, 0, () => batch.hostRuns!.append(entries));
@@ -339,7 +343,7 @@ export class RunBatches implements EntrySender {
   async #complete(lane: Lane, batch: Batch): Promise<void> {
     const { runtime, store, requestTimeoutMs } = this.#context;
     const commands = batch.runs.reduce((sum, run) => sum + run.commands, 0);
-    const deadline = batch.openedAt + requestTimeoutMs();
+    const deadline = batch.deadline ?? batch.openedAt + requestTimeoutMs();
     try {
       this.#answer(batch, await this.#sendToCurrent(batch, deadline));
       recycle(lane, batch);
