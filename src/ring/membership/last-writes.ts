@@ -85,12 +85,13 @@ export class LastWrites {
     const { self } = this.#parts.ring.topology;
     const wait = `it waits for ${namesOf(silent)}, which ${nameOf(self)} cannot reach, and which may hold the only copy of acknowledged writes`;
     if (isPiloted(document)) return wait;
-    const names = silent.map(nameOf);
+    const names = silent.map((member) => shellWord(nameOf(member)));
+    const flags = names.map((name) => `--lose-writes ${name}`).join(" ");
     const orCancel =
       document.change!.step === "reading"
         ? ""
         : ", or cancel the change with ringlet member cancel";
-    return `${wait}: restart ${names.length === 1 ? "it" : "them"} or restore the link${orCancel}. To continue without those writes, run \`ringlet member remove ${shellWord(names[0]!)} --lose-writes ${shellWord(names.join())}\``;
+    return `${wait}: restart ${names.length === 1 ? "it" : "them"} or restore the link${orCancel}. To continue without those writes, run \`ringlet member remove ${names[0]} ${flags}\``;
   }
 
   /** Defined while this node delivers or awaits the writes of leaving members. */

@@ -1,7 +1,8 @@
 // Embedded members that leave their cluster: node.leave(), leaveOnStop and `ringlet leave`.
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { runRinglet } from "../harness.ts";
+import { runRinglet, startRinglet } from "../harness.ts";
+import { until } from "../until.ts";
 import { expectKeys, peersCluster, rackSizes, settled, writeKeys } from "./peers-cluster.ts";
 
 async function clusterOf(count: number, all: CreateNodeOptions = {}) {
@@ -50,3 +51,32 @@ it("warns of a single copy, and returns from ringlet leave when the data has mov
   await settled([first]);
   await expectKeys(first);
 });
+
+it("prints whom ringlet leave waits for, and a command that continues without that member", async () => {
+  const { start, addresses } = await clusterOf(3);
+  const nodes = await Promise.all([0, 1, 2].map((n) => start(n, [0, 1, 2])));
+  await settled(nodes);
+  await writeKeys(nodes[0]!);
+  const rings = nodes.map(({ served }) => served.node.ring!);
+  await until(() => rings.every(({ keeper }) => !keeper.decisions.lacksVotes));
+  const { keeper, topology } = rings[2]!;
+  // The member stops before it has delivered its writes.
+  vi.spyOn(keeper.lastWrites, "wait", "get").mockReturnValue({});
+  const at = ["--node", nodes[0]!.url];
+  const copy = `${topology.self.datacenter}/${topology.self.rack}`;
+  const leave = startRinglet(["leave", addresses[2]!, "--lose-copy", copy, ...at]);
+  await until(
+    () => keeper.document.change !== undefined,
+    () => leave.stderr,
+  );
+  await nodes[2]!.close();
+  await until(
+    () => leave.stderr.includes(`It waits for ${addresses[2]}, which`),
+    () => leave.stderr,
+  );
+  const [, decision] = /`ringlet (.*)`/.exec(leave.stderr)!;
+  expect((await runRinglet(["status", ...at])).stdout).toContain(decision);
+  expect(await runRinglet([...decision!.split(" "), ...at])).toMatchObject({ code: 0 });
+  expect((await leave.ended).stdout).toContain("the change is complete");
+  await expectKeys(nodes[1]!);
+}, 120_000);

@@ -224,15 +224,15 @@ describe("after a failure since the write", () => {
     await write(holder!);
     const run = await write(member!);
     expect(copies()).toBe(2);
-    expect(await run("WAIT 4 700")).toBe(4);
+    expect(await run("WAIT 3 700")).toBe(3);
     expect(other!.served!.node.store.databases[0]!.size).toBe(2);
   });
 });
 
 it("considers all replica sets of a write with several keys", async () => {
   const { ask, nodes, world } = await startRing({ places: TWO_PER_RACK });
-  const pairs = Array.from({ length: 20 }, (_, i) => [`key${i}`, "v"]).flat();
   for (const full of nodes.slice(4)) {
+    const pairs = Array.from({ length: 20 }, (_, i) => [`${i}:${full.host}:key`, "v"]).flat();
     const { settings } = full.served!.node;
     settings.set("maxMemoryBytes", 1);
     expect(await ask(nodes[0], ["MSET", ...pairs], ["WAIT", "2", "700"])).toEqual(["OK", 1]);

@@ -144,10 +144,10 @@ describe.each(["dc2", "dc1/rack3"] as const)("the removal of %s", (copy) => {
     const { ring, staying, keeper } = await startSilent();
     const operator = await ring.connect(staying[1]!);
     const status = String(await operator.run("RINGLET MEMBER STATUS"));
-    const [, member, all] = /`ringlet member remove (\S+) --lose-writes (\S+)`/.exec(status)!;
+    const [, member, all] = /`ringlet member remove (\S+) (--lose-writes .+)`/.exec(status)!;
     const remove = `RINGLET MEMBER REMOVE ${member}`;
     expect(JSON.stringify(await operator.run(remove))).toContain("RING_BUSY");
-    expect(await operator.run(`${remove} LOSE-WRITES ${all!.replaceAll(",", " ")}`)).toContain(
+    expect(await operator.run(`${remove} ${all!.replaceAll("--", "")}`)).toContain(
       "no longer waits",
     );
     await ring.until(() => keeper.document.members.length === staying.length);
@@ -209,7 +209,7 @@ describe("the removal of a datacenter", () => {
     expect(ringOf(leaving[0]!).keeper.document.change?.step).toBe("copying");
     expect(JSON.stringify(await writer.run("SET late value"))).toContain("LOADING");
 
-    await waitsFor(/--lose-writes \S+,/);
+    await waitsFor(/--lose-writes \S+ --lose-writes/);
     const operator = await ring.connect(staying[0]!);
     const names = leaving.map(placeOf);
     await operator.run(`RINGLET MEMBER REMOVE ${names[0]} LOSE-WRITES ${names.join(" ")}`);
