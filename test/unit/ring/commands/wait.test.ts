@@ -266,9 +266,9 @@ describe("a replica that has refused the write", () => {
     const run = await write(local[1]);
     expect([await run("WAIT 2 700"), copies(), pages()]).toEqual([1, 1, pagesAtStart]);
     free();
-    // Only WAIT starts the copy.
-    await world.advance(1000);
-    expect(pages()).toBe(pagesAtStart);
+    // The copy starts without WAIT.
+    await world.advance(2000);
+    expect(copies()).toBe(2);
     expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
     const pagesWhenEqual = pages();
     expect([await run("SET other v"), await run("WAIT 2 50")]).toEqual(["OK", 2]);
