@@ -48,13 +48,16 @@ export function waitOf(
     ...(lacksQuorum(set) ? [...set.local, ...set.remote.flat()] : []),
   ]);
   const repairing = repairingIn(document).flatMap(({ index }) => memberAt(index) ?? []);
-  const down = [...new Set([...needed, ...repairing])].filter(
-    (member) => isDown(member) && !change.goes.includes(member.index),
-  );
+  const allDown = [...new Set([...needed, ...repairing])].filter(isDown);
+  const staying = allDown.filter((member) => !change.goes.includes(member.index));
+  const { silenceText } = lastWrites;
+  if (staying.length === 0 && silenceText !== undefined) return silenceText;
+  // The ranges of a leaving member cannot be copied if they have no majority without it.
+  const down = staying.length === 0 && canBeCalledOff ? allDown : staying;
   if (down.length > 0) {
     if (isPiloted(document)) return `it waits for a link to ${namesOf(down)}`;
     return `it waits for ${namesOf(down)}, which ${down.length === 1 ? "is" : "are"} down: start ${down.length === 1 ? "it" : "them"} again${orCancel}`;
   }
   const told = members.flatMap((member) => keeper.toldBy(member)?.waitsFor ?? []);
-  return lastWrites.silenceText ?? followers.waitFor(document) ?? lastWrites.wait?.text ?? told[0];
+  return followers.waitFor(document) ?? lastWrites.wait?.text ?? told[0];
 }

@@ -323,6 +323,18 @@ describe("a member that leaves its rack", () => {
     expect(await reader.run(`EXISTS ${keys.join(" ")}`)).toBe(keys.length);
   });
 
+  it("is named in the status if no majority of its replicas is left", async () => {
+    const ring = await SimulatedRing.start(SIX.slice(0, 4));
+    const leaving = ring.nodes[3]!;
+    const { keeper } = ringOf(ring.nodes[0]!);
+    keeper.onChange(({ change }) => {
+      if (change?.step === "copying") ring.partition("block", leaving);
+    });
+    await begin(ring, { adds: [], removes: [placeOf(leaving)] });
+    await ring.settle(9000);
+    expect(keeper.underWay?.waitsFor).toContain(`${leaving.host}:${PEER_PORT}, which is down`);
+  });
+
   it("does not block the change if it fails while it is being copied", async () => {
     const { ring, leaving, keys } = await startLeaving(5, { moveBytesPerSecond: 65_536 });
     const { keeper } = ringOf(ring.nodes[4]!);
