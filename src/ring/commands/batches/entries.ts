@@ -65,6 +65,8 @@ export interface Splittable {
 export interface EntryReplies {
   readonly replies: readonly Uint8Array[];
   readonly isNextAlone: boolean;
+  /** If the first entry was refused, the deadline that it keeps, in ms of Runtime.monotonic(). */
+  readonly keptDeadline?: number | undefined;
 }
 
 export interface EntrySender {

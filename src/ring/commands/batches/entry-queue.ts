@@ -153,7 +153,7 @@ export class EntryQueue {
     const { routed, isAlone, deadline } = entries[0]!;
     const { level, reader } = routed;
     try {
-      const { replies, isNextAlone } = await this.#sender.addEntries(
+      const { replies, isNextAlone, keptDeadline } = await this.#sender.addEntries(
         { set, level, writes, reader },
         entries.map((waiting) => waiting.routed),
         isAlone,
@@ -165,11 +165,12 @@ export class EntryQueue {
         entries[i]!.resolve(reply);
       }
       if (isNextAlone) entries[replies.length]!.isAlone = true;
+      entries[0]!.deadline ??= keptDeadline;
     } catch (error) {
       const pause = routed.splittable?.pauseAfter(error);
       if (pause !== undefined) {
         entries[0]!.isAlone = true;
-        entries[0]!.deadline = routed.splittable!.deadline;
+        entries[0]!.deadline ??= routed.splittable!.deadline;
         return pause;
       }
       for (const waiting of entries) {

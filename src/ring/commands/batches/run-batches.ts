@@ -263,7 +263,10 @@ export class RunBatches implements EntrySender {
         const replies = [];
         for (const reader = new FieldReader(encoded); !reader.isAtEnd; )
           replies.push(reader.bytes());
-        resolve({ replies, isNextAlone });
+        const until = isNextAlone && replies.length === 0 ? this.#deadlineOf(batch) : undefined;
+        // A reply after the deadline means that slow scripts have renewed the timeout.
+        const isKept = until !== undefined && until > this.#context.runtime.monotonic();
+        resolve({ replies, isNextAlone, keptDeadline: isKept ? until : undefined });
       };
       batch.runs.push({ commands: entries.length, start, end: batch.bytes.length, answer, fail });
     });
@@ -340,10 +343,14 @@ export class RunBatches implements EntrySender {
     lane.timer = undefined;
   }
 
+  #deadlineOf({ deadline, openedAt }: Batch): number {
+    return deadline ?? openedAt + this.#context.requestTimeoutMs();
+  }
+
   async #complete(lane: Lane, batch: Batch): Promise<void> {
-    const { runtime, store, requestTimeoutMs } = this.#context;
+    const { runtime, store } = this.#context;
     const commands = batch.runs.reduce((sum, run) => sum + run.commands, 0);
-    const deadline = batch.deadline ?? batch.openedAt + requestTimeoutMs();
+    const deadline = this.#deadlineOf(batch);
     try {
       this.#answer(batch, await this.#sendToCurrent(batch, deadline));
       recycle(lane, batch);
