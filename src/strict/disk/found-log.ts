@@ -190,6 +190,8 @@ class LogFiles {
     reader.next();
     this.#state = begin.state;
     this.#isSafe = begin.isSafe;
+    // A clean shutdown in the previous file says nothing about writes that this file has lost.
+    this.#isEnded = false;
     let index = 0;
     for (let record = reader.next(); record !== undefined; record = reader.next()) {
       const { type, fields } = record;

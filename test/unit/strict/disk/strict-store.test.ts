@@ -215,6 +215,59 @@ it("skips a half-written entry, and refuses a damaged one", async () => {
   expect(left).toMatchObject({ id: "a", entries: [] });
 });
 
+it("refuses damage in an earlier log file, also after a power failure", async () => {
+  const machine = new Machine();
+  write(await begun(machine), entriesFrom(1, "x"));
+  await machine.done(machine.open().load());
+  machine.disk.losePower();
+  const [name] = machine.files("strict-log");
+  machine.disk.damage(name!, machine.disk.files()[name!]!.length - 1);
+  await expect(machine.done(machine.open().load())).rejects.toMatchObject({ code: "DATA_CORRUPT" });
+});
+
+it("can start a new log after it has discarded several log files", async () => {
+  const machine = new Machine();
+  write(await begun(machine), entriesFrom(1, "old"));
+  const store = machine.open();
+  await machine.done(store.load());
+  await machine.done(store.discard());
+  await machine.done(store.begin("a", FOUNDERS));
+  write(store, entriesFrom(1, "new"));
+  expect(commandsOf((await machine.done(machine.open().load()))!.entries)).toEqual(["new"]);
+});
+
+it("syncs each file and each name before anything depends on it", async () => {
+  const machine = new Machine();
+  const store = machine.open({ fsync: "everysec" });
+  const events: string[] = [];
+  machine.disk.onChange = (event) => events.push(event.replace(/strict-(\w+)-0*/, "$1 "));
+  /** Returns the syncs, renames and removals that have happened when `work` resolves. */
+  const stepsOf = async (work: Promise<unknown>) =>
+    (await machine.done(work.then(() => events.splice(0)))).filter(
+      (event) => !/^(append|create)/.test(event),
+    );
+  const NAMES = "sync the names";
+
+  expect(await stepsOf(store.begin("a", FOUNDERS))).toEqual(["sync log 1", NAMES]);
+  write(store, entriesFrom(1, "x"));
+  expect(await stepsOf(store.tick())).toEqual(["sync log 1"]);
+
+  write(store, entriesFrom(2, "y"));
+  const snapshot = { at: { index: 9, term: 1 }, configuration: FOUNDERS };
+  const state = { term: 1, vote: "a", committed: 9 };
+  const persist = { state, entries: entriesFrom(10, "z"), snapshot, isOptional: false };
+  const steps = await stepsOf(store.replace(persist, { snapshot, parts: PARTS }));
+  expect(steps.slice(0, 3)).toEqual(["sync log 2", NAMES, "sync log 1"]);
+  expect(steps.slice(3, 5).sort()).toEqual(["sync log 2", "sync state 2.new"]);
+  expect(steps.slice(5)).toEqual(["rename state 2.new", NAMES, "remove log 1", "sync log 2"]);
+
+  write(store, entriesFrom(11, "last"));
+  // The mark of a clean shutdown must not reach the disk before the entries.
+  expect(await stepsOf(store.close())).toEqual(["sync log 2", "sync log 2"]);
+  expect(await stepsOf(store.markCopy(1))).toEqual([NAMES]);
+  expect((await stepsOf(store.forget())).at(-1)).toBe(NAMES);
+});
+
 it("detects missing and truncated files", async () => {
   const machine = new Machine();
   const store = await begun(machine);
@@ -255,6 +308,41 @@ it("starts without its identity after a power failure that may have lost entries
   await machine.done(orderly.close());
   machine.disk.losePower();
   expect(await machine.done(machine.open(options).load())).toBeDefined();
+});
+
+it.each(["everysec", "no"] as const)(
+  "requires a sync for a new term, and for a vote in a known term (--fsync %s)",
+  async (fsync) => {
+    const store = await begun(new Machine(), { fsync });
+    const state = { term: 1, vote: undefined, committed: 0 };
+    expect(store.append({ state, entries: [], snapshot: undefined, isOptional: false })).toBe(true);
+    expect(write(store, [], "b")).toBe(true);
+    expect(write(store, entriesFrom(1, "x"), "b")).toBe(false);
+  },
+);
+
+it("requires a sync for every entry with --fsync always", async () => {
+  const store = await begun(new Machine());
+  write(store, []);
+  expect(write(store, entriesFrom(1, "x"))).toBe(true);
+});
+
+it("detects a power failure that has lost all entries since a clean restart", async () => {
+  const machine = new Machine();
+  const options = { fsync: "everysec" } as const;
+  const first = await begun(machine, options);
+  write(first, entriesFrom(1, "x"));
+  await machine.done(first.close());
+  const second = machine.open(options);
+  await machine.done(second.load());
+  const name = machine.files("strict-log").at(-1)!;
+  const syncedBytes = machine.disk.files()[name]!.length;
+  expect(write(second, entriesFrom(2, "acknowledged without a sync"))).toBe(false);
+  machine.disk.losePower();
+  machine.disk.shorten(name, syncedBytes);
+  const third = machine.open(options);
+  expect(await machine.done(third.load())).toBeUndefined();
+  expect(third.hasSetAsideFiles).toBe(true);
 });
 
 it("resumes after a power failure if all acknowledged entries were synced", async () => {
