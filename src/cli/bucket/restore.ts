@@ -27,6 +27,7 @@ import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { renameSync } from "../../runtime/node/files/busy-files.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
+import { syncName } from "../../runtime/node/files/sync-name.ts";
 import { localWord } from "../../runtime/node/local-shell.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { settingsIn, usersIn } from "../../server/archived-values.ts";
@@ -203,6 +204,7 @@ async function toFile(source: Place, at: number | undefined, options: RestoreOpt
       );
     }
     renameSync(file.path, path);
+    syncName(path);
     const lines = summaryOf(loaded, keys, `${path} (${bytesText(size)})`, definitions);
     if (lacking.length > 0) lines.push(`${problem} ${remedy}`);
     if (version > SHARED_VERSION) {

@@ -23,6 +23,7 @@ import type { Codec } from "../../codec/codec.ts";
 import { DEFAULT_HEADER_BYTES, NEGOTIATION_BYTES } from "../../codec/entropy-format.ts";
 import type { SnapshotOpenerOptions } from "../../codec/entropy-stream.ts";
 import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
+import { syncName } from "../../runtime/node/files/sync-name.ts";
 import { countRecords } from "../../snapshot/count-records.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import { type SealOptions, sealStream } from "../../snapshot/seal-stream.ts";
@@ -92,6 +93,7 @@ export class SnapshotWriter {
     fsyncSync(this.#file);
     this.#close();
     renameSync(this.#part, this.#path);
+    syncName(this.#path);
   }
 
   /** Deletes the incomplete file. */

@@ -2,6 +2,7 @@
 
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
 import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
+import { syncName } from "../../runtime/node/files/sync-name.ts";
 import type { WritableFile } from "./files.ts";
 
 export class ExportFile implements WritableFile {
@@ -26,6 +27,7 @@ export class ExportFile implements WritableFile {
     fsyncSync(this.#file);
     this.#close();
     renameSync(this.#part, this.path);
+    syncName(this.path);
   }
 
   abandon(): void {

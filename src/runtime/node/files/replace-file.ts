@@ -11,8 +11,8 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname } from "node:path";
 import { removeSync, renameSync } from "./busy-files.ts";
+import { syncName } from "./sync-name.ts";
 
 /**
  * Follows symbolic links, and preserves the permissions of the file. A new file is private. Throws
@@ -44,12 +44,7 @@ export function replaceFile(path: string, bytes: Uint8Array): void {
     removeSync(temporary, { force: true });
     throw error;
   }
-  // Not every platform can sync a directory.
-  succeeds(() => {
-    const directory = openSync(dirname(target), "r");
-    succeeds(() => fsyncSync(directory));
-    closeSync(directory);
-  });
+  syncName(target);
 }
 
 function succeeds(attempt: () => void): boolean {

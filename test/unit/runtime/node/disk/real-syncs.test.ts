@@ -1,0 +1,205 @@
+// Tests that every writer of real files syncs them before it publishes them or reports success.
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { allDbs } from "lmdb";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { SILENT } from "../../../../../src/base/logger.ts";
+import { SnapshotWriter } from "../../../../../src/cli/snapshot/file.ts";
+import { ExportFile } from "../../../../../src/migration/rdb/export-file.ts";
+import { PendingSnapshot } from "../../../../../src/migration/replication/pending-snapshot.ts";
+import { openBucket } from "../../../../../src/runtime/node/bucket/open-bucket.ts";
+import { createNode } from "../../../../../src/runtime/node/create-node.ts";
+import { ImportRecord } from "../../../../../src/runtime/node/disk/import-record.ts";
+import { LmdbPages } from "../../../../../src/runtime/node/disk/lmdb-pages.ts";
+import { LMDB_FILE, openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
+import { replaceFile } from "../../../../../src/runtime/node/files/replace-file.ts";
+import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
+import { loadCodec } from "../../../../../src/runtime/node/wasm/whole-codec.ts";
+import { directorySyncs, traceSyncs } from "./sync-trace.ts";
+
+const BYTES = Buffer.from("new");
+
+/** Returns the events of a file that is replaced durably. */
+const replacement = (draft: string, name: string) => [
+  `sync ${draft}`,
+  `publish ${name}`,
+  ...directorySyncs("."),
+];
+
+/** Returns the package's open database. LMDB syncs in native code, which a trace cannot see. */
+const databaseIn = (folder: string) =>
+  [...allDbs.values()].find(({ path }) => path.includes(folder));
+
+async function startNode(options: CreateNodeOptions) {
+  const node = await createNode({ log: SILENT, ...options });
+  onTestFinished(() => node.close());
+  await node.ready();
+  return node;
+}
+
+describe("a node", () => {
+  it.each([
+    ["standalone", {}, "changes-"],
+    ["strict", { strictDatabases: "all" }, "strict-log-"],
+  ])(
+    "with --fsync always syncs a write to a %s database before it replies",
+    async (_, mode, log) => {
+      const { folder, syncedBytes, take } = await traceSyncs();
+      const node = await startNode({ data: folder, fsync: "always", ...mode });
+      expect(take()).toContain(`sync ${LMDB_FILE}`);
+      for (const value of ["first value", "second value"]) {
+        await node.execute(["SET", "key", value]);
+        const synced = [...syncedBytes]
+          .filter(([name]) => name.startsWith(log))
+          .map(([name, bytes]) => readFileSync(join(folder, name)).subarray(0, bytes));
+        expect(Buffer.concat(synced).includes(value)).toBe(true);
+      }
+    },
+  );
+
+  it("syncs the RDB file and its record before SAVE replies", async () => {
+    const { folder, syncedBytes, take } = await traceSyncs();
+    const node = await startNode({ dir: folder });
+    take();
+    await node.execute(["SAVE"]);
+    const record = replacement(".dump.rdb.ringlet.part", ".dump.rdb.ringlet");
+    expect(take().filter((event) => !event.includes(" ringlet"))).toEqual([
+      "sync dump.rdb.part",
+      ...record,
+      "publish dump.rdb",
+      ...directorySyncs("."),
+      ...record,
+    ]);
+    expect(syncedBytes.get("dump.rdb.part")).toBe(statSync(join(folder, "dump.rdb")).size);
+  });
+});
+
+it.each([
+  [["ACL", "SETUSER", "reader"]],
+  [["FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('f', function() end)"]],
+])("a standalone node replies to %j only after LMDB has synced", async (command) => {
+  const { folder } = await traceSyncs();
+  const node = await startNode({ data: folder });
+  let isSynced = false;
+  vi.spyOn(databaseIn(folder), "sync").mockImplementation(async (done) => {
+    await setTimeout(20);
+    isSynced = true;
+    done();
+  });
+  await node.execute(command);
+  expect(isSynced).toBe(true);
+});
+
+it("replaceFile() syncs the new file, and keeps the old file if the sync fails", async () => {
+  const trace = await traceSyncs();
+  const path = join(trace.folder, "users");
+  writeFileSync(path, "old");
+  trace.isFailing = true;
+  expect(() => replaceFile(path, BYTES)).toThrow("EIO");
+  expect(readFileSync(path, "utf8")).toBe("old");
+  trace.isFailing = false;
+  replaceFile(path, BYTES);
+  const draft = `users.${process.pid}.tmp`;
+  expect(trace.take()).toEqual(replacement(draft, "users"));
+  expect(trace.syncedBytes.get(draft)).toBe(BYTES.length);
+});
+
+const UNENCRYPTED = { cipher: undefined, headerBytes: 8, bufferBytes: 1024 };
+
+it.each([
+  ["RDB file", (path: string) => new ExportFile(path).finish(BYTES)],
+  ["snapshot", (path: string) => new SnapshotWriter(path, loadCodec(), UNENCRYPTED).finish()],
+])("an exported %s is synced, and then its name", async (_, write) => {
+  const { folder, syncedBytes, take } = await traceSyncs();
+  const path = join(folder, "backup");
+  write(path);
+  expect(take()).toEqual(replacement("backup.part", "backup"));
+  expect(syncedBytes.get("backup.part")).toBe(statSync(path).size);
+});
+
+it("a replica syncs its primary's snapshot, and the removal of that file", async () => {
+  const { folder, take } = await traceSyncs();
+  const node = { settings: { get: () => folder }, log: SILENT };
+  const pending = new PendingSnapshot({ node } as never);
+  const store = async () => {
+    await pending.store({ size: BYTES.length, read: () => BYTES } as never);
+    expect(take()).toEqual(replacement("redis-import.snapshot.tmp", "redis-import.snapshot"));
+  };
+  await store();
+  await pending.remove();
+  expect(take()).toEqual(directorySyncs("."));
+  await store();
+  await pending.setAside();
+  expect(take()).toEqual([`publish ${readdirSync(folder)[0]}`, ...directorySyncs(".")]);
+});
+
+it("every state of an import is synced", async () => {
+  const { folder, take } = await traceSyncs();
+  const record = new ImportRecord(folder);
+  await record.start({ path: "dump.rdb", modifiedAt: 1, names: [] });
+  expect(take()).toEqual(["sync redis-import.started", ...directorySyncs(".")]);
+  await record.finish();
+  expect(take()).toEqual(["publish redis-import.done", ...directorySyncs(".")]);
+  await record.reopen();
+  expect(take()).toEqual(["publish redis-import.started", ...directorySyncs(".")]);
+  await record.cancel();
+  expect(take()).toEqual(directorySyncs("."));
+  await record.forgo();
+  expect(take()).toEqual(directorySyncs("."));
+});
+
+it("a bucket in a directory syncs each object, the directories above it, and each deletion", async () => {
+  const trace = await traceSyncs();
+  const url = `file://${join(trace.folder, "bucket")}`;
+  const { store } = await openBucket({ url, environment: {} });
+  const draftSync = expect.stringMatching(/^sync bucket\/\.tmp\/./);
+  await store.list("");
+  expect(trace.take()).toEqual([draftSync, "publish bucket/.id", ...directorySyncs("bucket", ".")]);
+  await store.put("log/1", BYTES);
+  trace.take();
+  for (const write of ["create", "put"] as const) {
+    await store[write]("log/2", BYTES);
+    const events = trace.take();
+    expect(events.slice(0, 2)).toEqual([draftSync, "publish bucket/log/2"]);
+    expect(events.slice(2).sort()).toEqual(directorySyncs("bucket", "bucket/log"));
+  }
+  await store.delete("log/2");
+  expect(trace.take()).toEqual(directorySyncs("bucket/log"));
+  trace.isFailing = true;
+  await expect(store.create("log/3", BYTES)).rejects.toMatchObject({ code: "BUCKET_UNAVAILABLE" });
+  expect(await store.get("log/3")).toBeUndefined();
+});
+
+describe("LMDB", () => {
+  it("is synced after the commit of a durable write, and a failed sync is reported", async () => {
+    const { folder } = await traceSyncs();
+    const persistence = await openLmdb(folder);
+    onTestFinished(() => persistence.close());
+    const database = databaseIn(folder);
+    const key = Uint8Array.of(1);
+    const seen: (number | undefined)[] = [];
+    vi.spyOn(database, "sync").mockImplementation((done) => {
+      seen.push(database.getBinary(key)?.[0]);
+      setImmediate(done, new Error("EIO"));
+    });
+    const write = (value: number, isDurable: boolean) =>
+      persistence.write([{ kind: "put", key, value: Uint8Array.of(value) }], isDurable);
+    await write(1, false);
+    await expect(write(2, true)).rejects.toMatchObject({ code: "DISK_FAILED" });
+    await write(3, false);
+    await expect(persistence.sync()).rejects.toMatchObject({ code: "DISK_FAILED" });
+    expect(seen).toEqual([2, 3]);
+  });
+
+  it("is synced after the repair of a header", async () => {
+    const { folder, take } = await traceSyncs();
+    await (await openLmdb(folder)).close();
+    take();
+    const pages = new LmdbPages(join(folder, LMDB_FILE), "r+");
+    const [first, second] = pages.headers();
+    pages.copyHeader(first, second);
+    pages.close();
+    expect(take()).toEqual([`sync ${LMDB_FILE}`]);
+  });
+});
