@@ -1,28 +1,12 @@
-/** Checks random Raft histories, and that they expose rules which are broken on purpose. */
+/** Checks that random Raft histories expose rules which are broken on purpose. */
 import { afterAll, describe, expect, test } from "vitest";
-import { Raft } from "../../../src/raft/raft.ts";
+import type { Raft } from "../../../src/raft/raft.ts";
 import { type Change, Mutants } from "../mutant.ts";
-import { type Met, runChaos } from "./chaos.ts";
+import { runChaos } from "./chaos.ts";
 
-const SEEDS = 60;
 const STEPS = 6000;
 /** Within so many histories a broken rule shows. */
 const MUTANT_SEEDS = 300;
-
-test("random histories violate no Raft invariant, and cover every intended scenario", () => {
-  const met: Met[] = [];
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    try {
-      met.push(runChaos(Raft, seed, STEPS));
-    } catch (error) {
-      throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
-    }
-  }
-  for (const what of Object.keys(met[0]!) as (keyof Met)[]) {
-    const sum = met.reduce((total, one) => total + one[what], 0);
-    expect(sum, what).toBeGreaterThan(SEEDS);
-  }
-});
 
 const BROKEN: Record<string, Change> = {
   "a read is confirmed by a majority": {

@@ -200,7 +200,17 @@ describe("the log", () => {
     on.restart(on.member("c"));
     pass(on, 5);
     expect(commandsOf(on.member("c"))).toEqual(commandsOf(on.member("a")));
+    expect(commandsOf(on.member("c")).at(-1)).toBe("behind it");
     expect(on.member("c").raft.log.start.index).toBe(21);
+  });
+
+  test("entries that are durable but not applied cannot be compacted", () => {
+    const on = group("a", "b", "c");
+    on.elect("a");
+    propose(on, "a", "x");
+    on.settle(concerns("a"));
+    const { log } = on.member("a").raft;
+    expect(() => log.compact(log.durable)).toThrow("is not yet applied");
   });
 
   test("proposals are refused while uncommitted entries exceed the size limit", () => {
@@ -296,6 +306,21 @@ describe("members", () => {
     pass(on, 3);
     expect(on.member("a").raft.configuration).toEqual(founders("a", "d", "e"));
     expect(on.member("e").raft.configuration).toEqual(founders("a", "d", "e"));
+  });
+
+  test("a forced recovery makes a survivor the only voter, and keeps its entries", () => {
+    const on = group("a", "b", "c");
+    on.elect("a");
+    propose(on, "a", "x", "y");
+    on.settle();
+    for (const id of ["a", "c"]) on.crash(on.member(id));
+    const survivor = on.member("b");
+    survivor.raft.recover();
+    on.settle();
+    propose(on, "b", "z");
+    on.settle();
+    expect(survivor.raft.log.configuration.voters).toEqual(["b"]);
+    expect(commandsOf(survivor)).toEqual(["x", "y", "z"]);
   });
 
   test("a removed leader commits the change, then steps down", () => {

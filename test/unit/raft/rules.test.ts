@@ -77,6 +77,20 @@ const RULES: Record<string, Rule> = {
       expect(on.leaders.filter(({ raft: { term } }) => term === 1)).toHaveLength(1);
     },
   },
+  "a pre-vote does not count as a vote": {
+    broken: { file: "raft/elections.ts", from: " || this.#role.isPre !== isPre", to: "" },
+    history(raft) {
+      const on = group(raft, "a", "b", "c");
+      const isPre = (message: Message): boolean => "isPre" in message && message.isPre;
+      // a becomes a candidate with the pre-vote of b, while the pre-vote of c is delayed.
+      on.member("a").raft.campaign();
+      pass(on, (message) => isPre(message) && message.from !== "c");
+      on.member("c").raft.campaign();
+      pass(on, among("b", "c"));
+      pass(on, isPre);
+      expect(on.leaders.map(({ id }) => id)).toEqual(["c"]);
+    },
+  },
   "entries of an earlier term are not committed by counting": {
     broken: {
       file: "raft/leadership.ts",
