@@ -72,6 +72,20 @@ it("undoes a write to a local database that exceeds the quota", async (context) 
   await expect.poll(() => call(owner, "LLEN", "list")).toBe("STORE_DELETED");
 });
 
+it("asks IndexedDB to sync a write, and replies after the commit", async (context) => {
+  const tab = await notesTab(await newProfile(context), await serveLocal());
+  const traceWrite = `const { transaction } = IDBDatabase.prototype;
+    const committed = new Set();
+    IDBDatabase.prototype.transaction = function (...args) {
+      const begun = transaction.apply(this, args);
+      if (begun.mode === "readwrite") begun.addEventListener("complete", () => committed.add(begun.durability));
+      return begun;
+    };
+    await call("INCR", "n");
+    return [...committed];`;
+  expect(await run(tab, traceWrite)).toEqual(["strict"]);
+});
+
 it("reconnects without an error after IndexedDB was closed in the background", async (context) => {
   const tab = await notesTab(await newProfile(context), await serveLocal());
   const closeBeforeNextUse = `const { transaction } = IDBDatabase.prototype;

@@ -104,8 +104,11 @@ describe("a faulty bucket", () => {
     const site = new Site({ maxPendingBytes: 1000 });
     const { machine, table, home } = await site.home();
     machine.store.readOnlyUntil = Number.POSITIVE_INFINITY;
+    const reported: boolean[] = [];
+    home.onChange(() => reported.push(home.refusesWrites));
     table.write([0], 1, 1000);
     await site.until(() => home.refusesWrites, 200);
+    expect(reported).toEqual([true]);
   });
 
   it("makes a home hold output without a lease, give it up after 30 s, and resume", async () => {
@@ -230,6 +233,23 @@ describe("takeover", () => {
     await site.result(opened, 13_500);
   });
 
+  it("asks again if its ask was deleted before the writer could read it", async () => {
+    const site = new Site();
+    const { machine, home } = await site.home();
+    const { slot } = home.head;
+    machine.store.downUntil = Number.POSITIVE_INFINITY;
+    const other = site.candidate();
+    await site.until(() => site.objects.has("ask"));
+    site.objects.delete("ask");
+    machine.store.downUntil = 0;
+    await site.world.advance(5000);
+    expect(home.head.slot).toBe(slot);
+    await site.world.advance(15_000);
+    expect(other.home).toBeUndefined();
+    expect(home.head.slot).toBeGreaterThan(slot);
+    expect(home.state).toBe("serving");
+  });
+
   it("keeps the lease while the ask changes all the time", async () => {
     const site = new Site();
     const { home } = await site.home();
@@ -303,6 +323,31 @@ describe("takeover", () => {
     await site.world.advance(7000);
     await site.result(site.candidate({ rank: () => "standby" }).opened, 13_000);
     expect(outsider.home).toBeUndefined();
+  });
+
+  it.each([{ rank: () => "standby" as const }, { wantsHandover: true }])(
+    "costs a writer with standbys few uploads, and replaces it without further delay: %o",
+    async (options) => {
+      const site = new Site();
+      const { machine, home } = await site.home({ refusesHandover: () => true });
+      const { opened } = site.candidate(options);
+      await site.world.advance(60_000);
+      const { slot } = home.head;
+      expect(slot).toBeLessThan(12);
+      await site.until(() => home.head.slot > slot);
+      machine.process.kill();
+      await site.result(opened, 28_000);
+    },
+  );
+
+  it("sends the held replies whose writes a release has stored", async () => {
+    const site = new Site();
+    const { table, home } = await site.home({ isSynchronous: true });
+    table.write([0], 1);
+    const reply = settled(home);
+    await site.result(home.release());
+    expect(await reply).toBe(true);
+    expect(await site.restore()).toBe(1);
   });
 
   it("writes nothing if the caller's check refuses the log, or after an abort", async () => {

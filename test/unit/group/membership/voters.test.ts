@@ -79,6 +79,15 @@ describe("a leader", () => {
     expect(membershipFor(configuration, present, 5, who)).toBeUndefined();
   });
 
+  it("adds voters in pairs, because two voters tolerate no more failures than one", () => {
+    const order = ["dc/a/0", "dc/b/0", "dc/c/0"];
+    const ids = order.map(idOf);
+    const configuration = { voters: ids.slice(0, 1), outgoing: [], learners: ids.slice(1) };
+    const present = ids.map((id) => ({ id, matches: 5 }));
+    expect(membershipFor(configuration, present.slice(0, 2), 5, whoIn(order))).toBeUndefined();
+    expect(membershipFor(configuration, present, 5, whoIn(order))?.voters).toEqual(ids);
+  });
+
   it("transfers a vote only after the new voter has caught up with the log", () => {
     const order = ["dc/a/0", "dc/b/0", "dc/c/0", "dc/a/1"];
     const who = whoIn(order, ["dc/a/0"]);

@@ -193,6 +193,21 @@ describe("promises", () => {
     expect(covered).toEqual([103, 104]);
   });
 
+  it("cover only the member that holds them", () => {
+    const promises = new Promises(placementOf(9), 100, () => {});
+    promises.promise([0], 1, 101);
+    expect([1, 2].map((member) => promises.covers([0], member, 101))).toEqual([true, false]);
+  });
+
+  it("advance the clock past the highest stamp limit of the previous holder", () => {
+    let observed = 0n;
+    const promises = new Promises(placementOf(9), 100, (stamp) => (observed = stamp));
+    promises.promise([0], 1, 101);
+    for (const limit of [5n, 7n, 6n]) promises.grant(1, limit);
+    promises.promise([0], 2, 102);
+    expect(observed).toBe(7n);
+  });
+
   it("follow their keys through a membership change", () => {
     const placement = placementOf(3, 6, 9);
     const promises = new Promises(placement, 100, () => {});

@@ -1,5 +1,6 @@
 // Tests that members agree on one next topology version, whoever proposes it and even if some
 // forget their votes.
+import { setImmediate } from "node:timers/promises";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { decide, type Vote, Voter, type Votes } from "../../../../src/ring/membership/ballots.ts";
@@ -83,4 +84,48 @@ it("competing proposals never decide on two topology documents, even if members 
     ),
     { numRuns: breadth(100, 500) },
   );
+});
+
+const ballotOf = (round: number) => ({ round, by: 0 });
+const proposalOf = (round: number) => ({
+  ballot: ballotOf(round),
+  document: documentOf(`${round}`),
+});
+
+it.each<[string, Votes | undefined, (voter: Voter) => Promise<unknown>]>([
+  ["promises", { version: 0 }, (voter) => voter.promise(1, ballotOf(1))],
+  ["accepts", { version: 0 }, (voter) => voter.accept(proposalOf(1))],
+  ["recovers", undefined, (voter) => voter.recover([{ isFresh: false, votes: { version: 1 } }], 1)],
+])("a voter %s only after it has stored its votes", async (_, persisted, vote) => {
+  let stored: Votes | undefined;
+  const keep = async (votes: Votes) => {
+    await setImmediate();
+    stored = votes;
+  };
+  const voter = new Voter({ persisted, keep, invariant });
+  expect(await vote(voter)).toBeTruthy();
+  expect(stored).toEqual(voter.told.votes);
+});
+
+it("a voter that lost its votes abstains until it has recovered the highest votes of the others", async () => {
+  const voter = new Voter({ persisted: undefined, keep: async () => {}, invariant });
+  expect(await voter.promise(1, ballotOf(9))).toBeUndefined();
+  expect(await voter.accept(proposalOf(9))).toBeUndefined();
+  const votesOf = (promised: number, accepted: number) => ({
+    version: 1,
+    promised: ballotOf(promised),
+    accepted: proposalOf(accepted),
+  });
+  const all = [votesOf(5, 1), votesOf(3, 3), votesOf(2, 2), { version: 0, promised: ballotOf(8) }];
+  const reports = all.map((votes) => ({ isFresh: false, votes }));
+  expect(await voter.recover(reports.slice(0, 2), 4)).toBe(false);
+  expect(await voter.recover(reports, 4)).toBe(true);
+  expect(await voter.promise(1, ballotOf(5))).toBeUndefined();
+  expect(await voter.accept(proposalOf(4))).toBeUndefined();
+  expect(await voter.promise(1, ballotOf(6))).toEqual(votesOf(5, 3));
+});
+
+it("a voter accepts a proposal although it has missed the request for a promise", async () => {
+  const voter = new Voter({ persisted: { version: 0 }, keep: async () => {}, invariant });
+  expect(await voter.accept(proposalOf(1))).toMatchObject({ promised: ballotOf(1) });
 });

@@ -1,9 +1,12 @@
-// Tests when a membership change advances from the step in which a new member starts.
+// Tests when a membership change advances to its next step.
 import { expect, it } from "vitest";
 import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";
 import type { TopologyKeeperParts } from "../../../../src/ring/membership/keeper-parts.ts";
 import type { Progress } from "../../../../src/ring/membership/messages.ts";
 import { type SteppingKeeper, Steps } from "../../../../src/ring/membership/steps.ts";
+
+/** The time at which the change began. */
+const SINCE = 1_000_000;
 
 /**
  * The first of three members, while a fourth one starts; `up`: with whom it has links, `linked`:
@@ -11,7 +14,7 @@ import { type SteppingKeeper, Steps } from "../../../../src/ring/membership/step
  */
 function waiting(up: readonly number[], linked: readonly number[], now = 1000) {
   const members = [0, 1, 2, 3].map((index) => ({ index, tokens: index < 3 ? ["0"] : [] }));
-  const change = { step: "waiting", comes: [3], goes: [], since: 0 };
+  const change = { step: "waiting", comes: [3], goes: [], since: SINCE };
   const open = up.map((index) => ({ member: members[index], session: {} }));
   const keeper = {
     document: { version: 1, change } as unknown as TopologyDocument,
@@ -25,7 +28,7 @@ function waiting(up: readonly number[], linked: readonly number[], now = 1000) {
       isUp: ({ index }: { index: number }) => index === 0 || up.includes(index),
       of: (index: number) => open.find(({ member }) => member?.index === index),
     },
-    runtime: { now: () => now },
+    runtime: { now: () => SINCE + now },
   };
   return new Steps(keeper as unknown as SteppingKeeper, parts as unknown as TopologyKeeperParts);
 }
@@ -40,4 +43,46 @@ it("a join waits until all running members have a link to the new member", () =>
 it("a join proceeds after 20 seconds if one member cannot reach the new member", () => {
   expect(waiting([1, 2, 3], [1, 3], 19_000).isNextDue).toBe(false);
   expect(waiting([1, 2, 3], [1, 3], 21_000).isNextDue).toBe(true);
+});
+
+/** The steps of member 1 while member 0 replaces member 3. `ready` have finished the step. */
+function replacing(step: string, up: readonly number[], ready: readonly number[]) {
+  const members = ["c", "a", "b", "c"].map((rack, index) => ({
+    index,
+    rack,
+    tokens: index === 0 ? [] : ["0"],
+  }));
+  const [heir, self, other, leaving] = members;
+  const [owner, beside] = step === "copying" ? [leaving, heir] : [heir, leaving];
+  const keeper = {
+    version: 1,
+    document: { version: 1, members, change: { step, comes: [0], goes: [3] } },
+    isReady: ready.includes(1),
+    hasVersion: () => true,
+    toldBy: ({ index }: { index: number }) => ({ version: 1, isReady: ready.includes(index) }),
+  };
+  const parts = {
+    ring: {
+      topology: { members, self, memberAt: (index: number) => members[index] },
+      sets: [{ local: [self, other, owner], remote: [], beside: [[beside]] }],
+    },
+    peers: {
+      open: [],
+      isUp: ({ index }: { index: number }) => up.includes(index),
+      of: (index: number) =>
+        up.includes(index) ? { session: {}, state: { fenced: false } } : undefined,
+    },
+  };
+  return new Steps(keeper as unknown as SteppingKeeper, parts as unknown as TopologyKeeperParts);
+}
+
+it("the first token owner ends the copying step once the new member has its data", () => {
+  const all = [0, 1, 2, 3];
+  expect(replacing("copying", all, [1, 2, 3]).isNextDue).toBe(false);
+  expect(replacing("copying", all, all).isNextDue).toBe(true);
+});
+
+it("a replacement that serves reads advances without the old and the new member", () => {
+  expect(replacing("reading", [1, 2], [1, 2]).isNextDue).toBe(true);
+  expect(replacing("reading", [1], [1]).isNextDue, "without a majority").toBe(false);
 });

@@ -176,6 +176,15 @@ describe("a key set of an identity provider", () => {
   });
 });
 
+it("accepts a secret of exactly 32 bytes, and a set of exactly 64 keys", async () => {
+  const setOf = (length: number) =>
+    Array.from({ length }, (_, i) => ({ ...issuer("ES256").jwk, kid: `${i}` }));
+  await ticketsWith("s".repeat(32));
+  await ticketsWith(setOf(64));
+  await expect(ticketsWith("s".repeat(31))).rejects.toThrow("at least 32 bytes");
+  await expect(ticketsWith(setOf(65))).rejects.toThrow("the limit is 64");
+});
+
 describe("keys are refused", () => {
   const pem = "-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VwAyEA\n-----END PUBLIC KEY-----\n";
 
@@ -200,6 +209,7 @@ describe("keys are refused", () => {
       () => ({ ...issuer("ES256").jwk, x: "AQAB" }),
       /is invalid/,
     ],
+    ["if a secret is not in base64url", () => ({ kty: "oct", k: 5 }), /must be a base64url string/],
     ["if the file is truncated", () => '{"keys":[', /not JSON/],
   ])("%s", async (_, keys, reason) => {
     await expect(ticketsWith(keys())).rejects.toMatchObject({
