@@ -308,6 +308,17 @@ describe("members", () => {
     expect(on.member("e").raft.configuration).toEqual(founders("a", "d", "e"));
   });
 
+  test("a deposed leader drops its uncommitted change together with the entry", () => {
+    const on = group("a", "b", "c");
+    on.elect("a");
+    const { raft } = on.member("a");
+    raft.change({ voters: ["a", "b"], learners: [] });
+    pass(on, 40, concerns("a"));
+    expect(raft.log.configuration.voters).toEqual(["a", "b"]);
+    pass(on, 10);
+    expect(raft.log.configuration.voters).toEqual(["a", "b", "c"]);
+  });
+
   test("a forced recovery makes a survivor the only voter, and keeps its entries", () => {
     const on = group("a", "b", "c");
     on.elect("a");

@@ -121,6 +121,19 @@ it("keeps one executor and causes no error while ranges move to a new member", a
   expect(new Set(keys.map((key) => ring.replicasOf(key)[0])).size).toBe(2);
 });
 
+it("renews its claim after the other replicas have restarted and lost their promises", async () => {
+  const ring = await startRing(SLOW);
+  const [executor, ...others] = ring.replicasOf("n") as [SimNode, ...SimNode[]];
+  expect(await ring.ask(executor, ["INCR", "n"])).toEqual([1]);
+  for (const replica of others) {
+    replica.crash("process");
+    await ring.world.advance(100);
+    replica.start();
+    await ring.whole();
+  }
+  expect(await ring.ask(executor, ["INCR", "n"])).toEqual([2]);
+});
+
 it("lets the next replica run writes for which the executor has no memory", async () => {
   const ring = await startRing();
   const [executor, , third] = ring.replicasOf("l") as [SimNode, SimNode, SimNode];
