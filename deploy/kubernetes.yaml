@@ -68,6 +68,8 @@ spec:
               valueFrom: { secretKeyRef: { name: ringlet, key: password } }
             - name: RINGLET_CLUSTER_SECRET
               valueFrom: { secretKeyRef: { name: ringlet, key: cluster } }
+            - name: RINGLET_CLUSTER_PREVIOUS_SECRET
+              valueFrom: { secretKeyRef: { name: ringlet, key: previous-cluster, optional: true } }
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE

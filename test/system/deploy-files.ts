@@ -120,7 +120,7 @@ interface PodVariable {
   readonly name: string;
   readonly value?: string;
   readonly valueFrom?: {
-    readonly secretKeyRef?: { readonly key: keyof Secrets };
+    readonly secretKeyRef?: { readonly key: keyof Secrets; readonly optional?: boolean };
     readonly fieldRef?: { readonly fieldPath: "metadata.name" | "metadata.namespace" };
   };
 }
@@ -130,6 +130,7 @@ function podVariables(list: readonly PodVariable[], pod: string, secrets: Secret
   const fields = { "metadata.name": pod, "metadata.namespace": "shop" };
   const env: Record<string, string> = {};
   for (const { name, value, valueFrom: { secretKeyRef, fieldRef } = {} } of list) {
+    if (secretKeyRef?.optional && !(secretKeyRef.key in secrets)) continue;
     if (secretKeyRef) env[name] = secrets[secretKeyRef.key];
     else if (fieldRef) env[name] = fields[fieldRef.fieldPath];
     else env[name] = value!.replace(/\$\((\w+)\)/g, (text, earlier) => env[earlier] ?? text);

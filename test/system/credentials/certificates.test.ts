@@ -120,6 +120,24 @@ it("is degraded but ready as a standalone node with an expired certificate", asy
   expect((await get(node, "/readyz")).status).toBe(200);
 });
 
+it("reports an expired CA only if the node's certificate depends on it", async () => {
+  const files = new LiveFiles();
+  const { authority, directory } = files;
+  files.put(authority.issue("node"));
+  const root = new Authority(directory, "root");
+  const expired = (name: string) => root.issue(name, { days: -1 }).cert;
+  const summaryWith = async (...bundle: string[]) => {
+    const tlsCaCertFile = join(directory, "bundle.pem");
+    fs.writeFileSync(tlsCaCertFile, bundle.map((path) => fs.readFileSync(path)).join(""));
+    const tls = { ...files.forClients, tlsCaCertFile, tlsAuthClients: "yes" } as const;
+    const node = await createNode({ ...tls, listen: ANY, log: collectingLog().log });
+    onTestFinished(() => node.close());
+    return (await node.health()).summary;
+  };
+  expect(await summaryWith(expired("unused"), expired("ca"), authority.file)).toMatch(/^Healthy/);
+  expect(await summaryWith(expired("ca"), root.file)).toMatch(/--tls-ca-cert-file that expired/);
+});
+
 it("renews the certificate of a standby, and promotes it while the files are unusable", async () => {
   const files = new LiveFiles();
   files.put(files.authority.issue("expired", { days: -1 }));
