@@ -2,6 +2,7 @@
  * This node's role in the Paxos decisions on topology versions (ballots.ts). The node answers as a
  * voter, and runs its own ballots one at a time as a proposer.
  */
+import { RingletError } from "../../base/errors.ts";
 import { digestOf } from "../placement/digest.ts";
 import {
   DECIDED,
@@ -129,7 +130,11 @@ export class Decisions {
       }),
     );
     const answers = others.flatMap(({ index }) => this.#heard.get(index) ?? []);
-    return this.#voter.recover(answers, others.length);
+    return this.#voter.recover(answers, others.length).catch((error: unknown) => {
+      // The member stays without a vote until its disk works again.
+      if (error instanceof RingletError && error.code.startsWith("DISK_")) return false;
+      throw error;
+    });
   }
 
   /** Answers a Paxos request. A node votes only on the version that follows its current one. */

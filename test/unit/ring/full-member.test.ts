@@ -1,7 +1,9 @@
 // The health of simulated rings in which members cannot store, compared with the keys that they have.
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { RingletError } from "../../../src/base/errors.ts";
 import type { StatsSource } from "../../../src/doors/http/page.ts";
 import { whyNotReady } from "../../../src/doors/http/readiness.ts";
+import { Voter } from "../../../src/ring/membership/ballots.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { QUORUM, SIX, SimulatedRing, THREE, TWO_DATACENTERS } from "./simulated-ring.ts";
 
@@ -115,4 +117,15 @@ it("is not ready with a full disk only while the others can store", async () => 
   expect([await reasonAt(first), await reasonAt(last)]).toEqual([undefined, undefined]);
   for (const { disk } of ring.nodes) disk!.maxBytes = Number.POSITIVE_INFINITY;
   await expectKeysOnceHealthy();
+});
+
+it("keeps running if the disk fails while a member stores its first votes", async () => {
+  const recover = vi
+    .spyOn(Voter.prototype, "recover")
+    .mockRejectedValue(new RingletError("DISK_FULL", "the disk is full"));
+  onTestFinished(() => recover.mockRestore());
+  const { ring, first } = await start();
+  expect(await first.served!.node.ring!.keeper.decisions.recover()).toBe(false);
+  recover.mockRestore();
+  await ring.until(() => healthAt(first).status === "healthy");
 });
