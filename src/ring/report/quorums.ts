@@ -216,6 +216,9 @@ function groupQuorum(
     const { state = "out" } = reports.get(view) ?? {};
     if (state === "out") return participant(view, failed(`does not take part in ${name}`));
     if (state === "returning") return participant(view, RETURNING);
+    // The members of other shards forward writes to this one, which refuses them.
+    const { shards, isOutOfMemory } = view.condition!;
+    if (shards > 1 && isOutOfMemory) return participant(view, OUT_OF_MEMORY);
     const isBehind = state === "copying" || ofLeader?.lagging.includes(index);
     return participant(view, isBehind ? BEHIND : undefined);
   });

@@ -103,6 +103,10 @@ it("counts shared machines, lagging voters and shards without a report", async (
   ]);
   const groups = [{ name: "shard 0", voters: [0, 1, 2], state: "leader", lagging: [2] }];
   expect(availabilityWith("abcde", { groups }).members).toBe(0);
+  const full = { groups: [...groups, { ...groups[0], name: "shard 1" }], isOutOfMemory: true };
+  expect([0, 2].map((shards) => availabilityWith("abcde", { ...full, shards }).members)).toEqual([
+    0, -1,
+  ]);
   expect(availabilityWith("abcde", { groups, shards: 2 })).toMatchObject({
     members: -1,
     limitedBy: "shard 1 has no known voter",
