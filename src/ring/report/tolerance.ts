@@ -1,5 +1,6 @@
 /** Computes how many more members and machines can fail, and what limits that. */
 
+import { isLoopback } from "../../base/host-port.ts";
 import { majority } from "../quorum/levels.ts";
 import {
   type Fault,
@@ -76,8 +77,9 @@ export function isDiskOutdone(ring: QuorumSource, views: readonly SeenMember[]):
   const { index, datacenter } = ring.placement.topology.self;
   const self = members.find(({ member }) => member.index === index)!;
   if (self.condition?.hasDiskFailure !== true) return false;
+  // Replicas on loopback are separate servers that stand for machines, each with its own readiness.
   const storesElsewhere = ({ machine, fault }: Participant) =>
-    machine !== machineOf(self) && responds(fault);
+    (machine !== machineOf(self) || isLoopback(machine)) && responds(fault);
   return quorumsOf(ring, members)
     .filter((quorum) =>
       self.condition!.levels.length > 0 ? quorum.datacenter === datacenter : quorum.data,

@@ -45,8 +45,7 @@ export async function fillAndDelete(flags: readonly string[]) {
   expect((await small.send(["SET", "key", 1]))[0]).toMatch(/^-MISCONF/);
   const [written, synced] = await first.send(["SET", "key", 1], ["WAITAOF", 0, 2, 300]);
   expect([written, synced]).toEqual(["+OK\r\n", expect.stringMatching(/:[01]\r\n$/)]);
-  // The others are on the same machine.
-  expect(await small.status("/readyz")).toBe(200);
+  await expect.poll(() => small.status("/readyz")).toBe(503);
   expect(await small.stop()).toMatchObject({ code: 0 });
   await cluster.stop();
   return { whenFull, usedBytes };
