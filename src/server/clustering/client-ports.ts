@@ -29,7 +29,7 @@ export class ClientPorts {
   /** The bound Sentinel port, or 0 if there is none. */
   sentinelPort = 0;
   /** True in an instance, which is plain, but has READONLY, READWRITE and CLUSTER KEYSLOT. */
-  hasPlainReadOnly = false;
+  isInstance = false;
   readonly #parts: ClientPortsParts;
 
   constructor(parts: ClientPortsParts) {

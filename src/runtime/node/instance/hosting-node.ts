@@ -26,7 +26,7 @@ export async function startHostingNode(
     if (failure !== undefined && failure.code !== "DATA_REPLACED") events.failed(failure);
   });
   const { served, close, closed } = node;
-  served.dispatcher.clustering.ports.hasPlainReadOnly = true;
+  served.dispatcher.clustering.ports.isInstance = true;
   const clients = new HostedClients(served);
   return { node, served, clients, close, closed, drain: () => clients.moveAway() };
 }
