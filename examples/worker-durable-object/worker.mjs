@@ -9,6 +9,7 @@ export const Member = memberObject((env) => ({
     advertise: { host: env.HOST, port: Number(env.PORT) }, // this Worker's public address
     seeds: env.SEEDS.split(","),
     secret: env.CLUSTER_SECRET,
+    previousSecret: env.PREVIOUS_CLUSTER_SECRET, // only while you replace the secret
   },
   password: env.PASSWORD,
   readConsistency: "dc_quorum",

@@ -53,7 +53,8 @@ it("examples/worker-durable-object forms a ring with Node.js members, and recove
       HOST: third.host,
       PORT: String(third.port),
       SEEDS: seeds,
-      CLUSTER_SECRET: secret,
+      CLUSTER_SECRET: "a new secret that only the object has yet",
+      PREVIOUS_CLUSTER_SECRET: secret,
       PASSWORD: "pass",
     },
   );

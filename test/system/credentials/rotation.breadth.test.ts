@@ -22,6 +22,7 @@ const MODES = {
   ring: (all, data) => ["--peers", all, "--data", data],
   strict: (all, data) => ["--peers", all, "--data", data, "--strict", "all"],
   members: (all, data) => ["--peers", all, "--data", data, "--members", "2"],
+  autopilot: (all) => ["--discover", all, "--bootstrap", "3", "--strict", "all"],
   home: (_, data) => ["--bucket", pathToFileURL(join(data, "..", "home")).href],
 } satisfies Record<string, (hosts: string, data: string) => string[]>;
 
@@ -32,7 +33,8 @@ it.runIf(process.platform === "linux").for(Object.keys(MODES) as (keyof typeof M
   async (mode, context) => {
     const { hostOf } = await network();
     const root = testDirectory();
-    const hosts = [1, 2, 3].map(hostOf);
+    // An owner of the autopilot needs a standby to hand over to.
+    const hosts = (mode === "autopilot" ? [1, 2, 3, 4] : [1, 2, 3]).map(hostOf);
     const start = (host: string, options: RunOptions) => {
       const own = ["--listen", `${host}:8102`, "--dyn-listen", `${host}:8101`];
       const flags = [...own, ...MODES[mode](hosts.join(), join(root, host))];
