@@ -5,14 +5,14 @@ import { breadth } from "../breadth.ts";
 import { blocksOf, PageShell } from "./page-shell.ts";
 
 const MODES = breadth(
-  ["Standalone", "Strict", "Ring", "Shards", "Standalone"],
+  ["Standalone", "Strict"],
   [
     "Standalone",
+    "Strict",
     "Ring",
     "Standalone",
     "Shards",
     "Ring",
-    "Strict",
     "Shards",
     "Strict",
     "Standalone",

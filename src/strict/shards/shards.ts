@@ -3,9 +3,11 @@
  * member is in at most one of them. This class connects the member's group to the ShardMap. It is
  * loaded only if the cluster has shards.
  */
+
 import { callEach } from "../../base/call-each.ts";
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
+import { HOW_TO_CHANGE_MODE } from "../../base/mode-advice.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import { OwnLinks } from "../../group/links/own-links.ts";
 import {
@@ -238,7 +240,7 @@ function documentOf({ ring, agreeing }: RingletNode): ShardedDocument {
   if (keeper.version !== 0) {
     throw new RingletError(
       "STRICT_SHARDS_TOO_LATE",
-      "this cluster was created without strict shards, and they cannot be enabled later; nothing was changed. Start the node without --strict-shards. To use shards, create a new cluster and copy the data with ringlet snapshot export and import",
+      `this cluster was created without strict shards, and they cannot be enabled later; nothing was changed. Start the node without --strict-shards. ${HOW_TO_CHANGE_MODE}`,
     );
   }
   keeper.beginWith(firstShards(keeper.document.members));

@@ -1,4 +1,5 @@
 /** Opens and locks the data directory (`--data`). Only one node can use a directory at a time. */
+
 import {
   accessSync,
   chmodSync,
@@ -12,6 +13,7 @@ import {
 import { dirname, join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
+import { HOW_TO_CHANGE_MODE } from "../../../base/mode-advice.ts";
 import type { NodeParts } from "../../../node/node.ts";
 import { persistOn } from "../../../node/open-disk-table.ts";
 import { persistFunctions } from "../../../scripts/persisted-functions.ts";
@@ -92,7 +94,7 @@ export async function openDataFolder(
   if (names.includes(MEMBERS_FILE) || names.includes("member-0")) {
     throw new RingletError(
       "DATA_MEMBERS",
-      `${folder} holds the data of several members; nothing was changed. Start it with ringlet serve --members auto, which uses the stored number of members`,
+      `${folder} holds the data of several members; nothing was changed. Start it with ringlet serve --members auto, which uses the stored number of members. ${HOW_TO_CHANGE_MODE}`,
     );
   }
   const foreign = names.find((name) => !IGNORED_ENTRIES.test(name) && !OURS.test(name));
