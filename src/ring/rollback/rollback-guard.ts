@@ -5,11 +5,11 @@
  */
 import { despiteTrap } from "../../base/despite-trap.ts";
 import { formatHostPort } from "../../base/host-port.ts";
-import type { LinkSession } from "../../link/link.ts";
+import type { HelloFacts, LinkSession } from "../../link/link.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
 import { type NodeState, stateFromJson } from "../peers/node-state.ts";
 import type { Peers } from "../peers/peers.ts";
-import { rangesOf } from "../placement/ranges.ts";
+import { type Range, rangesOf } from "../placement/ranges.ts";
 import type { Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { RingParts } from "../ring-parts.ts";
@@ -127,6 +127,20 @@ export class RollbackGuard {
     return { history, seen: this.#seenMarks, isOld: this.isOld };
   }
 
+  /**
+   * Returns the reason for refusing the handshake of a member whose release has no marks. Such a
+   * member would adopt this node's stamp as soon as a session opened, and then pass the check.
+   */
+  handshakeRefusalOf(facts: HelloFacts, link: number): string | undefined {
+    if (facts.state.directory !== undefined) return undefined;
+    const { ring, graves } = this.#parts;
+    const state = stateFromJson(facts.state);
+    const member = ring.topology.memberAt(link);
+    if (state === undefined || member === undefined) return undefined;
+    if (!endsBeforeGrave(state, this.#rangesWith(member), graves())) return undefined;
+    return `the data directory of ${formatHostPort(member.address)} has gone back in time; start that member with an empty directory`;
+  }
+
   /** Returns the reason why a new session must be closed before its first frame, if there is one. */
   refusalOf({ link, peer, remoteAddress }: LinkSession): string | undefined {
     const { ring, runtime, settings, peers } = this.#parts;
@@ -137,23 +151,16 @@ export class RollbackGuard {
     const address = member === undefined ? remoteAddress : formatHostPort(member.address);
     const directory = readDirectoryFacts(peer.state.directory);
     const statement = { member: id, state, directory };
-    let isPeerOld: boolean;
-    if (directory === undefined) isPeerOld = this.#compareGraves(member, state, address);
-    else {
-      isPeerOld = lacksMark(statement, this.#seenMarks);
-      // An old peer may have run among copies, and have seen the marks of a copy of this node.
-      if (!isPeerOld || settings.get("acceptDataLoss")) this.#checkOwn(directory.seen, address);
-    }
+    const isPeerOld = lacksMark(statement, this.#seenMarks);
+    if (directory === undefined) this.#checkGraves(member, state, address);
+    // An old peer may have run among copies, and have seen the marks of a copy of this node.
+    else if (!isPeerOld || settings.get("acceptDataLoss")) this.#checkOwn(directory.seen, address);
     if (this.#finding !== undefined) {
       this.#finding.answers.set(id, { ...statement, heardAt: runtime.monotonic() });
       return `the data directory of ${formatHostPort(ring.topology.self.address)} has gone back in time`;
     }
     if (isPeerOld || directory?.isOld) {
-      const remedy =
-        directory === undefined
-          ? "start that member with an empty directory"
-          : "see the log of that member";
-      const refusal = `the data directory of ${address} has gone back in time; ${remedy}`;
+      const refusal = `the data directory of ${address} has gone back in time; see the log of that member`;
       this.#refusals.say(id, refusal, `Refused a member, because ${refusal}.`);
       return refusal;
     }
@@ -230,16 +237,16 @@ export class RollbackGuard {
     }
   }
 
-  /** Checks both directories without marks. Returns true if the peer's directory is old. */
-  #compareGraves(member: Member | undefined, state: NodeState, witness: string): boolean {
-    const { ring, store, placement, graves } = this.#parts;
-    const shared = rangesOf(placement).own.filter(({ members }) => members.includes(member!));
-    if (
-      endsBeforeGrave({ stamp: store.newestStamp, fenced: ring.isFenced }, shared, state.graves)
-    ) {
+  #checkGraves(member: Member | undefined, { graves }: NodeState, witness: string): void {
+    const { ring, store } = this.#parts;
+    const own = { stamp: store.newestStamp, fenced: ring.isFenced };
+    if (member !== undefined && endsBeforeGrave(own, this.#rangesWith(member), graves)) {
       this.#find(`${witness} knows of deletions that this member has forgotten`, false);
     }
-    return endsBeforeGrave(state, shared, graves());
+  }
+
+  #rangesWith(member: Member): Range[] {
+    return rangesOf(this.#parts.placement).own.filter(({ members }) => members.includes(member));
   }
 
   #find(evidence: string, mayBeFullRestore: boolean, missingUpTo = 0): void {

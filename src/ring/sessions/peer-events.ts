@@ -185,7 +185,7 @@ export class PeerEvents implements LinkEvents {
     if (visitor !== undefined && isOfCluster) return { link: visitor };
     const duplicate = this.#parts.duplicateRefusal();
     if (duplicate !== undefined) return { refusal: duplicate };
-    return admitPeer(ring.topology, facts, {
+    const admission = admitPeer(ring.topology, facts, {
       now: runtime.now(),
       handshakeMs,
       maxAheadMs: settings.get("maxStampAheadMs"),
@@ -196,6 +196,9 @@ export class PeerEvents implements LinkEvents {
       hasShards,
       members: this.#parts.keeper().membersFor(facts),
     });
+    if ("refusal" in admission) return admission;
+    const rollback = this.#parts.rollback.handshakeRefusalOf(facts, admission.link);
+    return rollback === undefined ? admission : { refusal: rollback };
   }
 
   get #mayBeStrict(): boolean {
