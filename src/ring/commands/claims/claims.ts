@@ -22,7 +22,7 @@ import { QuorumFailure } from "../../quorum/quorum.ts";
 import { type ExecutorClaims, REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 import { observeStamp } from "../../stamps/stamp-limit.ts";
 import { HeldElsewhere, notHere } from "../ring-error.ts";
-import { entryAt, groupsOfKeys } from "./key-lists.ts";
+import { entryAt, groupsOfKeys, keysIn } from "./key-lists.ts";
 import { Promises } from "./promises.ts";
 
 /**
@@ -187,6 +187,7 @@ export class Claims implements ExecutorClaims {
         this.promises.promise(groups, self.index, held.ballot)
       ) {
         const { ballot } = held;
+        this.promises.noteLook(groups, () => keysIn(keys));
         const result = await this.track(
           attempt({
             ballot,
@@ -212,7 +213,7 @@ export class Claims implements ExecutorClaims {
     const groups = groupsOfKeys(this.#parts.store, writes);
     if (this.promises.covers(groups, executor, ballot)) return true;
     this.noteLateWrites();
-    return false;
+    return this.promises.coveredBeforeMerge(groups, keysIn(writes), executor, ballot);
   }
 
   noteLateWrites(): void {

@@ -51,6 +51,13 @@ export function keyAt(list: Uint8Array, offset: number): PlacedKey {
   return { key: frameKey(entry), database: frameHead(entry).database };
 }
 
+/** Yields the keys in a list or in WRITE frames. */
+export function* keysIn(frames: Uint8Array): Generator<Uint8Array> {
+  for (let at = 0; at < frames.length; at += frameLength(frames, at)) {
+    yield frameKey(entryAt(frames, at));
+  }
+}
+
 /** Returns a copy of a list with this node's current versions. */
 export function withVersions(
   store: EmbeddedStore,

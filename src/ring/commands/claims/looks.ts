@@ -48,6 +48,7 @@ import {
   entryAt,
   groupsOfKeys,
   keyAt,
+  keysIn,
   withVersions,
 } from "./key-lists.ts";
 import { LookPartners } from "./look-partners.ts";
@@ -102,6 +103,7 @@ export class Looks {
     const { holder, first, highest } = this.#claims.promises.of(group);
     const limit = stampLimit(store, runtime.now(), LIMIT_AHEAD_MS);
     this.#claims.promises.grant(holder, limit);
+    this.#claims.promises.noteLook([group], () => keysIn(keys));
     store.setNow(runtime.now());
     return new FieldWriter()
       .u16(port.topology.self.index)
@@ -308,6 +310,7 @@ export class Looks {
     const { promises } = this.#claims;
     const groups = ballot === 0 ? [] : groupsOfKeys(store, list);
     const isPromised = promises.promise(groups, link, ballot);
+    if (isPromised) promises.noteLook(groups, () => keysIn(list));
     if (isPromised && ballot !== 0 && !reader.isAtEnd) promises.grant(link, reader.u64());
     const highest = Math.max(0, ...groups.map((group) => promises.of(group).highest));
     store.setNow(runtime.now());

@@ -21,6 +21,12 @@ export interface BallotPromise {
   readonly highest: number;
 }
 
+/** The promise that the positions from `start` to `end` had before their group was merged. */
+interface FormerPromise extends BallotPromise {
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
 const NOBODY = -1;
 
 /** Returns true if no other member's look was accepted since a member's ballot was promised. */
@@ -34,6 +40,8 @@ export class Promises {
   /** The promises by group, and the placement that the group numbers refer to. */
   #byGroup = new Map<number, BallotPromise>();
   #known: Pick<Placement, "intervals" | "sets">;
+  /** By merged group, until it promises a new ballot. They let the writes in flight complete. */
+  readonly #former = new Map<number, FormerPromise[]>();
   /** The highest stamp limit that each member has been granted, by member index. */
   readonly #limits = new Map<number, bigint>();
   readonly #observeStamp: (stamp: bigint) => void;
@@ -73,6 +81,7 @@ export class Promises {
     for (const group of groups) {
       const before = this.of(group);
       if (ballot <= before.highest) continue;
+      this.#former.delete(group);
       if (before.holder !== holder) this.#observeStamp(this.#limits.get(before.holder) ?? 0n);
       const first = before.holder === holder ? before.first : ballot;
       this.#byGroup.set(group, { holder, first, highest: ballot });
@@ -95,6 +104,38 @@ export class Promises {
     return groups.every((group) => covers(this.of(group), holder, ballot));
   }
 
+  /** Returns true if the promises that the keys had before their groups merged cover a ballot. */
+  coveredBeforeMerge(
+    groups: readonly number[],
+    keys: Iterable<Uint8Array>,
+    holder: number,
+    ballot: number,
+  ): boolean {
+    if (this.#known.sets !== this.#placement.sets) this.#followPlacement();
+    const former = groups.flatMap((group) => this.#former.get(group) ?? []);
+    const own = former.filter((promise) => covers(promise, holder, ballot));
+    return (
+      own.length > 0 && this.#positionsOf(keys).every((at) => own.some((one) => contains(one, at)))
+    );
+  }
+
+  /** Ends the former promises to other members for keys that the holder of their group may now write. */
+  noteLook(groups: readonly number[], keys: () => Iterable<Uint8Array>): void {
+    for (const group of groups) {
+      const { holder } = this.of(group);
+      const former = this.#former.get(group);
+      if (former === undefined) continue;
+      const positions = this.#positionsOf(keys());
+      const stays = (one: FormerPromise) =>
+        one.holder === holder || !positions.some((at) => contains(one, at));
+      this.#former.set(group, former.filter(stays));
+    }
+  }
+
+  #positionsOf(keys: Iterable<Uint8Array>): bigint[] {
+    return Array.from(keys, (key) => this.#placement.positionOf(key));
+  }
+
   /**
    * Renumbers the promises after a membership change. A new group inherits the highest promise of
    * the old groups that had any of its keys.
@@ -103,11 +144,21 @@ export class Promises {
     const { intervals, sets } = this.#placement;
     const [oldGroups, newGroups] = [groupsOfSets(this.#known.sets), groupsOfSets(sets)];
     const byGroup = new Map<number, BallotPromise>();
+    const inherited = new Map<number, FormerPromise[]>();
+    let end = -1n;
+    this.#former.clear();
     for (const [before, after] of overlaps(this.#known.intervals, intervals)) {
+      const start = end + 1n;
+      end = (before.end < after.end ? before : after).end;
       const promise = this.#byGroup.get(oldGroups[before.set]!);
       if (promise === undefined) continue;
       const group = newGroups[after.set]!;
       const other = byGroup.get(group) ?? promise;
+      if (!inherited.has(group)) inherited.set(group, []);
+      inherited.get(group)!.push({ ...promise, start, end });
+      if (other.holder !== promise.holder || other.first !== promise.first) {
+        this.#former.set(group, inherited.get(group)!);
+      }
       if (other.holder !== promise.holder) {
         for (const { holder } of [other, promise])
           this.#observeStamp(this.#limits.get(holder) ?? 0n);
@@ -123,6 +174,9 @@ export class Promises {
     this.#known = { intervals, sets };
   }
 }
+
+const contains = ({ start, end }: FormerPromise, position: bigint): boolean =>
+  position >= start && position <= end;
 
 /** Returns a promise that accepts only ballots that both promises accept. */
 function merged(a: BallotPromise, b: BallotPromise): BallotPromise {

@@ -241,3 +241,30 @@ describe("promises", () => {
     ]);
   });
 });
+
+it("acknowledges a write in flight after its group has merged, until another executor looks", () => {
+  const setOf = (index: number) => ({ local: [{ index }], remote: [] });
+  const placement = {
+    intervals: [
+      { end: 9n, set: 0 },
+      { end: 19n, set: 1 },
+    ],
+    sets: [setOf(1), setOf(2)],
+    positionOf: (key: Uint8Array) => BigInt(key[0]!),
+  };
+  const [low, high] = [Uint8Array.of(9), Uint8Array.of(10)];
+  const promises = new Promises(placement as unknown as Placement, 0, () => {});
+  promises.promise([0], 1, 100);
+  promises.promise([1], 2, 200);
+  Object.assign(placement, { intervals: [{ end: 19n, set: 0 }], sets: [setOf(2)] });
+  const isCovered = (...keys: Uint8Array[]) => promises.coveredBeforeMerge([0], keys, 1, 100);
+  expect([isCovered(low), isCovered(high), isCovered(low, high)]).toEqual([true, false, false]);
+  expect(promises.promise([0], 1, 100)).toBe(false);
+  promises.noteLook([0], () => [high]);
+  expect(isCovered(low)).toBe(true);
+  promises.noteLook([0], () => [low]);
+  expect(isCovered(low)).toBe(false);
+  expect(promises.coveredBeforeMerge([0], [high], 2, 200)).toBe(true);
+  promises.promise([0], 3, 300);
+  expect(promises.coveredBeforeMerge([0], [high], 2, 200)).toBe(false);
+});
