@@ -8,6 +8,7 @@ import { toHex } from "../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort } from "../base/host-port.ts";
 import type { Timer } from "../base/runtime.ts";
 import { Settings } from "../base/settings/settings.ts";
+import { sleep } from "../base/sleep.ts";
 import { asFormer, isFormer } from "../link/former-address.ts";
 import type { TopologyDocument } from "../ring/membership/document.ts";
 import type { Joined } from "../ring/membership/joiner.ts";
@@ -210,7 +211,7 @@ export class Autopilot<Node extends Owner = Owner> {
           `the handover did not finish within ${timeoutMs} ms: ${member?.view?.pending ?? STARTING.reason}. To the cluster, this stop is a crash: acknowledged writes are safe only if a majority of the owners keeps running until this one is replaced. Allow more time, both in this timeout and in the grace period of the platform, and stop one instance at a time`,
         );
       }
-      await new Promise<void>((resolve) => runtime.after(Math.min(TICK_MS, leftMs), resolve));
+      await sleep(runtime, Math.min(TICK_MS, leftMs));
     }
     const failure = this.#failure === failedBefore || member?.hasLeft ? undefined : this.#failure;
     // Only a node that still has its data fails without a retry.

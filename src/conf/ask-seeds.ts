@@ -5,6 +5,7 @@ import { messageOf, RingletError } from "../base/errors.ts";
 import { formatHostPort } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { sleep } from "../base/sleep.ts";
 import { parseSeed, shown } from "../ring/placement/seed.ts";
 import type { SeedSource } from "./seed-source.ts";
 
@@ -53,7 +54,7 @@ export async function askSeeds(
         reason,
         againInMs: waitMs,
       });
-      await new Promise<void>((resolve) => runtime.after(waitMs, resolve));
+      await sleep(runtime, waitMs);
     }
   }
 }

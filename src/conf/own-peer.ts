@@ -10,6 +10,7 @@ import {
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { shellWord } from "../base/shell-word.ts";
+import { sleep } from "../base/sleep.ts";
 import { findAt, type ListedPeer, nameOf, namesOf } from "../ring/placement/peer-list.ts";
 
 /** The name service and the network interfaces of a machine. */
@@ -133,7 +134,7 @@ export async function findOwnPeer(
         { names: hostsOf(unresolved) },
       );
     }
-    await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+    await sleep(runtime, RETRY_MS);
   }
 }
 

@@ -6,6 +6,7 @@ import { callEach } from "../base/call-each.ts";
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { sleep } from "../base/sleep.ts";
 import { typeName } from "../base/type-name.ts";
 import {
   type OptionReaders,
@@ -233,7 +234,7 @@ export class FollowedKeys implements Disposable {
         const isFatal = !(error instanceof RingletError) || isPermanent(error);
         if (isFatal || this.#signal.aborted) throw error;
         this.#isWhole = false;
-        await new Promise<void>((resolve) => this.#parts.runtime.after(RETRY_MS, resolve));
+        await sleep(this.#parts.runtime, RETRY_MS);
       }
     }
   }

@@ -2,6 +2,7 @@
 
 import { listOf } from "../base/list-of.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import { sleep } from "../base/sleep.ts";
 import type { SearchRunner } from "../commands/search/family.ts";
 import { requireVersion5 } from "../commands/since-version-5.ts";
 import { type Call, type Command, CommandError } from "../store/command.ts";
@@ -152,7 +153,7 @@ export class SearchEngine implements SearchRunner {
     if (this.#isClosed) {
       throw new CommandError("TRYAGAIN the data was reloaded while the query ran. Send it again");
     }
-    const over = new Promise<void>((resolve) => this.#runtime.after(SCRIPT_POLL_MS, resolve));
+    const over = sleep(this.#runtime, SCRIPT_POLL_MS);
     // Work that runs without interruption never pauses, so it never calls finish().
     return { over, finish() {} };
   }

@@ -10,6 +10,7 @@ import { followFakeTime } from "../base/application-time.ts";
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
+import { sleep } from "../base/sleep.ts";
 import type { LogCounters } from "../engine/group-view.ts";
 import type { Management } from "../group/membership/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
@@ -361,8 +362,7 @@ export class StrictMember {
   /** Resolves when this member can serve clients, or has been closed. */
   async whenReady(): Promise<void> {
     const { runtime } = this.#parts;
-    while (!this.isReady && !this.#isClosed)
-      await new Promise<void>((done) => runtime.after(READY_MS, done));
+    while (!this.isReady && !this.#isClosed) await sleep(runtime, READY_MS);
   }
 
   /** The reason for a lasting outage. Undefined if commands can run now or may be able to soon. */

@@ -1,5 +1,6 @@
 /** Waits for a condition that depends on many connections. */
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 
 const INTERVAL_MS = 10;
 
@@ -11,6 +12,6 @@ export async function pollUntil(
 ): Promise<void> {
   const endsAt = runtime.monotonic() + timeoutMs;
   while (!isDone() && runtime.monotonic() < endsAt) {
-    await new Promise<void>((resolve) => runtime.after(INTERVAL_MS, resolve));
+    await sleep(runtime, INTERVAL_MS);
   }
 }

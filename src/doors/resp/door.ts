@@ -2,6 +2,7 @@
 // clients.
 
 import type { Logger } from "../../base/logger.ts";
+import { sleep } from "../../base/sleep.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
 import { KernelDriver } from "../../engine/kernel-driver.ts";
@@ -274,7 +275,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     if (isInTransaction) return undefined;
     if (!isHidden) return state.untilSwitched();
     if (state.busyText === undefined) return undefined;
-    return new Promise((resolve) => runtime.after(BUSY_CHECK_MS, resolve));
+    return sleep(runtime, BUSY_CHECK_MS);
   }
 
   withoutReplyLimit<T>(run: () => T): T {

@@ -6,6 +6,7 @@
  * response headers early, and each probe writes padding. The reply follows in the same body.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import type { WebAnswer } from "./commands.ts";
 import type { ReplyFormat, WebBody } from "./formats.ts";
 
@@ -59,7 +60,7 @@ export class DisconnectProbe {
       this.#respondEarly({ status: 200, type: format.type, body: readable });
     }
     await this.#write(format.padding);
-    await new Promise<void>((resolve) => runtime.after(RESET_MS, resolve));
+    await sleep(runtime, RESET_MS);
     await this.#write(format.padding);
     return !this.#hasFailed && !signal.aborted;
   };

@@ -4,6 +4,7 @@
  * shows that the change is complete.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import {
   type Configuration,
   isJoint,
@@ -98,7 +99,7 @@ export class Operator {
       if (raft.role === "leader") this.told(request);
       else if (raft.leader !== undefined) send(nodeOf(raft.leader), { type: "manage", ...request });
       touch();
-      await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+      await sleep(runtime, RETRY_MS);
     }
   }
 

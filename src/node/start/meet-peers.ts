@@ -6,8 +6,8 @@ import { capitalised } from "../../base/capitalised.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { Runtime } from "../../base/runtime.ts";
 import { Settings } from "../../base/settings/settings.ts";
+import { sleep } from "../../base/sleep.ts";
 import type { TopologyDocument } from "../../ring/membership/document.ts";
 import { foundingTopology, racksPerDatacenter, verdictOn } from "../../ring/membership/founding.ts";
 import { isRefusedForNow, type Joined } from "../../ring/membership/joiner.ts";
@@ -262,6 +262,3 @@ function surveyOf(
 
 const othersIn = ({ document, self }: PersistedTopology): HostPort[] =>
   document.members.flatMap(({ index, address }) => (index === self ? [] : address));
-
-const sleep = (runtime: Runtime, ms: number): Promise<void> =>
-  new Promise((resolve) => runtime.after(ms, resolve));

@@ -3,6 +3,7 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
+import { sleep } from "../../base/sleep.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { ScanOptions } from "../../commands/scan-options.ts";
 import { replyTooLong } from "../../store/reply.ts";
@@ -78,7 +79,7 @@ export class Gather {
       } catch (error) {
         if (!(error instanceof OwnersChanged)) throw error;
       }
-      await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+      await sleep(runtime, RETRY_MS);
     } while (runtime.monotonic() < deadline);
     throw new RingletError(
       "RANGE_UNREACHABLE",

@@ -13,6 +13,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { sleep } from "../../base/sleep.ts";
 import { ANTI_ENTROPY, COMPARES_RANGES } from "../../link/ringlet-capabilities.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
@@ -419,7 +420,7 @@ export class AntiEntropy {
     const aheadMs = Math.max(0, (this.#pacedUntil.get(index) ?? now) - now);
     const waitMs = aheadMs + (bytes / settings.get("repairBytesPerSecond")) * 1000;
     this.#pacedUntil.set(index, now + waitMs);
-    if (waitMs >= 1) await new Promise<void>((resolve) => runtime.after(waitMs, resolve));
+    if (waitMs >= 1) await sleep(runtime, waitMs);
   }
 
   /** Resolves when this node has received the writes that it missed, or after BEHIND_MS. */
@@ -427,7 +428,7 @@ export class AntiEntropy {
     const { runtime, isBehind } = this.#parts;
     const until = runtime.monotonic() + BEHIND_MS;
     while (isBehind() && !this.#stopped && runtime.monotonic() < until) {
-      await new Promise<void>((resolve) => runtime.after(LOOK_MS, resolve));
+      await sleep(runtime, LOOK_MS);
     }
   }
 

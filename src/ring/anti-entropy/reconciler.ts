@@ -5,6 +5,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
@@ -158,7 +159,7 @@ export class Reconciler {
 
   async #pause(): Promise<void> {
     this.slices++;
-    await new Promise<void>((resolve) => this.#parts.runtime.after(0, resolve));
+    await sleep(this.#parts.runtime, 0);
     this.#requireRunning();
   }
 

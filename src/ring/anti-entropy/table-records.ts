@@ -1,6 +1,7 @@
 /** Implements ReplicaRecords for this node's embedded table, and frees its tombstones. */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeWrite, FRAME, FRAME_FLAG } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -361,6 +362,6 @@ export class TableRecords implements ReplicaRecords {
 
   /** Yields to the event loop. */
   #pause(): Promise<void> {
-    return new Promise((resolve) => this.#parts.runtime.after(0, resolve));
+    return sleep(this.#parts.runtime, 0);
   }
 }

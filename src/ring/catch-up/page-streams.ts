@@ -9,6 +9,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { MIN_PAGE_BYTES, type PageWindow } from "../transfer/page-window.ts";
 import { runTransfer, type Transfer } from "../transfer/transfer.ts";
 import { isLastPage, PAGE_FORMAT, requestAfter } from "./page-format.ts";
@@ -160,18 +161,14 @@ export class PageStreams {
     const request = await awaited;
     if (request === undefined) throw new RingletError("CLOSED", "the range copy has ended");
     // Requests arrive in bursts, so let clients run between their pages.
-    await this.#pause(0);
+    await sleep(this.#runtime, 0);
     const page = await this.#serve(link, request, maxBytes);
     return { page, next: isLastPage(page) ? undefined : requestAfter(request, page) };
   }
 
   async #drained(link: number): Promise<void> {
     // The page has not been queued yet.
-    await this.#pause(0);
-    while (this.#hasQueue(link)) await this.#pause(QUEUE_CHECK_MS);
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#runtime.after(ms, resolve));
+    await sleep(this.#runtime, 0);
+    while (this.#hasQueue(link)) await sleep(this.#runtime, QUEUE_CHECK_MS);
   }
 }

@@ -8,6 +8,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { concat } from "../../codec/concat.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
@@ -380,7 +381,7 @@ export class ChangeRelay {
         if (wasFollowed && this.#sources.get(source.member) === source) this.#missed();
         source.isFailing = true;
         for (const waiter of source.waiters.splice(0)) waiter();
-        await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+        await sleep(runtime, RETRY_MS);
         if (source.round === round) this.#arrange();
       }
     }

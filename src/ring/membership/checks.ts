@@ -7,6 +7,7 @@ import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import { shellWord } from "../../base/shell-word.ts";
+import { sleep } from "../../base/sleep.ts";
 import { memberName } from "../placement/member.ts";
 import { shareOfKeys } from "../placement/placement.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
@@ -155,6 +156,6 @@ export class ChangeChecks {
   }
 
   #rest(): Promise<void> {
-    return new Promise((resolve) => this.#parts.runtime.after(LOOK_MS, resolve));
+    return sleep(this.#parts.runtime, LOOK_MS);
   }
 }

@@ -3,6 +3,7 @@
  * voter, and runs its own ballots one at a time as a proposer.
  */
 import { RingletError } from "../../base/errors.ts";
+import { sleep } from "../../base/sleep.ts";
 import { digestOf } from "../placement/digest.ts";
 import {
   DECIDED,
@@ -74,7 +75,7 @@ export class Decisions {
 
   /** Runs `work` exclusively, so that only one ballot or periodic recovery runs at a time. */
   async alone<T>(work: () => Promise<T>): Promise<T> {
-    while (this.#isBusy) await this.#rest(TURN_MS);
+    while (this.#isBusy) await sleep(this.#parts.runtime, TURN_MS);
     this.#isBusy = true;
     try {
       return await work();
@@ -108,7 +109,7 @@ export class Decisions {
         return decided;
       }
       const [random = 0] = runtime.randomBytes(1);
-      if (left > 1) await this.#rest((MAX_REST_MS * random) / 255);
+      if (left > 1) await sleep(this.#parts.runtime, (MAX_REST_MS * random) / 255);
     }
     return undefined;
   }
@@ -196,9 +197,5 @@ export class Decisions {
       state === undefined ? [] : [[member.index, state.runId] as const],
     );
     return Object.fromEntries([[ring.topology.self.index, ring.runId], ...others]);
-  }
-
-  #rest(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#parts.runtime.after(ms, resolve));
   }
 }

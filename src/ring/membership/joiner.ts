@@ -4,6 +4,7 @@ import { toHex } from "../../base/hex.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { LinkHub } from "../../link/hub.ts";
 import type { LinkHubOptions } from "../../link/hub-options.ts";
 import type { LinkSession } from "../../link/link.ts";
@@ -89,7 +90,7 @@ export async function joinCluster(parts: JoinerParts): Promise<Joined> {
         log.info("Waiting to join the cluster.", { at, reason: error.message });
       said = error.message;
     }
-    await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+    await sleep(runtime, RETRY_MS);
   }
 }
 

@@ -8,6 +8,8 @@
  * the current version. Every message on a session was therefore sent under a topology that this
  * node can serve.
  */
+
+import { sleep } from "../../base/sleep.ts";
 import type { Member } from "../placement/topology.ts";
 import { AwaitedDocument } from "./awaited.ts";
 import { Decisions } from "./decisions.ts";
@@ -204,7 +206,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.messenger.sayToAll();
     const until = runtime.monotonic() + PARTING_MS;
     while (!this.#isOut && peers.open.length > 0 && runtime.monotonic() < until) {
-      await this.#rest(LOOK_MS / 4);
+      await sleep(this.#parts.runtime, LOOK_MS / 4);
     }
   }
   #hasLetGo = false;
@@ -268,7 +270,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     return this.decisions.alone(async () => {
       const decided = await this.decisions.decide(next, MAX_BALLOTS);
       // Wait for the installation, so that the requester sees the change in progress on this node.
-      while (this.#awaited.isWaiting) await this.#rest(LOOK_MS / 4);
+      while (this.#awaited.isWaiting) await sleep(this.#parts.runtime, LOOK_MS / 4);
       return decided;
     });
   }
@@ -320,9 +322,5 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
       self: ring.topology.self.index,
       ...(this.#isDeclaredLost && { isDeclaredLost: true }),
     });
-  }
-
-  #rest(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#parts.runtime.after(ms, resolve));
   }
 }

@@ -2,6 +2,7 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { placeName } from "../placement/member.ts";
 import type { Topology } from "../placement/topology.ts";
 import type { TopologyKeeper } from "./keeper.ts";
@@ -59,7 +60,7 @@ export async function handOver(
       waitsFor = error.message;
     }
     hasBegun = isLeaving();
-    await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+    await sleep(runtime, RETRY_MS);
   }
 }
 

@@ -14,6 +14,7 @@ import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { otherMembers } from "../commands/broadcast.ts";
 import { canRecover, type Runs, validVotes } from "../membership/ballots.ts";
 import type { RingLinks } from "../peers/ring-links.ts";
@@ -253,7 +254,7 @@ export class VotedRecord<T> {
         throw new RingletError(wasSent ? "OUTCOME_UNKNOWN" : "NO_MAJORITY", text);
       }
       const pauseMs = 1 + (runtime.randomBytes(1)[0]! % MAX_PAUSE_MS);
-      await new Promise<void>((resolve) => runtime.after(pauseMs, resolve));
+      await sleep(runtime, pauseMs);
       highest = Math.max(ballot, this.#promised, ...responses.map(({ promised }) => promised));
     }
   }

@@ -1,6 +1,7 @@
 /** Decides which members run a search command, and sends them their shares. */
 import { RingletError } from "../../base/errors.ts";
 import type { Timer } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { PATIENT_MS } from "../catch-up/catch-up-driver.ts";
 import { rangeUnreachable } from "../commands/ring-error.ts";
 import { memberName } from "../placement/member.ts";
@@ -14,7 +15,6 @@ import type { MemberParts } from "./search-ring.ts";
 import { SEARCH_FAILED, ShareCodec, type ShareRequest } from "./share-request.ts";
 import type { ShareServer } from "./share-server.ts";
 import type { Reports, Survey } from "./survey.ts";
-import { delay } from "./waiting.ts";
 
 /** The members that one attempt asks, and the highest LAG with which they may answer. */
 export interface Plan {
@@ -109,7 +109,7 @@ export class Coordinator {
   /** Repeats the survey until there is a plan. Throws like survey() and plan(). */
   async replan(attempts: Attempts): Promise<Plan> {
     for (;;) {
-      await delay(this.#parts.runtime, RETRY_MS);
+      await sleep(this.#parts.runtime, RETRY_MS);
       const plan = this.plan(await this.survey(attempts.level), attempts);
       if (plan !== undefined) return plan;
     }

@@ -5,12 +5,13 @@
  * acknowledged write is on a quorum, which overlaps the quorum that has responded. This member
  * therefore copies the silent member's writes from the replicas that have responded.
  */
+
+import { sleep } from "../../base/sleep.ts";
 import { notHere } from "../commands/ring-error.ts";
 import type { Member } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";
 import type { MemberParts, SearchRing } from "./search-ring.ts";
 import type { Reports } from "./survey.ts";
-import { delay } from "./waiting.ts";
 
 const POLL_MS = 5;
 
@@ -36,7 +37,7 @@ export async function copySilentWrites(parts: MemberParts, reports: Reports): Pr
       if (!ring.isUp(holder) || runtime.monotonic() >= deadline) {
         throw notHere("the target node is still copying missed writes");
       }
-      await delay(runtime, POLL_MS);
+      await sleep(runtime, POLL_MS);
     }
   }
 }

@@ -1,5 +1,4 @@
 /** Lets a search command, which runs in steps, wait for other members. */
-import type { Runtime } from "../../base/runtime.ts";
 import type { Work } from "../../search/source.ts";
 
 /** Suspends the work until a promise has settled. Transactions and scripts cannot do this. */
@@ -16,8 +15,4 @@ export function* awaited<Result>(promise: Promise<Result>): Work<Result> {
   };
   if (outcome.status === "rejected") throw outcome.reason;
   return outcome.value;
-}
-
-export function delay(runtime: Pick<Runtime, "after">, ms: number): Promise<void> {
-  return new Promise((resolve) => runtime.after(ms, resolve));
 }

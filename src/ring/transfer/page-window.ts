@@ -6,6 +6,7 @@
  * briefly, and members that share a link adapt to each other because they all see the same queue.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 
 export interface PageWindowParts {
   readonly runtime: Pick<Runtime, "monotonic" | "after">;
@@ -151,7 +152,7 @@ export class PageWindow {
   async answer(page: Uint8Array): Promise<Uint8Array> {
     if (page.length <= MIN_PAGE_BYTES) return page;
     while (this.#answering + this.#parts.queuedBytes() > this.#maxBytes) {
-      await new Promise<void>((resolve) => this.runtime.after(QUEUE_CHECK_MS, resolve));
+      await sleep(this.runtime, QUEUE_CHECK_MS);
     }
     this.#answering += page.length;
     this.runtime.after(0, () => {

@@ -1,5 +1,6 @@
 /** Moves a sequence of pages through a member's window, within a rate limit. */
 import { RingletError } from "../../base/errors.ts";
+import { sleep } from "../../base/sleep.ts";
 import { MIN_PAGE_BYTES, type PageWindow } from "./page-window.ts";
 
 /** A request that carries or fetches one page. */
@@ -63,7 +64,7 @@ export async function runTransfer<Page>(link: PageWindow, transfer: Transfer<Pag
       const now = runtime.monotonic();
       const aheadMs = dueAt - now > RATE_SLACK_MS ? dueAt - now : 0;
       const pauseMs = Math.max(aheadMs, transfer.restMs?.(page, now - began) ?? 0);
-      if (pauseMs > 0) await new Promise<void>((resolve) => runtime.after(pauseMs, resolve));
+      if (pauseMs > 0) await sleep(runtime, pauseMs);
     }
   } finally {
     isOver = true;

@@ -4,6 +4,7 @@
  * response is the member's objection as text, which is empty if it has none.
  */
 import { fromLatin1 } from "../../base/latin1.ts";
+import { sleep } from "../../base/sleep.ts";
 import type { Member } from "../../ring/placement/topology.ts";
 import { REQUEST_KIND } from "../../ring/ring-api.ts";
 import type { ConversionParts } from "./conversion-parts.ts";
@@ -113,7 +114,7 @@ export async function until({ node }: ConversionParts, holds: () => boolean): Pr
   const deadline = runtime.monotonic() + WAIT_MS;
   while (!holds()) {
     if (runtime.monotonic() > deadline || node.ring!.isClosed) return false;
-    await new Promise<void>((resolve) => runtime.after(POLL_MS, resolve));
+    await sleep(runtime, POLL_MS);
   }
   return true;
 }

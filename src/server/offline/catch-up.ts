@@ -1,6 +1,7 @@
 /** Finds the keys in which an offline page differs from the server, by comparing digests. */
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { DIGEST_BYTES, MAX_PAGE_KEYS, SYNC_ERROR } from "../../store/changes/sync-protocol.ts";
 import { CommandError } from "../../store/command.ts";
 import type { Database, Entry } from "../../store/database.ts";
@@ -99,7 +100,7 @@ export async function findDifferences(
 
   const steps = scan();
   while (!(await slicer.next(steps, isHeld))) {
-    if (isHeld()) await new Promise<void>((resolve) => runtime.after(HELD_MS, resolve));
+    if (isHeld()) await sleep(runtime, HELD_MS);
   }
   return { keys, obsolete: encodeDigests([...unmatched]) };
 }

@@ -13,6 +13,7 @@
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import {
   ANSWER_KINDS,
   type Answer,
@@ -106,7 +107,7 @@ export class CallLinks {
     }
     const isBusy = ({ mayCall, served }: Peer) => mayCall || served.size !== 0;
     while ([...this.#peers.values()].some(isBusy) || !this.#channel.isIdle) {
-      await new Promise<void>((resolve) => this.#runtime.after(DRAIN_POLL_MS, resolve));
+      await sleep(this.#runtime, DRAIN_POLL_MS);
     }
   }
 

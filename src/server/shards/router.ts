@@ -3,6 +3,7 @@
  * A write is sent again only after a member has answered that it was not run.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { Shard, ShardMap } from "../../strict/shards/shard-map.ts";
 import type { CallLinks } from "./call-links.ts";
@@ -78,7 +79,7 @@ export class Router {
     const since = before.count === 0 ? now : before.since;
     if (now - since >= timeoutMs()) return undefined;
     const ms = Math.min(before.count * 2, MAX_PAUSE_MS);
-    if (ms !== 0) await new Promise<void>((resolve) => runtime.after(ms, resolve));
+    if (ms !== 0) await sleep(runtime, ms);
     return { count: before.count + 1, since };
   }
 

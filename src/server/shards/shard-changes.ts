@@ -7,6 +7,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { keySlot } from "../../base/key-slot.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import { frameHead } from "../../link/frame.ts";
 import {
@@ -126,7 +127,7 @@ export class ShardChanges {
           this.#sources.get(number)?.isAnswering === false,
       );
     while (silent() !== undefined && !isOver) {
-      await new Promise<void>((resolve) => runtime.after(POLL_MS, resolve));
+      await sleep(runtime, POLL_MS);
     }
     timer.cancel();
     const late = silent();
@@ -193,7 +194,7 @@ export class ShardChanges {
       // Clients must not go on using what they have cached while the shard is silent.
       if (source.isAnswering) this.streams.missed();
       source.isAnswering = false;
-      await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+      await sleep(runtime, RETRY_MS);
     }
   }
 

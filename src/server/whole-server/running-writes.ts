@@ -1,6 +1,7 @@
 // Waits for the writes that this member's clients started before CLIENT PAUSE. Such a write may
 // still be on its way to another member, or to a Raft log.
 
+import { sleep } from "../../base/sleep.ts";
 import type { ClientState } from "../client-state.ts";
 import { DeferredCommand } from "../latency/deferred-command.ts";
 import type { CommandHost } from "../session-command.ts";
@@ -16,7 +17,7 @@ export async function untilWritesFinish(host: CommandHost, timeoutMs: number): P
     running = running.filter(({ session, first }) => mayBeWriting(host, session, first));
     if (running.length === 0 || pause.mode === undefined) return true;
     if (runtime.monotonic() >= deadline) return false;
-    await new Promise<void>((resolve) => runtime.after(POLL_MS, resolve));
+    await sleep(runtime, POLL_MS);
   }
 }
 

@@ -13,6 +13,7 @@ import { despiteTrap } from "../../base/despite-trap.ts";
 import { messageOf, RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { sleep } from "../../base/sleep.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { ENTRY_HEADER_BYTES } from "../kernel/kernel-disk.ts";
 import { KernelTrap } from "../kernel/trap-guard.ts";
@@ -639,7 +640,7 @@ export class PersistedTable implements Settling {
   }
 
   async #pause(): Promise<void> {
-    await new Promise<void>((done) => this.#parts.runtime.after(PAGE_PAUSE_MS, done));
+    await sleep(this.#parts.runtime, PAGE_PAUSE_MS);
     if (this.#isClosed)
       throw new RingletError("NODE_CLOSED", "the node is closing; the changes are retained");
   }

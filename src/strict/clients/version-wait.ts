@@ -5,6 +5,7 @@
 import { LATEST_LOG_VERSION } from "../../base/log-version.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { sleep } from "../../base/sleep.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
 
 export interface VersionWaitParts {
@@ -39,7 +40,7 @@ export class VersionWait {
     const { member, runtime, settings } = this.#parts;
     const deadline = runtime.monotonic() + settings.get("requestTimeoutMs");
     while (member.isVersionPending && runtime.monotonic() < deadline) {
-      await new Promise<void>((resolve) => runtime.after(POLL_MS, resolve));
+      await sleep(runtime, POLL_MS);
     }
     this.#hasWaited = true;
   }

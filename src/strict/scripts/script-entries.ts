@@ -6,6 +6,7 @@
  * Members also exchange packets on a separate channel. Each packet starts with a u8 from PACKET.
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { sleep } from "../../base/sleep.ts";
 import { nodeOf } from "../../group/membership/member-id.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Message } from "../../raft/message.ts";
@@ -404,7 +405,7 @@ export class ScriptEntries {
       }
       const packet = new FieldWriter().u8(PACKET.kill).integer(at.index).integer(run);
       this.#send(runner, packet.u32(position).done());
-      await new Promise<void>((done) => runtime.after(KILL_LOOK_MS, done));
+      await sleep(runtime, KILL_LOOK_MS);
     }
   }
 }

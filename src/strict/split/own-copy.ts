@@ -7,6 +7,7 @@
  * A marker on disk says that the files are such a copy, so a restart resumes at the right step.
  */
 import { sameBytes } from "../../base/same-bytes.ts";
+import { sleep } from "../../base/sleep.ts";
 import { haveMajority } from "../../group/membership/voters.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Raft } from "../../raft/raft.ts";
@@ -135,7 +136,7 @@ export class OwnCopy {
       member.hurry();
       while (machine.index < origin.index) {
         if (member.isClosed || member.checks!.isWrong) return false;
-        await new Promise<void>((done) => runtime.after(APPLY_MS, done));
+        await sleep(runtime, APPLY_MS);
       }
       const { index, term } = origin;
       const snapshot = { at: { index, term }, configuration: raft.log.configurationAt(index) };

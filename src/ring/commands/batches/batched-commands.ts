@@ -2,6 +2,7 @@
 // ring in format 4 runs them. Older formats and backends send one request each (part-runner.ts).
 
 import { RingletError } from "../../../base/errors.ts";
+import { sleep } from "../../../base/sleep.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
@@ -110,7 +111,7 @@ export class BatchedCommands {
         error instanceof RingletError &&
         error.code === "CROSS_OWNER" &&
         runtime.monotonic() < deadline
-          ? new Promise((resolve) => runtime.after(SPLIT_PAUSE_MS, resolve))
+          ? sleep(runtime, SPLIT_PAUSE_MS)
           : undefined,
     };
   }

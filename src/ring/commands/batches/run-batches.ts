@@ -6,6 +6,7 @@ import { COMMAND_NUMBERS } from "../../../base/command-numbers.ts";
 import { FieldReader } from "../../../base/fields.ts";
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
 import type { Timer } from "../../../base/runtime.ts";
+import { sleep } from "../../../base/sleep.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import { type ForwardedRun, type LaterReply, lateBytes } from "../../../engine/kernel-driver.ts";
 import type { WatchedKey, WatchedKeys } from "../../../engine/transaction.ts";
@@ -382,7 +383,7 @@ export class RunBatches implements EntrySender {
         const mayHaveMoved =
           error instanceof NoReplicaFailure && (isMoving || !port.sets.includes(set));
         if (!mayHaveMoved || runtime.monotonic() + MOVE_PAUSE_MS >= deadline) throw error;
-        await new Promise<void>((resolve) => runtime.after(MOVE_PAUSE_MS, resolve));
+        await sleep(runtime, MOVE_PAUSE_MS);
         return attempt({ ...now, first: undefined, set: this.#executor.replicasOf(runs) ?? set });
       });
     return attempt(to);

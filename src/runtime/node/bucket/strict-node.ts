@@ -1,5 +1,6 @@
 // Starts a member, or a standalone node, whose databases are all strict and have a backup.
 import { SettingError } from "../../../base/settings/setting-error.ts";
+import { sleep } from "../../../base/sleep.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import { watchExit } from "../instance/exit-watch.ts";
 import type { Node } from "../node-api.ts";
@@ -68,7 +69,7 @@ export class StrictHooks implements BucketHooks {
     while (state.loading !== undefined) {
       this.#beforeImport.signal?.throwIfAborted();
       if (state.loading.error !== undefined) throw state.loading.error;
-      await new Promise<void>((resolve) => runtime.after(CHECK_MS, resolve));
+      await sleep(runtime, CHECK_MS);
     }
   }
 
