@@ -1,8 +1,8 @@
 // Binary encoding of requests between nodes. Fields are concatenated, integers are little-endian,
 // and byte strings have a u32 length prefix.
 
+import { ByteWriter } from "./byte-writer.ts";
 import { RingletError } from "./errors.ts";
-import { GrowingBytes } from "./growing-bytes.ts";
 import type { KnownNames } from "./known-names.ts";
 import { latin1 } from "./latin1.ts";
 import { u32At } from "./little-endian.ts";
@@ -18,57 +18,27 @@ const WORD = 2 ** 32;
 const ASCII_END = 0x7f;
 
 /** Writes fields into a growing buffer. */
-export class FieldWriter {
-  readonly #out: GrowingBytes;
-
-  constructor(out = new GrowingBytes()) {
-    this.#out = out;
-  }
-
-  u8(value: number): this {
-    const at = this.#out.take(1);
-    this.#out.view.setUint8(at, value);
-    return this;
-  }
-
-  u16(value: number): this {
-    const at = this.#out.take(2);
-    this.#out.view.setUint16(at, value, true);
-    return this;
-  }
-
-  u32(value: number): this {
-    const at = this.#out.take(4);
-    this.#out.view.setUint32(at, value, true);
-    return this;
-  }
-
-  u64(value: bigint): this {
-    const at = this.#out.take(8);
-    this.#out.view.setBigUint64(at, value, true);
-    return this;
-  }
-
+export class FieldWriter extends ByteWriter {
   /** Writes a non-negative safe integer as a u64. */
   integer(value: number): this {
     if (!Number.isSafeInteger(value) || value < 0)
       throw new RangeError(`field value is not a non-negative safe integer: ${value}`);
-    const at = this.#out.take(8);
+    const at = this.out.take(8);
     // Write two halves to avoid allocating a BigInt. A message has many such fields.
-    this.#out.view.setUint32(at, value, true);
-    this.#out.view.setUint32(at + 4, value / WORD, true);
+    this.out.view.setUint32(at, value, true);
+    this.out.view.setUint32(at + 4, value / WORD, true);
     return this;
   }
 
   bytes(value: Uint8Array): this {
     this.u32(value.length);
-    this.#out.add(value);
+    this.out.add(value);
     return this;
   }
 
   /** Reserves space to be filled in later, and returns its offset. */
   skip(bytes: number): number {
-    return this.#out.take(bytes);
+    return this.out.take(bytes);
   }
 
   /**
@@ -76,20 +46,20 @@ export class FieldWriter {
    * length.
    */
   endBytes(begun: number): void {
-    this.#out.view.setUint32(begun, this.#out.length - begun - 4, true);
+    this.out.view.setUint32(begun, this.out.length - begun - 4, true);
   }
 
   /** Writes a string as UTF-8. */
   text(value: string): this {
     const { length } = value;
     if (length > SHORT_TEXT) return this.bytes(TEXT.encode(value));
-    const start = this.#out.length;
-    const at = this.u32(length).#out.take(length);
-    const { bytes } = this.#out;
+    const start = this.out.length;
+    const at = this.u32(length).out.take(length);
+    const { bytes } = this.out;
     for (let index = 0; index < length; index++) {
       const code = value.charCodeAt(index);
       if (code > ASCII_END) {
-        this.#out.length = start;
+        this.out.length = start;
         return this.bytes(TEXT.encode(value));
       }
       bytes[at + index] = code;
@@ -106,21 +76,7 @@ export class FieldWriter {
 
   /** The number of bytes written. */
   get length(): number {
-    return this.#out.length;
-  }
-
-  /** Returns a view of the bytes written. */
-  done(): Uint8Array {
-    return this.#out.taken;
-  }
-
-  /**
-   * Discards all but the first `kept` bytes and reuses the buffer. Later writes overwrite the view
-   * that done() returned.
-   */
-  clear(kept = 0): this {
-    this.#out.length = kept;
-    return this;
+    return this.out.length;
   }
 }
 

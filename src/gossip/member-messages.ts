@@ -16,6 +16,7 @@
  *   ACCUSED   0 u8 9   1 u32 incarnation   5 u32 ms of silence   9 names of accused and accuser
  */
 
+import { ByteWriter } from "../base/byte-writer.ts";
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { u32At } from "../base/little-endian.ts";
@@ -66,7 +67,7 @@ const KINDS = [
 const MAX_U32 = 0xffff_ffff;
 
 export function encodeMemberMessage(message: MemberMessage): Uint8Array {
-  const writer = new Writer(KINDS.indexOf(message.kind) + 1);
+  const writer = new Writer().u8(KINDS.indexOf(message.kind) + 1);
   switch (message.kind) {
     case "hash":
       writer.u32(Number(message.hash & 0xffff_ffffn));
@@ -86,7 +87,7 @@ export function encodeMemberMessage(message: MemberMessage): Uint8Array {
     case "records":
       for (const record of message.records) {
         writer.u32(record.length);
-        writer.bytes(record);
+        writer.raw(record);
       }
       break;
     case "ping":
@@ -107,7 +108,7 @@ export function encodeMemberMessage(message: MemberMessage): Uint8Array {
       writer.name(message.accused);
       writer.name(message.by);
   }
-  return writer.whole();
+  return writer.done();
 }
 
 /**
@@ -164,40 +165,13 @@ function read(reader: Reader, kind: (typeof KINDS)[number] | undefined): MemberM
   }
 }
 
-class Writer {
-  readonly #parts: Uint8Array[];
-  #length = 1;
-
-  constructor(kind: number) {
-    this.#parts = [Uint8Array.of(kind)];
-  }
-
-  bytes(bytes: Uint8Array): void {
-    this.#parts.push(bytes);
-    this.#length += bytes.length;
-  }
-
-  u32(value: number): void {
-    this.bytes(Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24));
-  }
-
+class Writer extends ByteWriter {
   milliseconds(value: number): void {
     this.u32(Math.min(MAX_U32, Math.max(0, Math.round(value))));
   }
 
   name(text: string): void {
-    this.bytes(Uint8Array.of(text.length));
-    this.bytes(fromLatin1(text));
-  }
-
-  whole(): Uint8Array {
-    const whole = new Uint8Array(this.#length);
-    let at = 0;
-    for (const part of this.#parts) {
-      whole.set(part, at);
-      at += part.length;
-    }
-    return whole;
+    this.u8(text.length).raw(fromLatin1(text));
   }
 }
 

@@ -1,6 +1,6 @@
 // Writes the RDB format into a growing buffer. The encodings are described in rdb-input.ts.
 
-import { GrowingBytes } from "../base/growing-bytes.ts";
+import { ByteWriter } from "../base/byte-writer.ts";
 import { LzfPacker } from "./lzf.ts";
 
 const SPECIAL = {
@@ -16,57 +16,16 @@ const MAX_U32 = 2 ** 32 - 1;
 const LONGEST = 11;
 const [MINUS, ZERO, NINE] = [45, 48, 57];
 
-export class RdbOutput {
-  readonly #out = new GrowingBytes();
+export class RdbOutput extends ByteWriter {
   #packer: LzfPacker | undefined;
 
   get size(): number {
-    return this.#out.length;
-  }
-
-  /** Returns a view of the bytes written. The caller owns it if nothing more is written. */
-  done(): Uint8Array<ArrayBuffer> {
-    return this.#out.taken;
-  }
-
-  /** Discards the bytes written, so that the buffer can be reused. */
-  clear(): this {
-    this.#out.length = 0;
-    return this;
-  }
-
-  u8(value: number): this {
-    const at = this.#out.take(1);
-    this.#out.bytes[at] = value;
-    return this;
-  }
-
-  raw(bytes: Uint8Array): this {
-    this.#out.add(bytes);
-    return this;
-  }
-
-  u16(value: number): this {
-    const at = this.#out.take(2);
-    this.#out.view.setUint16(at, value, true);
-    return this;
-  }
-
-  u32(value: number): this {
-    const at = this.#out.take(4);
-    this.#out.view.setUint32(at, value, true);
-    return this;
-  }
-
-  u64(value: bigint): this {
-    const at = this.#out.take(8);
-    this.#out.view.setBigUint64(at, BigInt.asUintN(64, value), true);
-    return this;
+    return this.out.length;
   }
 
   f64(value: number): this {
-    const at = this.#out.take(8);
-    this.#out.view.setFloat64(at, value, true);
+    const at = this.out.take(8);
+    this.out.view.setFloat64(at, value, true);
     return this;
   }
 
@@ -74,17 +33,17 @@ export class RdbOutput {
     if (value < 0x40) return this.u8(value);
     if (value < 0x4000) return this.u8(0x40 | (value >> 8)).u8(value & 0xff);
     if (value > MAX_U32) return this.integer(BigInt(value));
-    const at = this.#out.take(5);
-    this.#out.bytes[at] = SPECIAL.integer32;
-    this.#out.view.setUint32(at + 1, value);
+    const at = this.out.take(5);
+    this.out.bytes[at] = SPECIAL.integer32;
+    this.out.view.setUint32(at + 1, value);
     return this;
   }
 
   integer(value: bigint): this {
     if (value >= 0n && value <= MAX_U32) return this.length(Number(value));
-    const at = this.#out.take(9);
-    this.#out.bytes[at] = SPECIAL.integer64;
-    this.#out.view.setBigUint64(at + 1, BigInt.asUintN(64, value));
+    const at = this.out.take(9);
+    this.out.bytes[at] = SPECIAL.integer64;
+    this.out.view.setBigUint64(at + 1, BigInt.asUintN(64, value));
     return this;
   }
 
@@ -99,9 +58,9 @@ export class RdbOutput {
     }
     if (value === (value << 24) >> 24) return this.u8(SPECIAL.text8).u8(value & 0xff);
     if (value === (value << 16) >> 16) return this.u8(SPECIAL.text16).u16(value & 0xffff);
-    const at = this.#out.take(5);
-    this.#out.bytes[at] = SPECIAL.text32;
-    this.#out.view.setInt32(at + 1, value, true);
+    const at = this.out.take(5);
+    this.out.bytes[at] = SPECIAL.text32;
+    this.out.view.setInt32(at + 1, value, true);
     return this;
   }
 }
