@@ -50,10 +50,14 @@ part_simulator() {
   simulate groups    4  400  tools/histories.mjs
   simulate strict    30 1800 tools/histories.mjs --strict
   simulate shards    28 672  tools/histories.mjs --shards
+  simulate clocks    2  120  tools/histories.mjs --strict --clock-steps
+  simulate operators 5  72   tools/histories.mjs --operators
   simulate autopilot 2  60   tools/histories.mjs --autopilot
   simulate bootstrap 60 3000 tools/histories.mjs --bootstrap
   simulate bucket    90 4500 tools/histories.mjs --bucket
   if $full && [ "$index" -eq 1 ]; then when_idle situations tools/sim.mjs --situations --shrink 0; fi
+  # Only a whole round of seeds checks the situations of operators.
+  if $full && [ "$index" -eq 2 ]; then when_idle actions tools/histories.mjs --operators --runs 36; fi
   finish "${simulators[@]}"
 }
 

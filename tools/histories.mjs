@@ -25,7 +25,12 @@ import { runBootstrap } from "../dist/sim/autopilot/bootstrap-run.js";
 import { runBucket } from "../dist/sim/bucket/bucket-run.js";
 import { runOffline } from "../dist/sim/offline/offline-run.js";
 import { ACTIONS } from "../dist/sim/operators/actions.js";
-import { MODES, runOperators } from "../dist/sim/operators/operators-run.js";
+import {
+  MODES,
+  OPERATOR_SITUATIONS,
+  runOperators,
+  SEEDS_PER_ROUND,
+} from "../dist/sim/operators/operators-run.js";
 import { shardsRunner } from "../dist/sim/shards/shards-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
 import { runStrict, SHORT_MS } from "../dist/sim/strict/strict-run.js";
@@ -209,4 +214,14 @@ console.log(
   `${runs} histories, ${failed} failed; ${operations} operations, ${unanswered} of them without an answer, in ${seconds} s`,
 );
 for (const [fault, times] of faults) console.log(`${String(times).padStart(10)} ${fault}`);
-if (failed !== 0) process.exitCode = 1;
+const isWholeRound =
+  values.operators &&
+  !values.mode &&
+  !values.action &&
+  values.seed === "1" &&
+  runs >= SEEDS_PER_ROUND;
+const missed = isWholeRound
+  ? OPERATOR_SITUATIONS.filter((situation) => !faults.has(situation))
+  : [];
+for (const situation of missed) console.log(`never reached: ${situation}`);
+if (failed !== 0 || missed.length !== 0) process.exitCode = 1;

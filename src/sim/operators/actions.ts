@@ -11,17 +11,18 @@ export interface Aftermath {
   mend?(): void;
 }
 
+/** The first five are of different kinds, so that a few seeds cover every kind. */
 export const ACTIONS = {
-  "copy-one": copyOne,
-  "copy-all": copyAll,
   "restore-one": restoreOne,
+  "clocks-forward": (scene) => stepClocks(scene, STEP_MS),
+  exchange,
+  "fill-memory": fillMemory,
+  "copy-all": copyAll,
+  "copy-one": copyOne,
   "restore-all": restoreAll,
   "move-one": moveOne,
   "move-all": (scene) => moveAll(scene, newHosts(scene)),
-  exchange,
-  "clocks-forward": (scene) => stepClocks(scene, STEP_MS),
   "clocks-back": (scene) => stepClocks(scene, -STEP_MS),
-  "fill-memory": fillMemory,
   "fill-disk": fillDisk,
   "stop-one": stopOne,
 } satisfies Record<string, (scene: Scene) => Promise<Aftermath>>;
@@ -46,6 +47,7 @@ async function copyOne(scene: Scene): Promise<Aftermath> {
   copy.start();
   await sleep(world, COPY_MS);
   await request(scene, copy, [["FLUSHALL"]]);
+  if (copy.refusal !== undefined) scene.note(`a copy was refused with ${copy.refusal.code}`);
   // Once the original has stopped, a copy cannot be told from a member that has moved.
   copy.end();
   return {};
@@ -84,7 +86,8 @@ async function restoreOne(scene: Scene): Promise<Aftermath> {
   const image = await node.copyDisk();
   await ledger.write(node, 20);
   const isOld = random.chance(0.7);
-  await sleep(world, (isOld ? 4 : random.fraction()) * REPAIR_SETTLE_MS);
+  // A copy from the last second may pass as current: see docs/operations/old-directories.md.
+  await sleep(world, (isOld ? 4 : 1) * REPAIR_SETTLE_MS);
   scene.note(`a member returned to ${isOld ? "an old" : "a recent"} copy of its disk`, [node]);
   await node.restoreDisk(image);
   await sleep(world, random.between(0, 1000));

@@ -4,7 +4,7 @@
  * After each action, the cluster must survive the failures that its status promises, and recover.
  *
  * The seed chooses the mode and the first action in turn, so consecutive seeds cover all their
- * combinations.
+ * combinations. After the first round, a second, random action follows.
  */
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { ClusterHealth } from "../../ring/report/health.ts";
@@ -42,6 +42,8 @@ export interface OperatorsRunOptions extends WorldOptions {
   /** These replace the choices of the seed. */
   readonly mode?: Mode | undefined;
   readonly actions?: readonly ActionName[] | undefined;
+  /** Whether members lose their disks after each action. By default, the seed decides. */
+  readonly erases?: boolean;
   /** For negative controls: changes what the members report. */
   readonly distort?: (status: ClusterHealth) => ClusterHealth;
 }
@@ -56,7 +58,17 @@ export interface OperatorsRunReport {
 
 const NAMES = Object.keys(ACTIONS) as ActionName[];
 /** The number of consecutive seeds that begin with every action in every mode. */
-const SEEDS_PER_ROUND = NAMES.length * MODES.length;
+export const SEEDS_PER_ROUND = NAMES.length * MODES.length;
+/** The situations that the first round must reach. */
+export const OPERATOR_SITUATIONS: readonly string[] = [
+  ...NAMES.flatMap((name) => MODES.map((mode) => `${name} in ${mode}`)),
+  ...[0, 1, 2].map((count) => `availability was tested with ${count} stopped`),
+  ...[1, 2].map((count) => `data was tested with ${count} erased`),
+  "a copy was refused with DUPLICATE_MEMBER",
+  "a member returned to an old copy of its disk",
+  "the operator ran the command that status printed",
+];
+
 const RUN_MS = 300_000;
 /** A report has at most this many wrong reads, because one loss causes many. */
 const MOST_READS = 5;
@@ -77,14 +89,16 @@ const SETTINGS = {
 
 export async function runOperators(options: OperatorsRunOptions): Promise<OperatorsRunReport> {
   const number = Number(options.seed);
-  const mode = options.mode ?? MODES[number % MODES.length]!;
+  const turn = (number + SEEDS_PER_ROUND - 1) % SEEDS_PER_ROUND;
+  const action = turn % NAMES.length;
+  const mode = options.mode ?? MODES[(action + Math.floor(turn / NAMES.length)) % MODES.length]!;
   const scene = sceneOf(options, mode);
   const { world, cluster, ledger } = scene;
-  const first = NAMES[Math.floor(number / MODES.length) % NAMES.length]!;
+  const first = NAMES[action]!;
   const second = world.random.fork("actions").pick(NAMES);
   const actions = options.actions ?? (number <= SEEDS_PER_ROUND ? [first] : [first, second]);
   let outcome = undefined as { error?: unknown } | undefined;
-  operate(scene, actions, mode).then(
+  operate(scene, actions, mode, options.erases).then(
     () => {
       outcome = {};
     },
@@ -106,7 +120,12 @@ export async function runOperators(options: OperatorsRunOptions): Promise<Operat
   return { problems, writes: ledger.writes, log: cluster.log, sometimes: world.sometimes };
 }
 
-async function operate(scene: Scene, actions: readonly ActionName[], mode: Mode): Promise<void> {
+async function operate(
+  scene: Scene,
+  actions: readonly ActionName[],
+  mode: Mode,
+  erases?: boolean,
+): Promise<void> {
   const { cluster, ledger, random } = scene;
   cluster.startAll();
   await demandRecovery(scene);
@@ -117,7 +136,7 @@ async function operate(scene: Scene, actions: readonly ActionName[], mode: Mode)
     const { impaired, mend } = await ACTIONS[name](scene);
     if (impaired === undefined) await demandRecovery(scene);
     await checkAvailability(scene, impaired);
-    if (random.chance(0.4)) await checkData(scene, impaired);
+    if (erases ?? random.chance(0.4)) await checkData(scene, impaired);
     mend?.();
     await demandRecovery(scene);
   }
@@ -176,7 +195,7 @@ function factsOf(mode: Mode, random: Random, options: OperatorsRunOptions): Clus
       const shards = mode === "shards" ? new Shards(node) : undefined;
       return {
         strict: openStrict({ node, disk, shards, ...platform.strict! }),
-        commands,
+        ...(shards && { commands }),
         forwarding: (...parts) => new Forwarding(...parts),
       };
     },

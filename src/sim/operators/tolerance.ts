@@ -30,13 +30,16 @@ export async function checkAvailability(scene: Scene, impaired?: SimNode): Promi
   for (const node of victims) node.crash(node.forgets(how) ? "process" : how);
   const survivors = cluster.nodes.filter((node) => node.isRunning && node !== impaired);
   const promise = `status promised availability without ${count} members (${hostsOf(victims)})`;
+  // A full leader of a shard also refuses forwarded writes, so status must not promise any loss.
+  const isForwardedRefusal = (failure: string) =>
+    count === 0 && cluster.facts.settings.strictShards === true && failure.includes(" with OOM ");
   const whyNot = async () => {
     const failures = await Promise.all([
       ...survivors.map((node) => ledger.write(node, PROBES)),
       ...survivors.map((node) => ledger.readSome(node, PROBES)),
       changeUsers(scene, survivors[0]!),
     ]);
-    const failure = failures.find((one) => one !== undefined);
+    const failure = failures.find((one) => one !== undefined && !isForwardedRefusal(one));
     return failure && `${promise}, but ${failure}`;
   };
   await demand(scene, "tolerance", whyNot, FAILOVER_MS);
