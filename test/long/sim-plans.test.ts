@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { drawPlan, type RunPlan } from "../../src/sim/plan.ts";
 import { runSimulation } from "../../src/sim/run.ts";
+import { breadth } from "../breadth.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
 
@@ -15,7 +16,11 @@ interface SavedPlan {
 
 const platform = platformUnderTest();
 const folder = new URL("../sim/plans/", import.meta.url);
-const files = readdirSync(folder).filter((name) => name.endsWith(".json"));
+/** Only the full run replays these slow plans. Unit tests cover their rules. */
+const omitted = breadth(["split-write-keeps-its-deadline.json"], []);
+const files = readdirSync(folder).filter(
+  (name) => name.endsWith(".json") && !omitted.includes(name),
+);
 
 describe("a saved plan that once found a bug", () => {
   it.each(files)("now passes: %s", async (file) => {
