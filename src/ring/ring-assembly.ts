@@ -426,6 +426,11 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     isFetchingFrom: (member) =>
       omitted.unappliedSince(member.index) !== Infinity ||
       (catchingUp.awaitsCopyFrom(member) && catchingUp.isBusy),
+    lacksUnstored: () => {
+      // A refusal may have come just before the report of a leaving member.
+      catchingUp.considerRefused();
+      return catchingUp.lacksUnstored;
+    },
     held: () => heldBy(store, placement),
     install: (document, before) => installation.install(document, before),
   });

@@ -59,6 +59,8 @@ export interface TopologyKeeperParts {
   isOwed(member: Member): boolean;
   /** Returns true while this node has to fetch missed writes or omitted values from a member. */
   isFetchingFrom(member: Member): boolean;
+  /** Returns true if this node may lack writes that its memory or its disk could not store. */
+  lacksUnstored(): boolean;
   /** Called when this node is no longer a member. */
   left(): void;
   /** Switches the ring to a new topology document. */

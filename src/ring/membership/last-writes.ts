@@ -28,7 +28,7 @@ export interface WritesWait {
 
 type LastWritesParts = Pick<
   TopologyKeeperParts,
-  "peers" | "ring" | "readiness" | "persisted" | "isOwed" | "isFetchingFrom"
+  "peers" | "ring" | "readiness" | "persisted" | "isOwed" | "isFetchingFrom" | "lacksUnstored"
 >;
 
 export class LastWrites {
@@ -146,7 +146,7 @@ export class LastWrites {
   }
 
   #reception({ step, comes }: TopologyChange, senders: readonly Member[]): WritesWait | undefined {
-    const { peers, ring, isFetchingFrom } = this.#parts;
+    const { peers, ring, isFetchingFrom, lacksUnstored } = this.#parts;
     const { self } = ring.topology;
     const concernsSelf = (member: Member) =>
       step !== "writing" ||
@@ -160,6 +160,12 @@ export class LastWrites {
     }
     // A joining member copies its ranges in the next step.
     if (step === "writing" && comes.includes(self.index)) return undefined;
+    // Nobody takes over the data of a leaving rack. This step can still be cancelled.
+    if (step === "copying" && running.length > 0 && lacksUnstored()) {
+      return {
+        text: `it waits for ${nameOf(self)} to copy writes that it could not store, and that only ${namesOf(running)} may hold: raise its maxmemory, free its memory or disk, or cancel the change with ringlet member cancel`,
+      };
+    }
     const source = running.find((member) => isFetchingFrom(member));
     if (source === undefined) return undefined;
     return { text: `it waits for ${nameOf(self)} to copy the writes of ${nameOf(source)}` };

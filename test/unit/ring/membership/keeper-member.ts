@@ -125,6 +125,7 @@ export class KeeperMember {
       held: () => ({ keys: 0, bytes: 0, share: 1 }),
       isOwed: () => false,
       isFetchingFrom: () => false,
+      lacksUnstored: () => false,
       left() {},
       // Works like Installation, without the parts that need clients, hints or disks.
       install: (next: TopologyDocument, before: TopologyDocument) => {

@@ -115,6 +115,19 @@ describe.each(["dc2", "dc1/rack3"] as const)("the removal of %s", (copy) => {
     await expectNoLoss();
   });
 
+  it("waits for the writes that the full staying members have refused", async () => {
+    const { ring, staying, keeper, acknowledged, write, remove, expectNoLoss } = await start(copy);
+    await ring.settle(10_000);
+    for (const { served } of staying) served!.node.settings.set("maxMemoryBytes", 1);
+    await write(5);
+    expect(acknowledged).toHaveLength(5);
+    await remove();
+    await ring.settle(8000);
+    expect(keeper.underWay?.waitsFor).toMatch(/could not store.*maxmemory/);
+    for (const { served } of staying) served!.node.settings.set("maxMemoryBytes", 0);
+    await expectNoLoss();
+  });
+
   /** Cuts off the leaving members while they deliver their writes. */
   async function startSilent() {
     const started = await start(copy);
