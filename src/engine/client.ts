@@ -28,6 +28,8 @@ export interface Client extends IndexReader {
   readonly strictTracker?: KeyTracker | undefined;
   readonly transaction: Transaction | undefined;
   readonly watched: WatchedKeys;
+  /** Set by a write command in a strict database, for WAIT. */
+  hasStrictWrite?: boolean;
   /** The name of its last command, for CLIENT LIST. */
   lastCommand?: string;
   /** Its series of numbered writes, if the series is stored in the Raft log. */

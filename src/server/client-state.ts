@@ -77,7 +77,12 @@ export class ClientState implements Client {
   /** Returns true for strict databases. Undefined if there are none. */
   #isStrict: ((database: number) => boolean) | undefined;
   #fenced: ReadonlySet<number> | undefined;
+  /** The last value of WRITTEN_SET that the host has seen, or 0. */
+  #writtenNumber = 0;
 
+  hasStrictWrite = false;
+  /** True if the command that takeWrittenSet() reports may have written nothing. */
+  isWriteUncertain = false;
   /** True for a connection of the application that embeds the node. */
   isTrusted = false;
   /**
@@ -210,6 +215,7 @@ export class ClientState implements Client {
     const number = bytes[this.kernelConnection + WRITTEN_SET]!;
     if (number === 0) return undefined;
     bytes[this.kernelConnection + WRITTEN_SET] = 0;
+    this.#writtenNumber = number;
     return number === LAST_NUMBER ? -1 : number - 1;
   }
 
@@ -217,7 +223,17 @@ export class ClientState implements Client {
   set writtenSet(index: number) {
     const number = index === -1 ? LAST_NUMBER : Math.min(index + 1, LAST_NUMBER);
     this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET] = number;
+    this.#writtenNumber = number;
+    this.isWriteUncertain = false;
     this.readFromExecutor();
+  }
+
+  /** Records a script or a transaction. It may write nothing, so the previous write still counts. */
+  notePossibleWrite(index: number): void {
+    const marked = this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET]!;
+    const isSame = (number: number) => number === 0 || number === index + 1;
+    this.writtenSet = isSame(marked) && isSame(this.#writtenNumber) ? index : -1;
+    this.isWriteUncertain = true;
   }
 
   /**

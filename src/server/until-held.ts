@@ -14,8 +14,10 @@ export interface ReplicationTarget {
   readonly timeoutMs: number;
   /** Resolves when this node meets its own part of the target. Omitted if it already does. */
   readonly here?: Promise<void> | undefined;
-  /** Writes the reply, given the number of other members that have the write. */
-  readonly write: (others: number) => LateWrite;
+  /** Returns true if the client also waits for this node to receive the write. */
+  readonly awaitsLocal?: () => boolean;
+  /** Writes the reply, given how many other members have the write, and whether this node does. */
+  readonly write: (others: number, isHeldLocally: boolean) => LateWrite;
 }
 
 /** Blocks the client until enough other members have its last write, or until the timeout. */
@@ -24,20 +26,27 @@ export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterR
   const { clients, runtime } = host;
   let isHere = request.here === undefined;
   let waiting: WaitingClient | undefined;
-  const write: LateWrite = (reply) => request.write(poll.others)(reply);
+  const { holders } = host.ring!;
+  const others = () => Math.min(...polls.map((poll) => poll.others));
+  const isHeldLocally = () => polls.every((poll) => poll.isHeldLocally);
+  const write: LateWrite = (reply) => request.write(others(), isHeldLocally())(reply);
   const look = () => {
-    const isEnough =
-      poll.others >= request.others && (request.others !== 0 || poll.hasAllResponses);
-    if (isHere && isEnough) waiting?.answer(write);
+    if (!isHere || others() < request.others) return;
+    if (request.others === 0 && !polls.every((poll) => poll.hasAllResponses)) return;
+    if (request.awaitsLocal?.() && !isHeldLocally()) return;
+    if (request.others > 0) holders.history.noteConfirmed(session);
+    waiting?.answer(write);
   };
-  const poll: ReplicaPoll = host.ring!.holders.ask(session, request.onDisk, look);
+  const polls: ReplicaPoll[] = holders.ask(session, request.onDisk, look);
   waiting = new WaitingClient({
     clients,
     runtime,
     id: session.facts.id,
     timeoutMs: request.timeoutMs,
     timedOut: write,
-    ended: () => poll.end(),
+    ended: () => {
+      for (const poll of polls) poll.end();
+    },
   });
   void request.here?.then(() => {
     isHere = true;

@@ -34,6 +34,8 @@ export interface LastWrite {
   readonly hasQuorum: boolean;
   /** The time of the first WAIT, by which the write had ended. */
   endedBy?: number;
+  /** True once a WAIT has reached its number of replicas. */
+  isConfirmed?: boolean;
 }
 
 export class WriteHistory {
@@ -42,6 +44,8 @@ export class WriteHistory {
   #startedAt: number;
   #sets: readonly ReplicaSet[];
   readonly #writes = new WeakMap<ClientState, LastWrite>();
+  /** The connections that have left a strict database since their last certain write in the ring. */
+  readonly #fromStrict = new WeakSet<ClientState>();
   /** When each connection was last known to have no mark. */
   readonly #unmarkedAt = new WeakMap<ClientState, number>();
   /** Each member's process, and the period that began when it was seen to have restarted. */
@@ -68,9 +72,30 @@ export class WriteHistory {
   /** Turns a connection's mark into its last write. Call this before its write level changes. */
   collect(session: ClientState): void {
     const index = session.takeWrittenSet();
+    if (session.hasStrictWrite) this.#writes.delete(session);
+    session.hasStrictWrite = false;
     if (index === undefined) return;
-    this.#writes.set(session, this.#writeOf(session, this.#sets[index]));
+    const write = this.#writeOf(session, this.#sets[index]);
+    const earlier = session.isWriteUncertain ? this.#writes.get(session) : undefined;
+    this.#writes.set(session, earlier === undefined ? write : covering(earlier, write));
+    if (!session.isWriteUncertain) this.#fromStrict.delete(session);
+    session.isWriteUncertain = false;
     this.#unmarkedAt.set(session, this.#parts.runtime.monotonic());
+  }
+
+  noteLeftStrict(session: ClientState): void {
+    this.#fromStrict.add(session);
+  }
+
+  /** Returns the kinds of database that may have a connection's last write. */
+  kindsOf(session: ClientState, isInStrict: boolean): { ring: boolean; strict: boolean } {
+    this.collect(session);
+    return { ring: this.#writes.has(session), strict: isInStrict || this.#fromStrict.has(session) };
+  }
+
+  noteConfirmed(session: ClientState): void {
+    const write = this.#writes.get(session);
+    if (write !== undefined) write.isConfirmed = true;
   }
 
   /** Records that a connection has moved here from another member, where it may have written. */
@@ -122,4 +147,15 @@ export class WriteHistory {
     if (id === undefined || id === before?.id) return;
     this.#runs.set(member, { id, period: before === undefined ? 0 : this.#period });
   }
+}
+
+/** Extends a command that may have written nothing, so that its proof covers the write before it. */
+function covering(earlier: LastWrite, write: LastWrite): LastWrite {
+  if (earlier.isConfirmed) return write;
+  const hasQuorum = earlier.hasQuorum && write.hasQuorum;
+  if (earlier.period === write.period && earlier.sets === write.sets) {
+    return { ...write, since: earlier.since, hasQuorum };
+  }
+  // Without a quorum, the copies would need every replica, and block WAIT while one is down.
+  return hasQuorum ? { ...write, sets: undefined } : write;
 }

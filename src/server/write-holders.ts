@@ -23,7 +23,7 @@ import type { CatchingUp } from "../ring/catch-up/catch-up-driver.ts";
 import type { RecentExecutors } from "../ring/commands/requests/recent-executors.ts";
 import { placeName } from "../ring/placement/member.ts";
 import type { Member } from "../ring/placement/topology.ts";
-import { REQUEST_KIND, type RequestHandler, type RingPort } from "../ring/ring-api.ts";
+import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState } from "./client-state.ts";
@@ -74,7 +74,9 @@ export class WriteHolders {
   constructor(parts: WriteHoldersParts) {
     this.#parts = parts;
     this.history = new WriteHistory(parts);
-    parts.ring.onRequest(REQUEST_KIND.holds, (request) => this.#answer(request));
+    parts.ring.onRequest(REQUEST_KIND.holds, ({ body, link, deadline }) =>
+      this.#answer(decodeQuestion(body), link, deadline),
+    );
   }
 
   /** Returns the number of other members that are known to have the write without asking them. */
@@ -85,20 +87,48 @@ export class WriteHolders {
     return (strict.group.status?.votes.needed ?? 1) - 1;
   }
 
-  /** Starts polling the other members. `changed` is called after each response. */
-  ask(session: ClientState, onDisk: boolean, changed: () => void): ReplicaPoll {
-    const { ring, runtime, executors } = this.#parts;
+  /** Records that a connection has moved here. Its last write is taken to be in its database. */
+  noteMoved(session: ClientState): void {
+    if (this.#parts.strict()?.covers(session.database) !== true) this.history.noteMoved(session);
+  }
+
+  /** Call this before a connection changes its database. */
+  beforeSelect(session: ClientState): void {
     const strict = this.#parts.strict();
-    const { self, members } = ring.topology;
-    if (strict?.covers(session.database) === true) {
-      const shards = strict.shards?.map.all;
-      const entry = shards ? ALL_ACKNOWLEDGED : (strict.group.status?.applied ?? 0);
-      const sets = shards?.map((one) => members.filter((m) => one.members.includes(placeName(m))));
-      const holds: Holds = async (member, timeoutMs) =>
-        this.#isReached(member) &&
-        (await this.#request(member, { onDisk, entry }, timeoutMs)).holds;
-      return new ReplicaPoll(sets ?? [members], ring, runtime, holds).begin(changed);
-    }
+    if (strict === undefined) return;
+    this.history.collect(session);
+    if (strict.covers(session.database)) this.history.noteLeftStrict(session);
+  }
+
+  /**
+   * Starts a poll for each kind of database that may have the last write. `changed` is called after
+   * each response.
+   */
+  ask(session: ClientState, onDisk: boolean, changed: () => void): ReplicaPoll[] {
+    const isInStrict = this.#parts.strict()?.covers(session.database) === true;
+    const { ring, strict } = this.history.kindsOf(session, isInStrict);
+    const polls = [];
+    // WAITAOF itself syncs the disk of the selected database.
+    if (strict) polls.push(this.#strictPoll(onDisk).begin(changed, onDisk && !isInStrict));
+    if (ring || !strict) polls.push(this.#ringPoll(session, onDisk).begin(changed, onDisk && ring));
+    return polls;
+  }
+
+  #strictPoll(onDisk: boolean): ReplicaPoll {
+    const { ring, runtime } = this.#parts;
+    const strict = this.#parts.strict()!;
+    const { members } = ring.topology;
+    const shards = strict.shards?.map.all;
+    const entry = shards ? ALL_ACKNOWLEDGED : (strict.group.status?.applied ?? 0);
+    const sets = shards?.map((one) => members.filter((m) => one.members.includes(placeName(m))));
+    const holds: Holds = async (member, timeoutMs) =>
+      this.#isReached(member) && (await this.#request(member, { onDisk, entry }, timeoutMs)).holds;
+    return new ReplicaPoll(sets ?? [members], ring, runtime, holds);
+  }
+
+  #ringPoll(session: ClientState, onDisk: boolean): ReplicaPoll {
+    const { ring, runtime, executors, persisted } = this.#parts;
+    const { self } = ring.topology;
     const { history } = this;
     const write = history.lastOf(session);
     const proof = new WriteProof(write, {
@@ -108,7 +138,7 @@ export class WriteHolders {
       isReached: this.#isReached,
       confirm: ({ from, to, lost, isLast }, timeoutMs) => {
         const route = { origin: self.index, target: to.index, lost: lost.map((one) => one.index) };
-        const question = { onDisk: onDisk && isLast, entry: 0, route };
+        const question = { onDisk: onDisk && isLast && to !== self, entry: 0, route };
         if (from !== self) return this.#request(from, question, timeoutMs);
         return ring.mayOweWrites(to, false)
           ? Promise.resolve({ holds: false })
@@ -119,8 +149,10 @@ export class WriteHolders {
         return (await this.#request(replica, { onDisk, entry: COPIED, copy }, timeoutMs)).holds;
       },
     });
-    const holds: Holds = (member, timeoutMs) => proof.isHeldBy(member, timeoutMs);
-    return new ReplicaPoll(proof.sets.map(membersOf), ring, runtime, holds).begin(changed);
+    const holds: Holds = async (member, timeoutMs) =>
+      (await proof.isHeldBy(member, timeoutMs)) &&
+      (member !== self || (await persisted?.sync()) === true);
+    return new ReplicaPoll(proof.sets.map(membersOf), ring, runtime, holds);
   }
 
   /** Returns true for a connected member, except for a Dynomite node, which cannot be asked. */
@@ -128,13 +160,15 @@ export class WriteHolders {
     this.#parts.ring.isUp(member) && this.#parts.ring.dnode(member) === undefined;
 
   async #request(member: Member, question: Question, timeoutMs: number): Promise<Confirmation> {
-    const body = encodeQuestion(question);
+    const { ring, runtime } = this.#parts;
     try {
-      const answer = await this.#parts.ring.request(member, REQUEST_KIND.holds, body, timeoutMs);
+      const answer = await (member === ring.topology.self
+        ? this.#answer(question, member.index, runtime.monotonic() + timeoutMs)
+        : ring.request(member, REQUEST_KIND.holds, encodeQuestion(question), timeoutMs));
       const reader = new FieldReader(answer);
       const holds = reader.u8() === 1;
       if (reader.isAtEnd) return { holds };
-      return { holds, validFrom: this.#parts.runtime.monotonic() - reader.integer() };
+      return { holds, validFrom: runtime.monotonic() - reader.integer() };
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
       // Release 0.1.0 does not know the request, but it has applied the writes before it.
@@ -203,11 +237,10 @@ export class WriteHolders {
     });
   }
 
-  /** Replies to another member that asks whether this member has a write. */
-  readonly #answer: RequestHandler = async ({ link, body, deadline }) => {
+  /** Replies to the question whether this member has a write. */
+  async #answer(question: Question, link: number, deadline: number): Promise<Uint8Array> {
     const { runtime } = this.#parts;
     const strict = this.#parts.strict();
-    const question = decodeQuestion(body);
     const { onDisk, entry } = question;
     const answer = (holds: boolean) => new FieldWriter().u8(holds ? 1 : 0).done();
     if (entry === 0)
@@ -219,7 +252,7 @@ export class WriteHolders {
       await new Promise<void>((resolve) => runtime.after(PAUSE_MS, resolve));
     }
     return answer(!onDisk || (await strict!.disk?.sync()) === true);
-  };
+  }
 }
 
 function encodeQuestion({ onDisk, entry, route, refusals = 0, copy }: Question): Uint8Array {
@@ -255,6 +288,7 @@ export class ReplicaPoll {
   /** The process in which each member has confirmed the write. */
   readonly #holders = new Map<Member, string>();
   readonly #pending: Set<Member>;
+  #checksSelf = false;
   #isEnded = false;
 
   /** `sets` holds the replica set of the write, or all possible sets if it is unknown. */
@@ -268,10 +302,12 @@ export class ReplicaPoll {
     this.#ring = ring;
     this.#runtime = runtime;
     this.#holds = holds;
-    this.#pending = new Set(sets.flat().filter((member) => member !== ring.topology.self));
+    this.#pending = new Set(sets.flat());
   }
 
-  begin(changed: () => void): this {
+  begin(changed: () => void, checksSelf: boolean): this {
+    this.#checksSelf = checksSelf;
+    if (!checksSelf) this.#pending.delete(this.#ring.topology.self);
     for (const member of [...this.#pending]) void this.#follow(member, changed);
     return this;
   }
@@ -282,6 +318,15 @@ export class ReplicaPoll {
       (set) => set.filter((one) => one === this.#ring.topology.self || this.#isHolder(one)).length,
     );
     return Math.max(0, Math.min(...counts) - 1);
+  }
+
+  /** True if this member has the write. If it is no replica, the replica that `others` omits counts. */
+  get isHeldLocally(): boolean {
+    if (!this.#checksSelf) return true;
+    const { self } = this.#ring.topology;
+    return this.#sets.every((set) =>
+      set.includes(self) ? this.#isHolder(self) : set.some((one) => this.#isHolder(one)),
+    );
   }
 
   /** True once every member has responded or failed at least once. */

@@ -364,6 +364,7 @@ export class StrictKeyspace implements Keyspace {
 
   run(session: Client, row: CommandRow, args: Arguments): LaterReply {
     const words = args.copy();
+    if (row.write && row.facts.group !== "scripting") session.hasStrictWrite = true;
     if (row.facts.flags.includes("blocking")) {
       const parts = {
         lines: this.#lines,

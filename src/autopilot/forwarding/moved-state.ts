@@ -73,7 +73,7 @@ export async function restoreState(
   const prints = printsFor(hasTicket ? login.key : undefined);
   if (restoreSession(host, connection, state.session, prints) !== undefined) return false;
   if (host.ring !== undefined && session.levels !== undefined) session.setLevels(session.levels);
-  host.ring?.holders.history.noteMoved(session);
+  host.ring?.holders.noteMoved(session);
   session.isOrderedByKey = state.isOrderedByKey;
   host.scripts?.addAll(state.scripts);
   // This node does not know what has changed since the client watched or cached its keys.

@@ -12,6 +12,7 @@ export const select: SessionCommand = {
     if (host.clustering.ports.hasOneDatabase(session) && readInteger(args, 1) !== 0n) {
       throw new CommandError("ERR SELECT is not allowed in cluster mode");
     }
+    host.ring?.holders.beforeSelect(session);
     session.database = selectedBy(args);
     host.clustering.shares.exempt(session);
     reply.ok();

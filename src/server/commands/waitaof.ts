@@ -26,11 +26,13 @@ export const waitaof: SessionCommand = {
       );
     }
     let synced = disk?.isSaved === true ? 1 : 0;
-    const write = (others: number) => (to: typeof reply) => {
-      to.array(2);
-      to.integer(synced);
-      to.integer(others);
-    };
+    const write =
+      (others: number, isHeldLocally = true) =>
+      (to: typeof reply) => {
+        to.array(2);
+        to.integer(isHeldLocally ? synced : 0);
+        to.integer(others);
+      };
     const isHere = synced >= wanted && (disk === undefined || disk.isSaved !== undefined);
     if (inTransaction || (host.ring === undefined && isHere && replicas === 0n)) {
       write(0)(reply);
@@ -42,7 +44,9 @@ export const waitaof: SessionCommand = {
     const here = isHere ? undefined : sync();
     if (host.ring !== undefined) {
       const request = { onDisk: true, others: Number(replicas), timeoutMs: Number(timeoutMs) };
-      return untilHeld(call, { ...request, here, write });
+      // A failed sync is reported at once.
+      const awaitsLocal = () => wanted > 0n && synced === 1;
+      return untilHeld(call, { ...request, here, awaitsLocal, write });
     }
     const { clients, runtime } = host;
     const waiting = new WaitingClient({

@@ -196,6 +196,7 @@ export class StrictDriver implements RequestDriver {
       if (end === at || (writes && (isMoved || !databases.hasFreeMemory(end - at)))) break;
       // The host proposes the requests one by one, so that only those that are too long fail.
       if (isLogged && count > 1 && end - at > databases.maxProposalBytes) break;
+      if (writes && !scanner.runsLua) session.hasStrictWrite = true;
       const proposal = proposalOf(
         session,
         at === 0 && end === total ? bytes : bytes.subarray(at, end),
