@@ -46,6 +46,18 @@ const OF_CHECKERS: Record<string, Control> = {
 };
 
 const OF_ACTIONS: Record<string, Control> = {
+  "copies dial the stored addresses, and are admitted": {
+    actions: ["copy-all"],
+    change: [
+      { file: "link/admission.ts", from: "mayRunTogether(present.peer, facts)", to: "false" },
+      {
+        file: "node/start/moved-directory.ts",
+        from: "if (before === undefined) return",
+        to: "return",
+      },
+    ],
+    finding: /^ledger: /,
+  },
   "a full member counts as a copy": {
     actions: ["fill-memory"],
     change: {
