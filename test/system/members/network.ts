@@ -11,12 +11,14 @@ export async function network() {
   const [unique] = (await freePorts(1)) as [number];
   const root = testDirectory();
   const hostOf = (machine: number) => `127.${unique >> 8}.${unique & 255}.${machine}`;
+  const folderOf = (machine: number) => join(root, `${machine}`);
   const flagsOf = (machine: number, members: number) => [
     ...["--listen", `${hostOf(machine)}:8102`, "--bind", hostOf(machine)],
-    ...["--members", `${members}`, "--data", join(root, `${machine}`)],
+    ...["--members", `${members}`, "--data", folderOf(machine)],
   ];
   return {
     hostOf,
+    folderOf,
     flagsOf,
     peers: (count: number) => [
       "--peers",
