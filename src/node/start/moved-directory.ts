@@ -122,7 +122,9 @@ async function startsApart(
     return { sightings, runsAt: same?.address };
   };
   // A founder without seeds has only the stored addresses, which it uses unless it is a copy.
-  if (listed.length === 0) return (await ask([before])).runsAt !== undefined;
+  if (listed.length === 0) {
+    return member.addresses.size > 1 && (await ask([before])).runsAt !== undefined;
+  }
   const isNamed = namesMember(listed, member);
   const others = listed.filter((address) => addressKey(address) !== addressKey(own));
   let { sightings, runsAt } = await ask(isNamed ? [before, ...others] : others);
