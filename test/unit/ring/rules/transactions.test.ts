@@ -1,5 +1,5 @@
 // Tests transactions and scripts that meet a membership change, a full executor or a paused executor.
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { newMemberAt } from "../../../../src/sim/faults/changes.ts";
 import { type RuleClient, RuleRing, type Told } from "./ring-under-rule.ts";
@@ -74,7 +74,9 @@ describe("WATCH of a missing key", () => {
       const [watcher, writer] = [await ring.client(member), await ring.client(2)];
       await watcher.ask("INCR", "claimed");
       await watcher.ask("WATCH", "key");
-      const { settings } = ring.node(0).served!.node;
+      const { settings, ring: executor } = ring.node(0).served!.node;
+      // The copy of the refused writes has not run yet.
+      vi.spyOn(executor!.missedWrites.refusals, "mayLack").mockReturnValue(true);
       settings.set("maxMemoryBytes", 1);
       expect(await writer.ask("SADD", "key", "x")).toBe(1);
       expect(await writer.ask("SREM", "key", "x")).toBe(1);
