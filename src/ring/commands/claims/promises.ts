@@ -124,7 +124,7 @@ export class Promises {
     for (const group of groups) {
       const { holder } = this.of(group);
       const former = this.#former.get(group);
-      if (former === undefined) continue;
+      if (!former?.some((one) => one.holder !== holder)) continue;
       const positions = this.#positionsOf(keys());
       const stays = (one: FormerPromise) =>
         one.holder === holder || !positions.some((at) => contains(one, at));
