@@ -79,6 +79,7 @@ ringlet: # the pool name, which can be any word
   # disk_reserve: 16mb
   # strict: "" # the databases to replicate with Raft: all, or a list such as 0,1
   # strict_shards: no # yes: divide the strict databases into shards, when the cluster is created
+  # strict_clock: slew # step: follow a clock step on which a majority agrees
   # accept_data_loss: no # set to yes for one start to skip damaged or missing data
   # masterauth: "" # the password for the server that REPLICAOF follows
   # masteruser: ""
