@@ -19,6 +19,7 @@
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { sleep } from "../base/sleep.ts";
 import type { CatchingUp } from "../ring/catch-up/catch-up-driver.ts";
 import type { RecentExecutors } from "../ring/commands/requests/recent-executors.ts";
 import { placeName } from "../ring/placement/member.ts";
@@ -80,11 +81,20 @@ export class WriteHolders {
   }
 
   /** Returns the number of other members that are known to have the write without asking them. */
-  known({ database }: ClientState): number {
+  known(session: ClientState): number {
     const strict = this.#parts.strict();
     // The writes may have gone to any shard, whose number of voters this member does not know.
-    if (strict?.covers(database) !== true || strict.shards !== undefined) return 0;
+    if (strict?.covers(session.database) !== true || strict.shards !== undefined) return 0;
+    if (this.history.kindsOf(session, true).ring) return 0;
     return (strict.group.status?.votes.needed ?? 1) - 1;
+  }
+
+  /** Returns true if the selected database on this member is known to have the write. */
+  isKnownLocally(session: ClientState): boolean {
+    const isInStrict = this.#parts.strict()?.covers(session.database) === true;
+    const { ring, strict } = this.history.kindsOf(session, isInStrict);
+    if (isInStrict) return !ring;
+    return !strict && (!ring || this.#parts.ring.topology.members.length === 1);
   }
 
   /** Records that a connection has moved here. Its last write is taken to be in its database. */
@@ -249,7 +259,7 @@ export class WriteHolders {
     if (entry === ALL_ACKNOWLEDGED && !(await strict?.isCaughtUp())) return answer(false);
     while (entry !== ALL_ACKNOWLEDGED && (strict?.group.status?.applied ?? 0) < entry) {
       if (runtime.monotonic() > deadline) return answer(false);
-      await new Promise<void>((resolve) => runtime.after(PAUSE_MS, resolve));
+      await sleep(runtime, PAUSE_MS);
     }
     return answer(!onDisk || (await strict!.disk?.sync()) === true);
   }
@@ -355,7 +365,7 @@ export class ReplicaPoll {
       }
       if (!this.#isEnded) changed();
       if (this.#isEnded) return;
-      await new Promise<void>((resolve) => this.#runtime.after(pause, resolve));
+      await sleep(this.#runtime, pause);
     }
   }
 }

@@ -35,7 +35,7 @@ export const waitaof: SessionCommand = {
       };
     const isHere = synced >= wanted && (disk === undefined || disk.isSaved !== undefined);
     if (inTransaction || (host.ring === undefined && isHere && replicas === 0n)) {
-      write(0)(reply);
+      write(0, host.ring?.holders.isKnownLocally(session))(reply);
       return undefined;
     }
     const sync = async (): Promise<void> => {

@@ -16,6 +16,7 @@ it("follows the last write across SELECT between ring and strict databases", asy
   const client = await ring.connect(member);
   limitMemory(follower, 1);
   expect.soft(await client.run("SET k v", "SELECT 1", "GET k", "WAIT 2 700")).toBe(1);
+  expect(await client.run("MULTI", "WAIT 2 0", "EXEC")).toEqual([0]);
   // A full member still applies the log.
   expect(await client.run("SET k v", "WAIT 2 700")).toBe(2);
   expect(await client.run("SELECT 0", "WAIT 2 700")).toBe(2);
@@ -64,6 +65,8 @@ it("counts this member for WAITAOF only when it has the write", async () => {
   const client = await connect(member);
   limitMemory(member, 1);
   expect(await finish(client(["INCR", "k"], ["WAITAOF", "1", "0", "700"]))).toEqual([1, [0, 2]]);
+  const queued = client(["MULTI"], ["WAITAOF", "1", "0", "0"], ["EXEC"]);
+  expect((await finish(queued)).at(-1)).toEqual([[0, 0]]);
   limitMemory(member, 0);
   expect(await finish(client(["WAITAOF", "1", "2", "0"]))).toEqual([[1, 2]]);
   expect(member.served!.node.store.databases[0]!.size).toBe(1);
