@@ -3,6 +3,7 @@
  * responses to invalid input.
  */
 import { describe, expect, it } from "vitest";
+import { Settings } from "../../../src/base/settings/settings.ts";
 import { ClusterMap } from "../../../src/gossip/cluster-map.ts";
 import {
   decodeGossip,
@@ -10,7 +11,11 @@ import {
   type GossipMessage,
   LENGTH_BYTES,
 } from "../../../src/gossip/gossip-json.ts";
-import { GossipJsonPeer, type GossipRefusal } from "../../../src/gossip/gossip-json-peer.ts";
+import {
+  GossipJsonPeer,
+  type GossipRefusal,
+  gossipJsonLimits,
+} from "../../../src/gossip/gossip-json-peer.ts";
 import { MAX_U64 } from "../../../src/gossip/map-entry.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { breadth } from "../../breadth.ts";
@@ -225,6 +230,15 @@ describe("a connection", () => {
     expect([program.map.get("k"), program.refused]).toEqual([10n, ["superseded"]]);
     program.gossip({ value: 42n, version: 2n });
     expect(program.map.get("k")).toBe(42n);
+  });
+
+  it.each([
+    [{}, 1n],
+    [{ mapMaxVersionAhead: 10 }, undefined],
+  ])("limits how far a version may be ahead, with %j", (settings, value) => {
+    const program = new Program(gossipJsonLimits(new Settings(settings)));
+    program.gossip({ version: 11n });
+    expect(program.map.get("k")).toBe(value);
   });
 
   it("remembers only the last 64 payloads for acknowledgements", () => {

@@ -1,5 +1,6 @@
 /** Tests the transfer of a group's state to a member from the members that have it. */
 import { expect, it } from "vitest";
+import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import type { Packet } from "../../../../src/group/links/packets.ts";
 import type { SnapshotMessage } from "../../../../src/group/storage/state-receiver.ts";
@@ -33,10 +34,10 @@ class Nodes {
   readonly #waiting: Sent[] = [];
   readonly #transfers = new Map<string, StateTransfer>();
 
-  constructor(holders: readonly string[] = ["a", "b", "c"]) {
+  constructor(holders: readonly string[] = ["a", "b", "c"], settings: Partial<SettingValues> = {}) {
     for (const name of ["late", ...this.names]) {
       const transfer = new StateTransfer({
-        settings: new Settings(),
+        settings: new Settings(settings),
         now: () => this.now,
         peers: () => [...this.names],
         hash: (bytes) => Uint8Array.from(String(hashBytes(bytes, 0)), Number),
@@ -149,4 +150,40 @@ it("the receiver reports a miss to the leader if no member has the snapshot any 
   nodes.run();
   expect(nodes.sent.at(-1)).toMatchObject({ to: "a", packet: { type: "missed", at: AT } });
   expect(nodes.arrived).toEqual([]);
+});
+
+it.each([
+  [{}, 4],
+  [{ groupSyncBatchBytes: 512 * 1024 }, 2],
+])("with %j, a member is asked for %i parts at a time", (settings, count) => {
+  const nodes = new Nodes(undefined, settings);
+  nodes.late.offered("a", offerOf("a"));
+  nodes.run(({ packet }) => (packet.type === "part" ? undefined : packet));
+  expect(nodes.sent.filter(({ to }) => to === "b")).toHaveLength(count);
+});
+
+it.each([
+  [{}, []],
+  [{ groupSyncRetryMs: 100 }, ["list"]],
+  [{ groupSyncTimeoutMs: 100 }, ["missed"]],
+])("with %j, a receiver sends %j after 101 ms without a reply", (settings, types) => {
+  const nodes = new Nodes(undefined, settings);
+  nodes.late.offered("a", offerOf("a"));
+  nodes.run(() => undefined);
+  nodes.now += 101;
+  nodes.late.tick();
+  nodes.run(({ from, packet }) => (from === "late" ? packet : undefined));
+  expect(nodes.sent.map(({ packet }) => packet.type)).toEqual(types);
+});
+
+it.each([
+  [{}, "part"],
+  [{ groupSyncKeepMs: 100 }, "gone"],
+])("with %j, a request for a replaced snapshot gets %j after 101 ms", (settings, type) => {
+  const nodes = new Nodes(["late"], settings);
+  nodes.now += 101;
+  nodes.late.offer({ index: 200, term: 2 }, () => PARTS);
+  nodes.late.received("a", { type: "fetch", at: AT, part: 0 });
+  nodes.run();
+  expect(nodes.sent).toMatchObject([{ packet: { type } }]);
 });
