@@ -1,7 +1,9 @@
 // Tests that a change is acknowledged only after it has been synced. Simulated records survive a
 // crash even without a sync, so random histories cannot show that one is missing.
 import { setImmediate } from "node:timers/promises";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { RingletError } from "../../src/base/errors.ts";
+import { SILENT } from "../../src/base/logger.ts";
 import { GroupStore } from "../../src/group/storage/group-store.ts";
 import { Decisions } from "../../src/ring/membership/decisions.ts";
 import {
@@ -9,11 +11,14 @@ import {
   keepSharedSettings,
   keepTopology,
 } from "../../src/ring/membership/persisted.ts";
+import { OwnMarks } from "../../src/ring/rollback/own-marks.ts";
 import { nodeCommands } from "../../src/runtime/node/all-commands.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
 import { loadLua } from "../../src/runtime/node/wasm/lua.ts";
+import { StoredState } from "../../src/runtime/workers/hibernation/stored-state.ts";
 import { persistFunctions, storeFunctions } from "../../src/scripts/persisted-functions.ts";
+import { persistScripts } from "../../src/scripts/persisted-scripts.ts";
 import { usersOf } from "../../src/server/users/users.ts";
 import { isError } from "../../src/sim/client/replies.ts";
 import type { SimNode } from "../../src/sim/cluster.ts";
@@ -23,6 +28,7 @@ import { NotedLogs } from "../../src/strict/disk/noted-logs.ts";
 import { openStrict } from "../../src/strict/open.ts";
 import { add, begin, done } from "./group/counting-group.ts";
 import { type Command, startRing } from "./ring/commands/simulated-ring.ts";
+import { TestNode } from "./server/node-under-test.ts";
 
 /** Records whose writes are immediate, and whose syncs wait for `delay`. */
 class SlowlySynced extends MemoryPersistence {
@@ -81,6 +87,52 @@ describe("a record is synced when its write resolves:", () => {
     expect(disk.writes).toBeGreaterThan(0);
     expect(disk.syncedWrites).toBe(disk.writes);
   });
+});
+
+describe("a write in the background is synced:", () => {
+  it("the script cache", async () => {
+    const disk = new SlowlySynced(async () => {});
+    const node = new TestNode();
+    await persistScripts(node.served.dispatcher.scripts!, disk, SILENT);
+    node.connect().send(["SCRIPT", "LOAD", "return 1"]);
+    await expect.poll(() => disk.writes).toBe(1);
+    await setImmediate();
+    expect(disk.syncedWrites).toBe(1);
+  });
+
+  it("the state of a hibernating socket", async () => {
+    const disk = new SlowlySynced(async () => {});
+    (await StoredState.load(disk, SILENT)).setSocket(1, "state");
+    await setImmediate();
+    expect(disk.syncedWrites).toBe(1);
+  });
+});
+
+it("a member reveals a mark of its data directory only after it is synced", async () => {
+  const events: string[] = [];
+  const note = (event: string) => events.push(`${event} with ${own.history!.marks.length} marks`);
+  const persistence = new SlowlySynced(async () => {
+    await setImmediate();
+    note("synced");
+  });
+  const own: OwnMarks = new OwnMarks({
+    runtime: nodeRuntime,
+    persistence,
+    run: "run",
+    seen: () => [],
+    isLinked: () => true,
+    idleMs: () => 1000,
+    announce: () => note("announced"),
+  });
+  own.history = { since: 0, marks: [] };
+  await own.flush();
+  expect(events).toEqual(["synced with 0 marks", "announced with 1 marks"]);
+
+  vi.spyOn(persistence, "write").mockRejectedValue(new RingletError("DISK_FAILED", "EIO"));
+  const { history } = own;
+  await own.flush();
+  expect(own.history).toBe(history);
+  expect(events).toHaveLength(2);
 });
 
 /** The duration of a slow sync in virtual time, in ms. */

@@ -1,5 +1,5 @@
 // Tests RINGLET MEMBER RECOVER with whole nodes in a simulated network.
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { places } from "../../../../src/sim/places.ts";
 import {
   type RuleClient,
@@ -75,6 +75,23 @@ it("changes nothing without the right members, the right plan and the accepted l
   const id = idIn(await ask(ring, 0, ...lost));
   expect(await ask(ring, 0, ...lost, "CONFIRM", id)).toContain("add --accept-data-loss");
   expect(keeperOf(ring, 0).version).toBe(0);
+});
+
+it("continues a forced recovery only after the new topology is stored", async () => {
+  const ring = await RuleRing.whole(STORED);
+  await pass(ring, 1500);
+  const lost = await kill(ring, [1, 2]);
+  const keeper = keeperOf(ring, 0);
+  const asked = vi.spyOn(keeper, "ask");
+  const askedWhileStoring: unknown[] = [];
+  const persist = vi.spyOn(keeper, "persist").mockImplementation(async () => {
+    const before = asked.mock.calls.length;
+    await new Promise<void>((done) => ring.node(0).process!.after(200, done));
+    askedWhileStoring.push(...asked.mock.calls.slice(before));
+  });
+  await start(ring, lost);
+  expect(persist).toHaveResolved();
+  expect(askedWhileStoring).toEqual([]);
 });
 
 it("removes a minority with an ordinary change", async () => {

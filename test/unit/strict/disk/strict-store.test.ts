@@ -1,7 +1,7 @@
 /**
  * Tests what a strict member recovers from its disk after crashes, power failures and corruption.
  */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { GroupStore } from "../../../../src/group/storage/group-store.ts";
 import type { Entry } from "../../../../src/raft/entry.ts";
@@ -266,6 +266,27 @@ it("syncs each file and each name before anything depends on it", async () => {
   expect(await stepsOf(store.close())).toEqual(["sync log 2", "sync log 2"]);
   expect(await stepsOf(store.markCopy(1))).toEqual([NAMES]);
   expect((await stepsOf(store.forget())).at(-1)).toBe(NAMES);
+});
+
+it("syncs the names of files that it sets aside or takes back before it continues", async () => {
+  const machine = new Machine();
+  const options = { fsync: "everysec" } as const;
+  const store = await begun(machine, options);
+  write(store, entriesFrom(1, "x"));
+  await machine.done(store.sync());
+  machine.disk.losePower();
+  const events: string[] = [];
+  machine.disk.onChange = (event) => events.push(event);
+  const { persistence } = machine;
+  const writeRecords = persistence.write.bind(persistence);
+  vi.spyOn(persistence, "write").mockImplementation((changes) => {
+    events.push("write a record");
+    return writeRecords(changes);
+  });
+  for (const acceptsLoss of [false, true]) {
+    await machine.done(machine.open({ ...options, acceptsLoss }).load());
+    expect(events.splice(0).join("\n")).toMatch(/^rename strict-log.*\nsync the names$/m);
+  }
 });
 
 it("detects missing and truncated files", async () => {

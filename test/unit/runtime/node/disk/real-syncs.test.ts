@@ -5,18 +5,23 @@ import { setTimeout } from "node:timers/promises";
 import { allDbs } from "lmdb";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../../../../src/base/logger.ts";
+import { restore } from "../../../../../src/cli/bucket/restore.ts";
 import { SnapshotWriter } from "../../../../../src/cli/snapshot/file.ts";
+import { progressIn } from "../../../../../src/migration/progress.ts";
 import { ExportFile } from "../../../../../src/migration/rdb/export-file.ts";
 import { PendingSnapshot } from "../../../../../src/migration/replication/pending-snapshot.ts";
 import { openBucket } from "../../../../../src/runtime/node/bucket/open-bucket.ts";
 import { createNode } from "../../../../../src/runtime/node/create-node.ts";
+import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
 import { ImportRecord } from "../../../../../src/runtime/node/disk/import-record.ts";
 import { LmdbPages } from "../../../../../src/runtime/node/disk/lmdb-pages.ts";
 import { LMDB_FILE, openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
+import { openRecords } from "../../../../../src/runtime/node/disk/records-file.ts";
 import { replaceFile } from "../../../../../src/runtime/node/files/replace-file.ts";
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
 import { loadCodec } from "../../../../../src/runtime/node/wasm/whole-codec.ts";
-import { directorySyncs, traceSyncs } from "./sync-trace.ts";
+import { AREA } from "../../../../../src/store/persistence.ts";
+import { directorySyncs, RECORDS_SYNC, traceSyncs, traceSyncsAndRecords } from "./sync-trace.ts";
 
 const BYTES = Buffer.from("new");
 
@@ -32,7 +37,8 @@ const databaseIn = (folder: string) =>
   [...allDbs.values()].find(({ path }) => path.includes(folder));
 
 async function startNode(options: CreateNodeOptions) {
-  const node = await createNode({ log: SILENT, ...options });
+  // With SILENT itself, a bucket would log to standard error.
+  const node = await createNode({ log: { ...SILENT }, ...options });
   onTestFinished(() => node.close());
   await node.ready();
   return node;
@@ -202,4 +208,102 @@ describe("LMDB", () => {
     pages.close();
     expect(take()).toEqual([`sync ${LMDB_FILE}`]);
   });
+});
+
+describe("a data directory", () => {
+  const OPTIONS = { log: SILENT, hasOthers: true, acceptsLoss: false };
+  const RECORD = { kind: "put", key: Uint8Array.of(AREA.functions), value: BYTES } as const;
+
+  it("syncs its records when it closes", async () => {
+    const { folder, take } = await traceSyncsAndRecords();
+    const data = await openDataFolder(folder, OPTIONS);
+    await data.persistence.write([RECORD], false);
+    take();
+    await data.close();
+    expect(take()).toEqual([RECORDS_SYNC]);
+  });
+
+  it("syncs the files that it sets aside before it clears its records", async () => {
+    const { folder, take } = await traceSyncsAndRecords();
+    const data = await openDataFolder(folder, OPTIONS);
+    onTestFinished(() => data.close());
+    writeFileSync(join(folder, "table-00000001"), BYTES);
+    take();
+    await data.setAside();
+    const commit = expect.stringMatching(/^commit/);
+    expect(take()).toEqual([
+      RECORDS_SYNC,
+      "publish .old-1/table-00000001",
+      `sync .old-1/${LMDB_FILE}`,
+      ...directorySyncs(".old-1", "."),
+      commit,
+      commit,
+      RECORDS_SYNC,
+    ]);
+  });
+
+  it("syncs the records that it salvages from a damaged file", async () => {
+    const { folder, take } = await traceSyncsAndRecords();
+    const old = await openLmdb(folder);
+    await old.write([RECORD], true);
+    await old.close();
+    take();
+    const salvaged = await openRecords({
+      folder,
+      log: SILENT,
+      // The file counts as damaged, because it ends before this transaction.
+      transaction: 100,
+      isBackedUp: false,
+      acceptsLoss: true,
+      closed: async () => {},
+    });
+    onTestFinished(() => salvaged.close());
+    expect(take()).toEqual([
+      `publish ${LMDB_FILE}.damaged`,
+      `commit ${AREA.functions}`,
+      RECORDS_SYNC,
+    ]);
+  });
+
+  it("syncs the record of its backup before the first upload", async () => {
+    const { folder, take } = await traceSyncsAndRecords();
+    const bucket = `file://${join(folder, "bucket")}`;
+    await (await startNode({ data: join(folder, "data"), bucket })).close();
+    const events = take().filter((event) => /^commit|records$|^publish bucket\/log/.test(event));
+    const commit = events.indexOf(`commit ${AREA.bucket}`);
+    expect(events.slice(commit, commit + 2)).toEqual([`commit ${AREA.bucket}`, RECORDS_SYNC]);
+    expect(events.findIndex((event) => event.startsWith("publish"))).toBeGreaterThan(commit);
+  });
+});
+
+it("a restore from a bucket syncs the RDB file, and then its final name", async () => {
+  const { folder, take } = await traceSyncs();
+  const source = `file://${join(folder, "bucket")}`;
+  const node = await startNode({ bucket: source });
+  await node.execute(["SET", "key", "value"]);
+  await node.close();
+  take();
+  const to = join(folder, "dump.rdb");
+  await restore(
+    {
+      action: "restore",
+      source,
+      to,
+      at: undefined,
+      replaces: false,
+      allowsPartial: false,
+      server: "redis",
+    },
+    {
+      environment: {},
+      progress: progressIn(SILENT, "restore"),
+      signal: new AbortController().signal,
+    },
+  );
+  const draft = `dump.rdb.${process.pid}`;
+  expect(take()).toEqual([
+    ...replacement(`${draft}.part`, draft),
+    "publish dump.rdb",
+    ...directorySyncs("."),
+  ]);
 });

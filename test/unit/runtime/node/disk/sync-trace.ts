@@ -7,9 +7,13 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
+import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
+import type { Persistence } from "../../../../../src/store/persistence.ts";
 
 /** An asynchronous sync takes this much longer, so that a caller that does not wait overtakes it. */
 const SYNC_DELAY_MS = 10;
+
+export const RECORDS_SYNC = "sync the records";
 
 /** Returns the events for synced directories. Windows cannot sync a directory. */
 export const directorySyncs = (...names: string[]): string[] =>
@@ -28,6 +32,7 @@ export async function traceSyncs() {
     isFailing: false,
     /** The size of each file when its last sync began. */
     syncedBytes: new Map<string, number>(),
+    note: (event: string) => void events.push(event),
     /** Returns the events since the last call. */
     take: () => events.splice(0),
   };
@@ -87,6 +92,35 @@ export async function traceSyncs() {
     vi.restoreAllMocks();
     syncBuiltinESMExports();
     fs.rmSync(folder, { recursive: true, maxRetries: 10 });
+  });
+  return trace;
+}
+
+/**
+ * Like traceSyncs(), and also traces LMDB. The event "commit <area>" marks the start of a write, by
+ * the area of its first key. RECORDS_SYNC marks the end of a sync or of a durable write.
+ */
+export async function traceSyncsAndRecords() {
+  const trace = await traceSyncs();
+  const sample = await openLmdb(join(trace.folder, "sample"));
+  await sample.close();
+  fs.rmSync(join(trace.folder, "sample"), { recursive: true });
+  const prototype: Persistence = Object.getPrototypeOf(sample);
+  const { write, sync } = prototype;
+  vi.spyOn(prototype, "sync").mockImplementation(async function (this: Persistence) {
+    await sync.call(this);
+    await setTimeout(SYNC_DELAY_MS);
+    trace.note(RECORDS_SYNC);
+  });
+  vi.spyOn(prototype, "write").mockImplementation(async function (
+    this: Persistence,
+    changes,
+    isDurable,
+  ) {
+    const [first] = changes;
+    if (first) trace.note(`commit ${(first.kind === "clear" ? first.from : first.key)[0]}`);
+    await write.call(this, changes, false);
+    if (isDurable) await this.sync();
   });
   return trace;
 }
