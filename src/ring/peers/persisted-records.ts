@@ -24,6 +24,8 @@ export class PersistedRecords {
   readonly #parts: PersistedRecordsParts;
   /** The IDs of the members whose records have changed since they were written. */
   readonly #changed = new Set<string>();
+  /** Before load(), a write would replace the stored record, or make an empty directory look used. */
+  #isLoaded = false;
   #isWriting = false;
   #hasFailed = false;
 
@@ -41,6 +43,7 @@ export class PersistedRecords {
   async load(now: () => number): Promise<void> {
     const { table, persistence } = this.#parts;
     for (const record of await readRecords(persistence)) table.merge(record, now());
+    this.#isLoaded = true;
   }
 
   /** Schedules the deletion of records that the table no longer has. */
@@ -50,7 +53,7 @@ export class PersistedRecords {
 
   /** Writes the changed records, unless a write is in progress. Must be called periodically. */
   save(): void {
-    if (this.#isWriting || this.#changed.size === 0) return;
+    if (!this.#isLoaded || this.#isWriting || this.#changed.size === 0) return;
     const ids = [...this.#changed];
     this.#changed.clear();
     this.#isWriting = true;
@@ -61,7 +64,7 @@ export class PersistedRecords {
 
   /** Writes the remaining changes, after any write in progress. */
   async close(): Promise<void> {
-    if (this.#changed.size > 0) await this.#write([...this.#changed]);
+    if (this.#isLoaded && this.#changed.size > 0) await this.#write([...this.#changed]);
   }
 
   async #write(ids: readonly string[]): Promise<void> {

@@ -8,6 +8,7 @@ import { type LogFields, SILENT } from "../../../../src/base/logger.ts";
 import { encodeRecord } from "../../../../src/gossip/member-record.ts";
 import { MemberTable, type OwnFacts } from "../../../../src/gossip/member-table.ts";
 import { PersistedRecords } from "../../../../src/ring/peers/persisted-records.ts";
+import { predatesMarks } from "../../../../src/ring/rollback/records.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
 import { AREA } from "../../../../src/store/persistence.ts";
 
@@ -38,6 +39,8 @@ async function run(persistence: MemoryPersistence, now = NOW) {
     maxMembers: 10,
   });
   const kept = new PersistedRecords({ table, persistence, log });
+  // A tick can come while the node is still starting.
+  kept.save();
   await kept.load(() => now);
   return { table, kept, warnings };
 }
@@ -51,6 +54,12 @@ const other = (host: string, sequence: number) =>
     since: NOW,
     writtenAt: NOW,
   });
+
+it("an empty directory stays empty until its records are loaded, so that it does not count as old", async () => {
+  const persistence = new MemoryPersistence();
+  await run(persistence);
+  expect(await predatesMarks(persistence)).toBe(false);
+});
 
 it("the last record of each member survives a restart, and the node's own incarnation increases", async () => {
   const persistence = new MemoryPersistence();
