@@ -41,7 +41,9 @@ export function requireAdmission(
   args: Arguments,
 ): void {
   if (node.access.isPending && !session.isTrusted) {
-    throw new CommandError(`LOADING ${USERS_PENDING}; nothing was run`);
+    throw new CommandError(
+      `LOADING ${USERS_PENDING}; nothing was run. If the others are lost permanently, start this member once with --accept-data-loss yes`,
+    );
   }
   if (!session.authenticated && !row.noAuth) {
     throw new CommandError("NOAUTH Authentication required.");
