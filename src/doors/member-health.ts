@@ -82,6 +82,7 @@ function conditionOf(served: HealthSource): MemberCondition {
     hasDiskFailure: hasDiskFailure(served.dispatcher),
     isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
     isRingFull: isRingFull || undefined,
+    lacksUnstored: lacksUnstored || undefined,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,

@@ -210,6 +210,8 @@ export interface RingPort {
    * a member comes last as an executor and for reads, but still counts towards quorums.
    */
   isSlow?(member: Member): boolean;
+  /** Returns true if a member may lack writes that its memory or its disk could not store. */
+  lacksUnstored?(member: Member): boolean;
   readonly slowMembers?: SlowMembersView | undefined;
   /** Absent if the port has no links that could become silent. */
   readonly responsiveness?: MemberResponsiveness | undefined;

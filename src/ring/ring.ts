@@ -404,6 +404,11 @@ export class Ring implements RingDriver {
     return this.#own.peers.slow.has(member);
   }
 
+  lacksUnstored(member: Member): boolean {
+    if (member === this.topology.self) return this.missedWrites.lacksUnstored;
+    return this.members.of(member).condition?.lacksUnstored === true;
+  }
+
   get slowMembers(): SlowMembersView {
     return this.#own.slowMembers;
   }

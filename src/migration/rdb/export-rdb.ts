@@ -100,6 +100,10 @@ export async function saveKeys(
     const first = nodes[0]!;
     const running = new Export(writer, target, options, first.shards);
     const shards = await countShards(first);
+    // At DC_ONE, a member that could not store some keys would report them as missing.
+    if (Number((await first.info("ring")).get("members_lacking_writes")) > 0) {
+      await first.require("RINGLET", "CONSISTENCY", "READ", "dc_quorum");
+    }
     await running.saveFunctions(first);
     await running.check(first);
     for (const node of first.shards?.nodes ?? [first]) await running.saveIndexes(node);

@@ -253,11 +253,17 @@ export class Gather {
 
   /**
    * Returns true if a member serves reads. If the member is this node, its backend must also be up.
-   * Another member that is slow is left out if other replicas can report all of its keys.
+   * Another member that is slow is left out if other replicas can report all of its keys, and so
+   * is any member that could not store some writes.
    */
   #tells(member: Member): boolean {
     const { port } = this.#context;
     if (!port.isReadable(member) || !port.isUp(member)) return false;
+    if (port.lacksUnstored?.(member)) {
+      const isWhole = (one: Member) =>
+        port.isReadable(one) && port.isUp(one) && !port.lacksUnstored!(one);
+      return port.sets.some(({ local }) => local.includes(member) && !local.some(isWhole));
+    }
     if (member === port.topology.self || !port.isSlow?.(member)) return true;
     return port.sets.some((set) => set.local.includes(member) && !hasSuccessor(port, set, member));
   }

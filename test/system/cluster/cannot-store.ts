@@ -33,6 +33,9 @@ export async function fillAndDelete(flags: readonly string[]) {
   expect(await metrics()).toContain("ringlet_memory_full 0");
   expect(await small.status("/readyz")).toBe(200);
   const usedBytes = Number(/used_memory:(\d+)/.exec((await small.send(["INFO"]))[0]!)![1]);
+  const target = [join(folder, "dump.rdb"), "--node", `127.0.0.1:${small.port}`];
+  const { stdout, stderr } = await runRinglet(["snapshot", "export", ...target]);
+  expect(stdout, stderr).toContain("exported 230 keys");
 
   await first.send(["FLUSHALL"]);
   await expect.poll(metrics).toContain('ringlet_cluster_health{status="healthy"} 1');

@@ -61,6 +61,9 @@ it.each([
       expect(summary).toMatch(new RegExp(`^Degraded: ${last.host}:\\d+ is out of memory`));
       expect(availability.members).toBe("readConsistency" in settings ? 1 : 0);
       expect(await reasonAt(node)).toBeUndefined();
+      const reader = await ring.connect(node);
+      expect(await reader.run("DBSIZE")).toBe(count);
+      expect(await reader.run("KEYS *")).toHaveLength(count);
     }
     const warnings = ring.cluster.log.filter(({ message }) => message.includes("out of memory"));
     expect(warnings).toMatchObject([{ level: "warn" }]);
@@ -125,7 +128,9 @@ it("keeps running if the disk fails while a member stores its first votes", asyn
     .mockRejectedValue(new RingletError("DISK_FULL", "the disk is full"));
   onTestFinished(() => recover.mockRestore());
   const { ring, first } = await start();
-  expect(await first.served!.node.ring!.keeper.decisions.recover()).toBe(false);
+  const recovered = first.served!.node.ring!.keeper.decisions.recover();
+  await ring.settle(1000);
+  expect(await recovered).toBe(false);
   recover.mockRestore();
   await ring.until(() => healthAt(first).status === "healthy");
 });

@@ -19,6 +19,7 @@ export function ringLines(driver: ClientsRing): readonly Line[] {
   const { cluster, members, self, distribution, hash } = driver.topology;
   const ofC = members.filter((member) => driver.dnode(member) === "up");
   const replicas = members.filter(({ datacenter }) => datacenter === self.datacenter);
+  const lacking = replicas.filter((one) => driver.isUp(one) && driver.lacksUnstored?.(one));
   return [
     ["cluster", cluster],
     ["datacenter", self.datacenter],
@@ -31,6 +32,7 @@ export function ringLines(driver: ClientsRing): readonly Line[] {
     ["members_up", members.filter((member) => driver.isUp(member)).length + ofC.length],
     ["members_of_c_engine", ofC.length],
     ["members_readable", members.filter((member) => driver.isReadable(member)).length],
+    ["members_lacking_writes", lacking.length],
     ["fenced", driver.isFenced ? 1 : 0],
     ["coordinating", driver.refusal === undefined ? 1 : 0],
     ["epoch", driver.epoch],
