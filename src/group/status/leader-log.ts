@@ -114,7 +114,7 @@ export class LeaderLog {
     }
     const planned = this.#transferReason(node, term);
     const now = runtime.monotonic();
-    log[planned === undefined ? "warn" : "info"](`${text} now.`, {
+    log.info(`${text} now.`, {
       ...fields,
       previous: labelOf(nodeOf(previous.id)),
       reason:

@@ -35,12 +35,12 @@ const othersOf = (node: GroupNode, { nodes }: GroupWorld) => nodes.filter((one) 
 
 it("logs a crash of the leader", async () => {
   const { others } = await loggedAfter((leader) => leader.crash());
-  expect(others).toEqual(Array(3).fill("warn: the connection to the previous leader was lost"));
+  expect(others).toEqual(Array(3).fill("info: the connection to the previous leader was lost"));
 });
 
 it("logs a leader that hangs", async () => {
   const { others } = await loggedAfter((leader) => leader.process!.pause());
-  expect(others).toEqual(Array(3).fill(expect.stringMatching(/^warn: .*(silent|lost contact)/)));
+  expect(others).toEqual(Array(3).fill(expect.stringMatching(/^info: .*(silent|lost contact)/)));
   expect(others.join()).toContain("election timeout");
 });
 
@@ -51,7 +51,7 @@ it("a leader that was cut off logs why it stepped down", async () => {
       leader.isSendOnly = false;
     });
   });
-  expect(old).toEqual(["warn: the previous leader lost contact with a majority of the voters"]);
+  expect(old).toEqual(["info: the previous leader lost contact with a majority of the voters"]);
 });
 
 it("all members log the reason for a transfer", async () => {
