@@ -44,6 +44,7 @@ import {
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
 import { hasRedisOptions } from "./redis-options.ts";
+import type { NodeTls } from "./tls/node-tls.ts";
 import type { TlsOptions } from "./tls/tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
 import { readyMethod } from "./until-ready.ts";
@@ -123,8 +124,9 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         capabilities: given.capabilities,
       }),
     ));
-  const clientTls = given.tls?.clients ?? (await tlsOf(wanted, log));
-  const tls = { clients: clientTls, members: given.tls?.members ?? member?.tls };
+  const lastingTls: NodeTls = given.tls ?? {};
+  const clientTls = lastingTls.clients ?? (await tlsOf(wanted, log));
+  const tls = { clients: clientTls, members: lastingTls.members ?? member?.tls };
   checkTlsPort(listeners, clientTls);
   const audiences = member?.audiences ?? [DEFAULT_CLUSTER_NAME];
   const ticketKeys = await ticketKeysOf(wanted, audiences, backend, log);

@@ -49,7 +49,6 @@ import type { BucketHooks } from "./bucket/bucket-hooks.ts";
 import type { IncompleteCluster } from "./cluster/complete-cluster.ts";
 import { type RedisFiles, redisFilesOption } from "./redis-files-option.ts";
 import { REDIS_READERS, type RedisOptions } from "./redis-options.ts";
-import type { NodeTls } from "./tls/node-tls.ts";
 
 /** The host and port of a listener. */
 export type ListenAddress = HostPort;
@@ -160,8 +159,11 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly isCommand?: boolean;
   /** True if a listener that outlives the node serves its HTTP endpoints. */
   readonly hasInstanceStats?: boolean;
-  /** Certificates that outlive the node. The node uses them instead of reading the files. */
-  readonly tls?: NodeTls;
+  /**
+   * Certificates that outlive the node, which uses them instead of reading the files. This is a
+   * NodeTls, but naming that type here would make applications need @types/node.
+   */
+  readonly tls?: object;
 }
 
 /** The configuration file that a node was started with. */

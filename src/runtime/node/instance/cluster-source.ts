@@ -21,6 +21,7 @@ import { localHostTowards } from "../net/own-address.ts";
 import { type NodeOptions, usesBucket } from "../node-options.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { performance } from "../real-time.ts";
+import type { NodeTls } from "../tls/node-tls.ts";
 import { warnVisibly } from "../visible-warning.ts";
 import { loadCodec } from "../wasm/whole-codec.ts";
 import { type HostingNode, startHostingNode } from "./hosting-node.ts";
@@ -203,7 +204,7 @@ export class ClusterSource implements Source {
       ...options,
       runtime: nodeRuntime,
       log,
-      transport: await transportOf(settings, this.#options.tls?.members),
+      transport: await transportOf(settings, (this.#options.tls as NodeTls | undefined)?.members),
       codec: loadCodec(),
       crypto: nodeLinkCrypto,
       secret: cluster.secret,

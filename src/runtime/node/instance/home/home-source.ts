@@ -31,6 +31,7 @@ import { checkClientFiles } from "../../files/check-client-files.ts";
 import type { NodeOptions } from "../../node-options.ts";
 import { nodeRuntime } from "../../node-runtime.ts";
 import { performance } from "../../real-time.ts";
+import type { NodeTls } from "../../tls/node-tls.ts";
 import { warnVisibly } from "../../visible-warning.ts";
 import { loadCodec } from "../../wasm/whole-codec.ts";
 import { type HostingNode, startHostingNode } from "../hosting-node.ts";
@@ -66,7 +67,7 @@ export async function startHomeSource(
   const settings = new Settings(read.settings);
   // A mistake must not show only when the instance becomes the owner.
   await checkClientFiles(settings, given.listeners, false);
-  const transport = await transportOf(settings, given.tls?.members);
+  const transport = await transportOf(settings, (given.tls as NodeTls | undefined)?.members);
   const link = await linkBucket(read.bucket, given.log);
   // The node has no links, and would warn that their settings have no effect.
   const ofNode = Object.entries(read.settings).filter(([name]) => !(name in LINK_SETTINGS));
