@@ -58,6 +58,7 @@ function replacing(step: string, up: readonly number[], ready: readonly number[]
     version: 1,
     document: { version: 1, members, change: { step, comes: [0], goes: [3] } },
     isReady: ready.includes(1),
+    lastWrites: { wait: undefined },
     hasVersion: () => true,
     toldBy: ({ index }: { index: number }) => ({ version: 1, isReady: ready.includes(index) }),
   };
