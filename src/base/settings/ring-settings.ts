@@ -172,7 +172,7 @@ export const RING_SETTINGS = {
     flag: "leave-timeout-ms",
     atRunTime: true,
     description:
-      "Timeout for leaving the cluster with --leave-on-stop. When it expires, the member stops and the other members copy the remaining data from each other. With --bucket, the timeout for the last upload instead (by default 25 s for a home, and 10 s for a backup).",
+      "Timeout for leaving the cluster with --leave-on-stop. When it expires, the member takes up to 5 s more to deliver its last writes, and stops. The other members then copy the remaining data from each other. With --bucket, the timeout for the last upload instead (by default 25 s for a home, and 10 s for a backup).",
   },
   formatUpgrade: {
     type: "choice",

@@ -20,6 +20,8 @@ export interface LeavingParts {
 
 /** The interval between checks, and between attempts while another change is in progress, in ms. */
 const RETRY_MS = 100;
+/** How long a stop may exceed its timeout to deliver the last writes, in ms. */
+const REPORT_MS = 5000;
 
 /**
  * Resolves when the other members have all of this node's data. The caller then drains its clients
@@ -80,8 +82,20 @@ export async function handOverBeforeStop(
         ? "Timed out while leaving (--leave-timeout-ms), and stopping"
         : "The member cannot leave the cluster, and is stopping without leaving";
     warn(`${what}: ${error.message}.`);
+    await untilReported(parts);
     return false;
   }
+}
+
+/** Waits briefly for the step in which this node reports its writes, which no other member can do. */
+async function untilReported({ ring, runtime }: LeavingParts): Promise<void> {
+  const until = runtime.monotonic() + REPORT_MS;
+  const isReporting = () => {
+    const { change } = ring.keeper.document;
+    return change?.step === "writing" && change.goes.includes(ring.topology.self.index);
+  };
+  while (!ring.isClosed && isReporting() && runtime.monotonic() < until)
+    await sleep(runtime, RETRY_MS);
 }
 
 function askToLeave({ keeper, topology: { self } }: LeavingParts["ring"]): Promise<string> {
