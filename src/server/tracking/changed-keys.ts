@@ -24,6 +24,9 @@ export interface ChangedKeysHost {
   readonly strict: Pick<StrictKeyspace, "group"> | undefined;
 }
 
+/** The ticks without a leader after which all keys count as changed. A transfer takes fewer. */
+const LEADERLESS_TICKS = 4;
+
 export class ChangedKeys {
   /** Resolves when the other members report their changes. Undefined if none need to. */
   readonly started: Promise<void> | undefined;
@@ -32,7 +35,7 @@ export class ChangedKeys {
   readonly #host: ChangedKeysHost;
   readonly #listener: ChangeListener;
   readonly #stops: (() => void)[] = [];
-  #hasLeader = true;
+  #leaderlessTicks = 0;
 
   /** Throws OutOfMemory. */
   constructor(host: ChangedKeysHost, listener: ChangeListener) {
@@ -90,8 +93,8 @@ export class ChangedKeys {
     this.reports?.tick();
     // A strict member that has lost its leader receives no writes.
     const hasLeader = this.#host.strict?.group.unavailableReason === undefined;
-    if (this.#hasLeader && !hasLeader) this.#listener.allChanged();
-    this.#hasLeader = hasLeader;
+    this.#leaderlessTicks = hasLeader ? 0 : this.#leaderlessTicks + 1;
+    if (this.#leaderlessTicks === LEADERLESS_TICKS) this.#listener.allChanged();
   }
 
   stop(): void {
