@@ -11,7 +11,7 @@
  *             u16   with COPIED: the member whose data the receiver must have copied, followed by u16 0
  *             u64   with COPIED: the longest time since that copy began, in ms
  *   response  u8    1 if the member has all of the data
- *             u64   optional: the response covers only the writes of this many recent ms
+ *             u64   optional: the maximum age, in ms, of a write that the response confirms
  *
  * Members up to release 0.4.0 neither send nor read the ring's fields, and answer only for themselves.
  * Members up to release 0.5.0 answer COPIED with 0.

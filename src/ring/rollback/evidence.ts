@@ -13,7 +13,7 @@ export interface DirectoryFacts {
   readonly isOld: boolean;
 }
 
-/** What a member has said in its hello. */
+/** The ID, state and directory metadata from a member's hello message. */
 export interface Statement {
   /** The member's ID. */
   readonly member: string;

@@ -12,7 +12,7 @@ export interface Mark {
 }
 
 export interface History {
-  /** Marks up to this time prove nothing, for example because they are of an earlier directory. */
+  /** The start of the history. Marks up to this time are not checked against the directory. */
   readonly since: number;
   /** The last mark of each process that has met another member, oldest first. */
   readonly marks: readonly Mark[];

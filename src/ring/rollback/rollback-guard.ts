@@ -47,7 +47,7 @@ export interface RollbackParts
   changed(): void;
 }
 
-/** What this node has learned since it found that its directory is old. */
+/** The evidence that this node's directory is old, and the responses of members since then. */
 interface Finding {
   readonly evidence: string;
   readonly foundAt: number;

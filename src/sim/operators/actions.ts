@@ -1,9 +1,9 @@
-/** What operators do to a healthy cluster, on purpose or by mistake. */
+/** Simulated operator actions on a healthy cluster, including mistakes. */
 import { SimNode } from "../cluster.ts";
 import { request, sleep } from "../offline/scene.ts";
 import { demand, hostsOf, type Scene } from "./scene.ts";
 
-/** What an action leaves behind while the failure tolerance is checked. */
+/** The state of the cluster after an action, in which the failure tolerance is checked. */
 export interface Aftermath {
   /** The member that is down or cannot store. */
   readonly impaired?: SimNode;

@@ -37,7 +37,7 @@ type Mode = (typeof MODES)[number];
 
 export interface OperatorsRunOptions extends WorldOptions {
   readonly platform: SimPlatform;
-  /** The commands of a runtime, because shards need its search engine. */
+  /** The command set of the nodes. It must include the search engine, which shards require. */
   readonly commands: CommandSet;
   /** These replace the choices of the seed. */
   readonly mode?: Mode | undefined;

@@ -219,8 +219,8 @@ export class StrictMachine {
   }
 
   /**
-   * The sum of all steps back in time, in ms. The timestamps of entries do not step back, so that a
-   * leader that has not applied a step yet cannot undo it.
+   * The total of all backward clock corrections, in ms, which `now` subtracts from entry timestamps.
+   * Timestamps only rise, so a leader that has not yet applied a correction cannot undo it.
    */
   get rewoundMs(): number {
     return this.#rewoundMs;
