@@ -16,7 +16,7 @@ import { syncName } from "./sync-name.ts";
 
 /**
  * Follows symbolic links, and preserves the permissions of the file. A new file is private. Throws
- * the error of the file system, in which case the file is unchanged.
+ * the error of the file system, in which case the file has either the old or the new bytes.
  */
 export function replaceFile(path: string, bytes: Uint8Array): void {
   const old = statSync(path, { throwIfNoEntry: false });

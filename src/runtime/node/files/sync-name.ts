@@ -2,14 +2,17 @@
 import { closeSync, fsyncSync, openSync } from "node:fs";
 import { dirname } from "node:path";
 
-/** Syncs the directory that contains `path`, if the system allows it. */
+const DISK_FAILURES: ReadonlySet<string> = new Set(["EIO", "ENOSPC", "EDQUOT"]);
+
+/** Syncs the directory that contains `path`, if the system allows it. Throws if the disk fails. */
 export function syncName(path: string): void {
   let directory: number | undefined;
   try {
     directory = openSync(dirname(path), "r");
     fsyncSync(directory);
-  } catch {
-    // Windows and some network file systems cannot sync a directory.
+  } catch (error) {
+    // Other errors mean that the system cannot sync a directory, as on Windows.
+    if (DISK_FAILURES.has((error as NodeJS.ErrnoException).code ?? "")) throw error;
   } finally {
     if (directory !== undefined) closeSync(directory);
   }
