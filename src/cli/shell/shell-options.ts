@@ -6,6 +6,7 @@ import { type Flag, usageOf } from "../../base/settings/flag.ts";
 import { nearestFlag } from "../arguments/command-line.ts";
 import { type Environment, GivenFlags, readNumber, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess, readTls } from "../connect/node-access.ts";
+import { areIntact } from "./argument-encoding.ts";
 import { REMEDIES, SHELL_FLAGS } from "./shell-flags.ts";
 
 export interface ShellOptions {
@@ -71,10 +72,7 @@ export function readShell(
     }
   }
   const scanOptions = readScan(flags);
-  // The runtime, or npx before it, has already replaced invalid bytes with this character.
-  if ([...words, ...(scanOptions ?? [])].some((word) => word.includes("\ufffd"))) {
-    throw new UsageError(NOT_UTF8);
-  }
+  if (!areIntact([...words, ...(scanOptions ?? [])])) throw new UsageError(NOT_UTF8);
   if (flags.has("stdin") && words.length === 0) {
     throw new UsageError("-x needs a command, as in ringlet cli -x SET key < file");
   }

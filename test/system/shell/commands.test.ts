@@ -275,6 +275,13 @@ it("accepts the flags that health checks give to redis-cli", async () => {
   expect(await run("-e", "-2", "--no-auth-warning", "PING")).toEqual(printed("PONG\n"));
 });
 
+it.runIf(process.platform === "linux")("sends a real U+FFFD, except through npx", async () => {
+  const echo = (variable) =>
+    new Running(["env", variable, ...CLI, "-p", node.port, "ECHO", "a\ufffd"]).finish();
+  expect(await echo("npm_command=")).toMatchObject({ code: 0, stdout: "a\ufffd\n" });
+  expect(await echo("npm_command=exec")).toMatchObject({ code: 2, stdout: "" });
+});
+
 it("refuses an argument that is not UTF-8, instead of sending other bytes", async () => {
   const line = String.raw`"$@" SET latin1 "$(printf 'caf\351')"`;
   const result = await new Running(["sh", "-c", line, "sh", ...CLI, "-p", node.port]).finish();
