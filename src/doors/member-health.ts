@@ -12,6 +12,7 @@ import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
+import { leaveGroupWithoutDirectory } from "../server/lost-directory.ts";
 import { hasDiskFailure, isOutOfMemory } from "../server/storage-faults.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
@@ -46,6 +47,7 @@ export function watchHealth(served: HealthSource): () => ClusterHealth {
   node.onTick(() => {
     if (node.runtime.monotonic() >= checkAt) publish();
   });
+  dispatcher.onStrict(({ group }) => leaveGroupWithoutDirectory(node, group));
   const health = () => {
     publish();
     const { strict, state } = dispatcher;
@@ -82,7 +84,6 @@ function conditionOf(served: HealthSource): MemberCondition {
     hasDiskFailure: hasDiskFailure(served.dispatcher),
     isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
     isRingFull: isRingFull || undefined,
-    lacksUnstored: lacksUnstored || undefined,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,
