@@ -1,4 +1,5 @@
 /** The interface that the ring offers to the host's coordinator, executor and catch-up code. */
+
 import type { Key } from "../store/database.ts";
 import type { Member, ReplicaSet, Topology } from "./placement/topology.ts";
 
@@ -210,8 +211,12 @@ export interface RingPort {
    * a member comes last as an executor and for reads, but still counts towards quorums.
    */
   isSlow?(member: Member): boolean;
-  /** Returns true if a member may lack writes that its memory or its disk could not store. */
-  lacksUnstored?(member: Member): boolean;
+  /** The members that could not store some writes. See catch-up/incomplete-replicas.ts. */
+  readonly incomplete?: {
+    has(member: Member): boolean;
+    avoids(member: Member, set: ReplicaSet): boolean;
+    msSinceReliedOn(): number | undefined;
+  };
   readonly slowMembers?: SlowMembersView | undefined;
   /** Absent if the port has no links that could become silent. */
   readonly responsiveness?: MemberResponsiveness | undefined;

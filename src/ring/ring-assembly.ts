@@ -11,6 +11,7 @@ import { strictNameOf } from "../store/strict-setting.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import { Repairs } from "./anti-entropy/set-up.ts";
 import { CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
+import { IncompleteReplicas } from "./catch-up/incomplete-replicas.ts";
 import { encodeMissed } from "./catch-up/missed-message.ts";
 import { OmittedValues } from "./catch-up/omitted-values.ts";
 import { DnodeKernel } from "./dynomite/dnode-kernel.ts";
@@ -249,7 +250,15 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   const clockWatch = new ClockWatch({ clock: parts.clock, settings, log, peers });
   const foundingWaitsFor = () => parts.persisted?.founding?.waitsFor;
+  const incomplete: IncompleteReplicas = new IncompleteReplicas({
+    ring,
+    runtime,
+    peers,
+    catchingUp,
+    changed: () => readiness.publish(),
+  });
   const readiness = new Readiness({
+    forwardsReads: () => incomplete.avoidsSelf,
     foundingWaitsFor,
     ring,
     store,
@@ -493,6 +502,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     isClosed: () => ring.isClosed,
   });
   return {
+    incomplete,
     peers,
     responsiveness,
     slowMembers,

@@ -138,6 +138,7 @@ export class RingLife {
     }
     if (!rest.isOn && clockWatch.consider()) readiness.publish();
     catchingUp.considerRefused();
+    this.#own.incomplete.update();
     turns.flush();
     hints.tick();
     heldBack.tell(peers.sessions);

@@ -16,6 +16,7 @@ import type { Listener } from "../transport/stream.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import type { TombstoneReport } from "./anti-entropy/retention.ts";
 import { type CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
+import type { IncompleteReplicas } from "./catch-up/incomplete-replicas.ts";
 import { Claims } from "./commands/claims/claims.ts";
 import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
 import type {
@@ -404,9 +405,8 @@ export class Ring implements RingDriver {
     return this.#own.peers.slow.has(member);
   }
 
-  lacksUnstored(member: Member): boolean {
-    if (member === this.topology.self) return this.missedWrites.lacksUnstored;
-    return this.members.of(member).condition?.lacksUnstored === true;
+  get incomplete(): IncompleteReplicas {
+    return this.#own.incomplete;
   }
 
   get slowMembers(): SlowMembersView {

@@ -98,9 +98,10 @@ export class Items {
   /** Returns true if this node's own copy is enough to answer a read. */
   #readsHere({ port, defaultLevels, hasEnded }: ItemsRing, key: Uint8Array): boolean {
     if (port.isFenced || port.refusal !== undefined || hasEnded?.()) return false;
-    const { local } = port.replicasOf(key);
-    if (!local.includes(port.topology.self)) return false;
-    return defaultLevels.read === "DC_ONE" || local.length === 1;
+    const { self } = port.topology;
+    const set = port.replicasOf(key);
+    if (!set.local.includes(self) || port.incomplete?.avoids(self, set)) return false;
+    return defaultLevels.read === "DC_ONE" || set.local.length === 1;
   }
 
   #runHere(key: Uint8Array, operation: ItemOperation): ItemOutcome {

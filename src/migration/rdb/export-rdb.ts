@@ -100,21 +100,29 @@ export async function saveKeys(
     const first = nodes[0]!;
     const running = new Export(writer, target, options, first.shards);
     const shards = await countShards(first);
-    // At DC_ONE, a member that could not store some keys would report them as missing.
-    if (Number((await first.info("ring")).get("members_lacking_writes")) > 0) {
-      await first.require("RINGLET", "CONSISTENCY", "READ", "dc_quorum");
-    }
+    const startedAt = performance.now();
     await running.saveFunctions(first);
     await running.check(first);
     for (const node of first.shards?.nodes ?? [first]) await running.saveIndexes(node);
     const keys = await running.run(nodes, step);
     if (shards > 0) await countShards(first, shards);
+    await requireCompleteReplicas(first, startedAt);
     await running.check(first);
     writer.finish();
     return { keys, size: writer.size, version: writer.version, notes: running.notes };
   } finally {
     file.abandon();
   }
+}
+
+/** Rejects if reads may have missed keys since `startedAt`, in ms of performance.now(). */
+async function requireCompleteReplicas(node: NodeConnection, startedAt: number): Promise<void> {
+  const age = await node.probe("RINGLET", "INCOMPLETE");
+  if (age.type !== "integer" || numberOf(age) > performance.now() - startedAt) return;
+  throw new RdbError(
+    "RDB_REFUSED",
+    "all reachable replicas of some keys lack writes that they could not store, so the file could be incomplete; nothing was written. Start the members that are down, or give a full member more memory or disk space, and run the command again",
+  );
 }
 
 /** Rejects during a split, or if the number is not `expected`, because a scan could miss keys. */

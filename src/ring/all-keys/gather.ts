@@ -14,7 +14,7 @@ import type { RequestOptions } from "../commands/requests/execute-request.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { hasSuccessor } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";
-import type { Member } from "../placement/topology.ts";
+import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { mayBeRead } from "../quorum/quorum.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { ToldKeys } from "./assigned-keys.ts";
@@ -259,13 +259,14 @@ export class Gather {
   #tells(member: Member): boolean {
     const { port } = this.#context;
     if (!port.isReadable(member) || !port.isUp(member)) return false;
-    if (port.lacksUnstored?.(member)) {
-      const isWhole = (one: Member) =>
-        port.isReadable(one) && port.isUp(one) && !port.lacksUnstored!(one);
-      return port.sets.some(({ local }) => local.includes(member) && !local.some(isWhole));
+    const { incomplete } = port;
+    if (incomplete?.has(member)) {
+      return port.sets.some((set) => set.local.includes(member) && !incomplete.avoids(member, set));
     }
     if (member === port.topology.self || !port.isSlow?.(member)) return true;
-    return port.sets.some((set) => set.local.includes(member) && !hasSuccessor(port, set, member));
+    const isNeeded = (set: ReplicaSet) =>
+      !hasSuccessor(port, set, member) || set.local.some((one) => incomplete?.has(one));
+    return port.sets.some((set) => set.local.includes(member) && isNeeded(set));
   }
 
   /**

@@ -41,7 +41,7 @@ export class OwnKeys {
     const { self, members, moving } = port.topology;
     if (port.isStarting || port.isFenced || port.refusal !== undefined) return false;
     if (moving !== undefined || !port.isReadable(self) || !port.isUp(self)) return false;
-    if (!port.sets[0]?.local.includes(self) || port.lacksUnstored?.(self)) return false;
+    if (!port.sets[0]?.local.includes(self) || port.incomplete?.has(self)) return false;
     return members.every(
       (one) => one === self || one.rack !== self.rack || one.datacenter !== self.datacenter,
     );

@@ -529,7 +529,9 @@ export class CatchingUp {
     const count = store.kernel.ringCounter(RING_COUNTER.refusedAhead);
     if (count !== this.#refusedCount) this.noteRefusedStamp(store.newestStamp);
     this.#refusedCount = count;
+    const { lacksUnstored } = this;
     this.#considerUnstored();
+    if (this.lacksUnstored !== lacksUnstored) this.#parts.announce();
     const now = runtime.monotonic();
     if (this.#refused === undefined || now < this.#refusedRetryAt) return;
     this.#refusedRetryAt = now + REFUSED_RETRY_MS;

@@ -89,6 +89,8 @@ export interface NodeState {
   readonly slow?: readonly number[] | undefined;
   /** True if the node spends so much time in scripts that it answers late. */
   readonly isBusy?: boolean | undefined;
+  /** True if the node may lack writes that its memory or its disk could not store. */
+  readonly lacksUnstored?: boolean | undefined;
   /** The lags that the node has measured. Undefined with one datacenter, and in older releases. */
   readonly lags?: readonly ReportedLag[] | undefined;
 }
@@ -150,6 +152,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     mark,
     slow,
     isBusy,
+    lacksUnstored,
     lags,
   } = json as Record<string, unknown>;
   if (typeof epoch !== "string" || epoch.length > MAX_EPOCH_LENGTH) return undefined;
@@ -189,6 +192,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     users: Number.isSafeInteger(users) ? (users as number) : undefined,
     mark: isMark(mark) ? mark : undefined,
     slow: isListOf(slow, "number") ? (slow as number[]) : undefined,
+    lacksUnstored: lacksUnstored === true || undefined,
     isBusy: isBusy === true || undefined,
     lags: readLags(lags),
   };

@@ -315,7 +315,8 @@ export class PeerEvents implements LinkEvents {
     if (session === undefined) return;
     const fenced = state?.fenced === true ? LINK_FLAG.fenced : 0;
     const { members, peers } = this.#parts;
-    const doubted = members().isDoubted(member) || peers.slow.has(member) ? LINK_FLAG.doubted : 0;
+    const isAvoided = members().isDoubted(member) || peers.slow.has(member) || state?.lacksUnstored;
+    const doubted = isAvoided ? LINK_FLAG.doubted : 0;
     this.#parts.store.kernel.linkSetFlags(member.index, LINK_FLAG.up | fenced | doubted);
   }
 

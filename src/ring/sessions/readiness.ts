@@ -18,6 +18,8 @@ export interface ReadinessParts {
   readonly clock: Pick<ClockWatch, "reason" | "consider">;
   /** Returns true if every other member is connected or has had a failed dial. */
   readonly hasTriedAll: () => boolean;
+  /** Returns true if this node leaves reads of its own keys to complete replicas. */
+  readonly forwardsReads: () => boolean;
   /** Returns true if this node is no longer a member. */
   readonly hasLeft: () => boolean;
   /** Returns true if this node's data directory has gone back in time. */
@@ -167,8 +169,10 @@ export class Readiness {
     // too.
     const { someAreOfC } = this.#parts.peers;
     const mine = someAreOfC ? SELF_FLAG.withDnode : SELF_FLAG.coordinating;
-    // Only the host knows the acknowledgements that the writes of a leaving member need.
-    const needsHost = this.isStarting || this.#parts.ring.topology.self.isLeaving;
+    // Only the host knows the acknowledgements that the writes of a leaving member need, and which
+    // replicas are complete.
+    const needsHost =
+      this.isStarting || this.#parts.ring.topology.self.isLeaving || this.#parts.forwardsReads();
     const coordinating = this.refusal === undefined && !needsHost ? mine : 0;
     const fenced = this.#parts.ring.isFenced ? SELF_FLAG.fenced : 0;
     this.#parts.store.kernel.ringSetSelf(coordinating | fenced);

@@ -32,7 +32,7 @@ export interface StatusParts {
   readonly heldBack: HeldBack;
   readonly hints: Hints;
   readonly outboxes: Outboxes;
-  readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful" | "turns">;
+  readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful" | "lacksUnstored" | "turns">;
   readonly settings: Settings;
   readonly lag: { readonly own: NodeState["lags"] };
   readonly format: Pick<FormatSwitch, "current" | "isPostponed">;
@@ -151,6 +151,7 @@ export class Status {
       runId: ring.runId,
       fenced: ring.isFenced,
       forgetful: catchingUp.isForgetful,
+      lacksUnstored: catchingUp.lacksUnstored || undefined,
       coordinating: ring.refusal === undefined && !ring.isStarting,
       stamp: store.newestStamp,
       startedWith: catchingUp.startedWith,

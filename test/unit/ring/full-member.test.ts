@@ -5,6 +5,7 @@ import type { StatsSource } from "../../../src/doors/http/page.ts";
 import { whyNotReady } from "../../../src/doors/http/readiness.ts";
 import { Voter } from "../../../src/ring/membership/ballots.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
+import { SimDisk } from "../../../src/sim/disk.ts";
 import { QUORUM, SIX, SimulatedRing, THREE, TWO_DATACENTERS } from "./simulated-ring.ts";
 
 const healthAt = ({ served }: SimNode) => served!.clusterHealth!();
@@ -70,6 +71,77 @@ it.each([
     limit(last, 0);
     expect(healthAt(last).status).toBe("catching-up");
     await expectKeysOnceHealthy();
+  },
+);
+
+const ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" };
+
+it.each([
+  ["the first of three is full", THREE, 0],
+  ["the last of three is full", THREE, 2],
+  ["one of six is full", SIX, 5],
+])("reads at DC_ONE from complete replicas: %s", async (_, shape, index) => {
+  const { ring, fill } = await start(shape, ONE);
+  limit(ring.nodes[index]!, 200_000);
+  await fill();
+  for (const node of ring.nodes) {
+    const reader = await ring.connect(node);
+    for (let key = 50; key < 60; key++) {
+      expect(await reader.run(`GET ${key}`)).toHaveLength(20_000);
+      expect(await reader.run(`EXISTS ${key} ${key - 1}`)).toBe(2);
+      expect(await reader.run(`GETRANGE ${key} 0 0`)).toBe("x");
+      expect(await reader.run(`GETEX ${key}`)).toHaveLength(20_000);
+    }
+    expect(await reader.run("RINGLET INCOMPLETE")).toBeNull();
+  }
+});
+
+it("reads from a full member while the others are down, and reports when it last did", async () => {
+  const { ring, last, fill } = await start(THREE, ONE);
+  limit(last, 350_000);
+  await fill();
+  const others = ring.nodes.slice(0, 2);
+  const reader = await ring.connect(last);
+  for (const node of others) node.crash("process");
+  expect(await reader.run("STRLEN 0")).toBe(20_000);
+  expect(await reader.run("RINGLET INCOMPLETE")).toBe(0);
+  for (const node of others) node.start();
+  await ring.settle(10_000);
+  expect(await reader.run("STRLEN 59")).toBe(20_000);
+  expect(await reader.run("RINGLET INCOMPLETE")).toBeGreaterThan(1000);
+});
+
+it("reads and deletes while all members are full", async () => {
+  const { ring, fill } = await start(THREE, ONE);
+  for (const node of ring.nodes) limit(node, 350_000);
+  await fill();
+  for (const { served } of ring.nodes) served!.node.ring!.missedWrites.refusals.note();
+  for (const node of ring.nodes) limit(node, 200_000);
+  await ring.settle(1000);
+  for (const [key, node] of ring.nodes.entries()) {
+    const client = await ring.connect(node);
+    expect(await client.run("RINGLET INCOMPLETE")).toBe(0);
+    expect(await client.run(`STRLEN ${key}`)).toBe(20_000);
+    expect(await client.run(`DEL ${key}`)).toBe(1);
+  }
+});
+
+it.each([1, 3])(
+  "takes a strict voter without a directory out, unless all are: %i",
+  async (lost) => {
+    const lend = vi.spyOn(SimDisk.prototype, "lend");
+    onTestFinished(() => lend.mockRestore());
+    const { ring, client } = await start(THREE, { strictDatabases: "all" });
+    expect(await client.run("SET key 1")).toBe("OK");
+    for (const { disk } of ring.nodes.slice(-lost)) {
+      const lent = lend.mock.results[lend.mock.contexts.indexOf(disk)]!.value;
+      Object.assign(lent, { isLost: true, checkLost: () => true });
+    }
+    await ring.settle(8000);
+    expect(await client.run("GET key")).toBe("1");
+    ring.nodes[1]!.crash("process");
+    await ring.settle(8000);
+    expect(await client.run("SET key 2")).not.toBe("OK");
   },
 );
 

@@ -121,7 +121,7 @@ export class BatchedCommands {
     const { port } = this.#context;
     const { self } = port.topology;
     if (options.level !== "DC_ONE" || !set.local.includes(self)) return false;
-    if (!found.writes) return mayBeRead(port, self);
+    if (!found.writes) return mayBeRead(port, self) && !port.incomplete?.avoids(self, set);
     return isBlind(found, args) && port.isUp(self) && !self.isLeaving;
   }
 

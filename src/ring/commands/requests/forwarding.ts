@@ -117,6 +117,8 @@ export class Forwarding {
     const waitMs = this.#context.waitMs();
     const others = this.#readOrder(set, here !== undefined).filter((member) => member !== first);
     const left = first === undefined ? others : [first, ...others];
+    const mayAnswer = (member: Member) =>
+      request.options.level !== "DC_ONE" || !port.incomplete?.avoids(member, set);
     return new Promise((resolve, reject) => {
       let waiting = 0;
       let says = refusal && saidByServer(refusal);
@@ -128,11 +130,15 @@ export class Forwarding {
       };
       const askNext = (): void => {
         next?.cancel();
-        const member = isOver ? undefined : left.shift();
+        if (isOver) return;
+        const member = left.find(mayAnswer);
         if (member === undefined) {
           if (waiting === 0) reject(this.#nobodyAnswers(request, set, says));
+          // An incomplete replica may answer once the others count as unavailable.
+          else if (left.length > 0) next = runtime.after(LINK_PAUSE_MS, askNext);
           return;
         }
+        left.splice(left.indexOf(member), 1);
         waiting++;
         next = runtime.after(waitMs, askNext);
         ask(member).then(
@@ -275,11 +281,12 @@ export class Forwarding {
 
   /**
    * Returns the member that this node chooses as the executor of a set: the first replica in the
-   * order that serves reads and whose backend accepts commands. If there is none, returns the first
-   * that might. Returns undefined if all reachable replicas are silent or in `refused`. A sole
+   * order that serves reads, is complete, and whose backend accepts commands. If there is none, returns
+   * the first that might. Returns undefined if all reachable replicas are silent or in `refused`. A sole
    * replica is returned even if it is silent.
    */
-  executorOf({ local }: ReplicaSet, refused?: ReadonlySet<Member>): Member | undefined {
+  executorOf(set: ReplicaSet, refused?: ReadonlySet<Member>): Member | undefined {
+    const { local } = set;
     const { port } = this.#context;
     const order = port.claims?.isOn ? executorOrder(local, port) : local;
     const left = order.filter(
@@ -290,7 +297,9 @@ export class Forwarding {
     );
     const readable = left.filter((member) => port.isReadable(member));
     const isFit = (member: Member) =>
-      port.troubleOf?.(member) === undefined && !port.claims?.hasResigned(member);
+      port.troubleOf?.(member) === undefined &&
+      !port.claims?.hasResigned(member) &&
+      !port.incomplete?.avoids(member, set);
     return readable.find(isFit) ?? readable[0] ?? left[0];
   }
 
@@ -477,7 +486,7 @@ export class Forwarding {
     const distance = (member: Member): number =>
       (port.isReadable(member) ? 0 : 16) +
       (port.isDoubted(member) ? 8 : 0) +
-      (port.troubleOf?.(member) === undefined ? 0 : 4) +
+      (port.troubleOf?.(member) === undefined && !port.incomplete?.has(member) ? 0 : 4) +
       (!byExecutor && port.isSlow?.(member) ? 2 : 0) +
       (byExecutor || member.rack === self.rack ? 0 : 1);
     return (byExecutor ? executorOrder(local, port) : local)

@@ -55,6 +55,7 @@ export class PartRunner {
         forwarding.read(request, set, deadline, { first, refusal });
       const here = () => runner.read(command);
       if (!isReplica || !mayBeRead(port, self)) return elsewhere();
+      if (port.incomplete?.avoids(self, set)) return elsewhere();
       // A backend that refuses commands also lacks the writes that it has refused.
       if (first !== undefined || isOutdone(port, set)) return elsewhere().catch(here);
       return here().catch(ifNotHere(elsewhere));

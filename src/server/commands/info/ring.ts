@@ -19,7 +19,7 @@ export function ringLines(driver: ClientsRing): readonly Line[] {
   const { cluster, members, self, distribution, hash } = driver.topology;
   const ofC = members.filter((member) => driver.dnode(member) === "up");
   const replicas = members.filter(({ datacenter }) => datacenter === self.datacenter);
-  const lacking = replicas.filter((one) => driver.isUp(one) && driver.lacksUnstored?.(one));
+  const lacking = replicas.filter((one) => driver.incomplete?.has(one));
   return [
     ["cluster", cluster],
     ["datacenter", self.datacenter],

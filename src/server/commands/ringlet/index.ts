@@ -9,6 +9,7 @@ import { digest } from "./digest.ts";
 import { forward } from "./forward.ts";
 import { group } from "./group.ts";
 import { growth } from "./growth.ts";
+import { incomplete } from "./incomplete.ts";
 import { makeStrict } from "./make-strict.ts";
 import { member } from "./member.ts";
 import { members } from "./members.ts";
@@ -34,6 +35,7 @@ export const ringletCommand: SessionCommand = container(
     changes,
     collection,
     consistency,
+    incomplete,
     pipelineOrder,
     describe,
     digest,

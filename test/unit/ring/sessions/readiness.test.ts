@@ -21,6 +21,7 @@ function start(wall: () => number = () => 0) {
   const guarded = new GuardedClock(wall, () => 0);
   const clock = new ClockWatch({ clock: guarded, settings: new Settings(), log: SILENT, peers });
   const readiness = new Readiness({
+    forwardsReads: () => false,
     ring,
     store,
     peers,
@@ -93,6 +94,7 @@ describe("a member of a cluster whose members start in name order", () => {
     const clock = new ClockWatch({ clock: guarded, settings: new Settings(), log: SILENT, peers });
     const ring = { topology, sets: buildPlacement(topology, codec.hashKey).sets, isFenced: true };
     const readiness = new Readiness({
+      forwardsReads: () => false,
       ring,
       store,
       peers,
