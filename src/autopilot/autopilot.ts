@@ -413,6 +413,7 @@ export class Autopilot<Node extends Owner = Owner> {
     this.#formerMember = id;
     void member.ended.then((failure) => {
       this.#member = undefined;
+      if (member.isRefilling) this.#stored = id;
       if (failure !== undefined) this.#fail(failure, member.isDiscarded);
       this.#cancellations = member.wasCancelled ? this.#cancellations + 1 : 0;
       // A joining member that runs out of space cancels its own change, and would do so again.

@@ -21,6 +21,8 @@ export class LocalMember<Node extends Owner> {
   readonly ended: Promise<string | undefined>;
   /** True once the data directory has been emptied. */
   isDiscarded = false;
+  /** True if the node sets only its old table aside, and must start again as the same member. */
+  isRefilling = false;
   /** True if the member was removed while it was joining. */
   wasCancelled = false;
   readonly #parts: AutopilotParts<Node>;
@@ -64,7 +66,8 @@ export class LocalMember<Node extends Owner> {
     if (this.#running === undefined) return;
     const { node, loop } = this.#running;
     const { isClosed, rollback } = node.served.node.ring!;
-    if (isClosed) this.#end(rollback.verdict?.mayReplace ? "stale" : "closed");
+    this.isRefilling = rollback.verdict?.refillsSince !== undefined;
+    if (isClosed) this.#end(rollback.verdict?.mayReplace && !this.isRefilling ? "stale" : "closed");
     else if (hasMember(newest, this.id)) {
       loop.tick(observed);
       if (this.#hasHandedOver) this.#leave(node, true);

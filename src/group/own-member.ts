@@ -382,13 +382,18 @@ export class OwnMember {
   }
 
   sendMessage(message: Message): void {
-    if (
-      message.type === "ask-vote" &&
-      message.isPre &&
-      this.#parts.links.directory?.defersElections
-    )
-      return;
+    const { links } = this.#parts;
+    if (message.type === "ask-vote" && message.isPre && links.directory?.defersElections) return;
+    const marked = carriesVote(message) ? links.directory?.markVote() : undefined;
+    if (marked === undefined) this.sendTo(message.to, { type: "raft", message });
+    else this.#sendAfter(marked, message).catch((error: unknown) => this.#owner.failed(error));
+  }
+
+  async #sendAfter(marked: Promise<void>, message: Message): Promise<void> {
+    await marked;
+    if (this.#isClosed) return;
     this.sendTo(message.to, { type: "raft", message });
+    this.#parts.links.flush();
   }
 
   /** Like send(), but addresses the node by its member id. */
@@ -499,6 +504,12 @@ export class OwnMember {
     else if (faster !== undefined) this.transfer(faster, "the previous leader was slow");
     else if (membership !== undefined) raft.change(membership);
   }
+}
+
+/** Returns true for a granted vote, and for the request of a candidate, which votes for itself. */
+function carriesVote(message: Message): boolean {
+  if (message.type === "vote") return message.isGranted && !message.isPre;
+  return message.type === "ask-vote" && !message.isPre;
 }
 
 const channelOf = ({ linkName, fullName = linkName }: OwnMemberParts, suffix: string): string =>

@@ -145,8 +145,8 @@ export class SimDisk {
   }
 
   /** Permanently deletes all files. */
-  empty(): void {
-    for (const name of [...this.#files.keys()]) this.lose(name);
+  empty(isSpared?: (name: string) => boolean): void {
+    for (const name of [...this.#files.keys()]) if (!isSpared?.(name)) this.lose(name);
   }
 
   /** Permanently deletes a file. */

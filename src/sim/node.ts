@@ -21,7 +21,7 @@ import type { TopologyDocument } from "../ring/membership/document.ts";
 import { keepTopology, readTopology, readVotes } from "../ring/membership/persisted.ts";
 import { Ring } from "../ring/ring.ts";
 import type { OldDirectory } from "../ring/rollback/decision.ts";
-import { forgetOldRecords } from "../ring/rollback/records.ts";
+import { forgetOldRecords, forgetOldTable } from "../ring/rollback/records.ts";
 import { usersOf } from "../server/users/users.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
@@ -433,7 +433,7 @@ export class SimNode {
   }
 
   /** Stops a node whose disk has gone back in time, and restarts it without its data if it may. */
-  #stopAsOld({ mayReplace, error }: OldDirectory): void {
+  #stopAsOld({ mayReplace, refillsSince, error }: OldDirectory): void {
     this.#logger()[mayReplace ? "warn" : "error"](`${error.code}: ${error.message}`);
     this.crash("process");
     this.#hasForgotten = true;
@@ -442,8 +442,13 @@ export class SimNode {
       return;
     }
     this.#cluster.lastLossMs = this.#cluster.world.nowMs;
-    this.disk!.empty();
-    void forgetOldRecords(this.#records!).then(() => this.start());
+    if (refillsSince === undefined) {
+      this.disk!.empty();
+      void forgetOldRecords(this.#records!).then(() => this.start());
+    } else {
+      this.disk!.empty((name) => name.startsWith("strict-"));
+      void forgetOldTable(this.#records!, refillsSince).then(() => this.start());
+    }
   }
 
   #logger(): Logger {

@@ -9,6 +9,8 @@ export type WritePacket<Packet> = (writer: FieldWriter, packet: Packet) => void;
 export interface DirectoryWatch {
   /** Reports that the log has grown or, with `isUrgent`, that the term has changed. */
   noteStored(isUrgent: boolean): void;
+  /** See RollbackGuard.markVote(). */
+  markVote(): Promise<void> | undefined;
   /** Reports that the log lacks entries that this node has acknowledged. */
   noteShortLog(): void;
   /** Reports that the leader lacks entries that this node has committed. */

@@ -47,7 +47,9 @@ export class Decisions {
     this.#parts = parts;
     // Without a disk, the votes are recovered from the other members after a restart.
     const keep = async (given: Votes) => {
-      if (persistence !== undefined) await keepVotes(persistence, given);
+      if (persistence === undefined) return;
+      await keepVotes(persistence, given);
+      if (given.promised !== undefined) await parts.ring.rollback?.markVote();
     };
     this.#voter = new Voter({ persisted: votes, keep, invariant: parts.runtime.invariant });
   }

@@ -1,6 +1,7 @@
 /** The dependencies of TopologyKeeper, and the status that it reports to operators. */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { DirectoryWatch } from "../../group/links/links.ts";
 import type { LinkRequests } from "../../link/requests.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -24,6 +25,7 @@ export interface TopologyKeeperParts {
     readonly sets: readonly ReplicaSet[];
     readonly runId: string;
     readonly isFenced: boolean;
+    readonly rollback?: Pick<DirectoryWatch, "markVote">;
   };
   readonly runtime: Runtime;
   readonly log: Logger;

@@ -37,7 +37,7 @@ export interface StoredVote<T> extends Versioned<T> {
   readonly isFresh?: boolean;
 }
 
-export interface VotingRing extends RingPort, Pick<RingLinks, "onMembers"> {
+export interface VotingRing extends RingPort, Pick<RingLinks, "onMembers" | "rollback"> {
   /** See Readiness.isMeeting. */
   readonly isMeeting: boolean;
   readonly runId: string;
@@ -332,6 +332,7 @@ export class VotedRecord<T> {
       () => true,
       () => false,
     );
+    if (agrees && isSaved) await this.#parts.ring.rollback?.markVote();
     return { ...response, agrees: agrees && isSaved };
   }
 

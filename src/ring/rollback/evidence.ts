@@ -44,6 +44,25 @@ export function lacksMark(
 }
 
 /**
+ * Returns the time at which a directory was copied or last used, or -Infinity if that is unknown.
+ * `wasReset` is true if its history has restarted since then.
+ */
+export function copiedAt(
+  { member, state, directory }: Statement,
+  seen: readonly SeenMark[],
+  wasReset: boolean,
+): number {
+  const history = directory?.history;
+  if (history === undefined) return -Infinity;
+  // Marks after one that is missing were written on the restored directory.
+  const missing = seen.filter((mark) => mark.member === member && missingMs(history, mark) > 0);
+  const limit = Math.min(wasReset ? history.since : Infinity, ...missing.map(({ at }) => at));
+  return (
+    history.marks.findLast(({ run, at }) => run !== state.runId && at < limit)?.at ?? -Infinity
+  );
+}
+
+/**
  * Returns true if a replica's data ends before a tombstone that was freed in one of its ranges. A
  * tombstone is freed only after all replicas have had it. This check needs no marks, so it works
  * with older releases. A fenced replica may have lost its newest writes in a power failure.

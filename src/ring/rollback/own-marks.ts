@@ -27,6 +27,8 @@ export class OwnMarks {
   history: History | undefined;
   /** True if this process has started the history, which therefore cannot be old. */
   isNew = false;
+  /** See StoredMarks.isRefilling. */
+  isRefilling = false;
   readonly #parts: OwnMarksParts;
   /** The value for History.since in the next write. */
   #since = 0;
@@ -36,6 +38,7 @@ export class OwnMarks {
   #markedAt: number;
   #dueWrites = 0;
   #isUrgent = false;
+  #isClosed = false;
 
   constructor(parts: OwnMarksParts) {
     this.#parts = parts;
@@ -52,6 +55,7 @@ export class OwnMarks {
     const stored = await readMarks(persistence);
     if (stored !== undefined) {
       this.history = stored.history;
+      this.isRefilling = stored.isRefilling === true;
       return stored.seen;
     }
     this.isNew = !(await predatesMarks(persistence));
@@ -79,11 +83,18 @@ export class OwnMarks {
     if (this.#isUrgent || runtime.monotonic() - this.#wroteAt >= intervalMs) void this.flush();
   }
 
-  /** Writes and announces a mark, after the write that is in progress. */
+  /** Writes a last mark. */
+  async close(): Promise<void> {
+    await this.flush();
+    this.#isClosed = true;
+    await this.#writing;
+  }
+
+  /** Writes and announces a mark after the write in progress. Concurrent callers share one write. */
   async flush(): Promise<void> {
-    while (this.#writing !== undefined) await this.#writing;
-    if (this.history === undefined) return;
-    this.#writing = this.#write(this.history).finally(() => {
+    await this.#writing;
+    if (this.history === undefined || this.#isClosed) return;
+    this.#writing ??= this.#write(this.history).finally(() => {
       this.#writing = undefined;
     });
     await this.#writing;

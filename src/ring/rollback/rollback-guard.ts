@@ -7,6 +7,9 @@ import { despiteTrap } from "../../base/despite-trap.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import type { HelloFacts, LinkSession } from "../../link/link.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
+import { strictDatabasesIn } from "../../store/strict-setting.ts";
+import type { Hints } from "../hints/hints.ts";
 import { type NodeState, stateFromJson } from "../peers/node-state.ts";
 import type { Peers } from "../peers/peers.ts";
 import { type Range, rangesOf } from "../placement/ranges.ts";
@@ -17,10 +20,14 @@ import {
   decide,
   MAJORITY_WAIT_MS,
   type OldDirectory,
+  type OtherMember,
   oldDirectory,
+  RESUMPTION_WARNINGS,
+  type Resumption,
   type Situation,
 } from "./decision.ts";
 import {
+  copiedAt,
   type DirectoryFacts,
   endsBeforeGrave,
   lacksMark,
@@ -36,7 +43,10 @@ export interface RollbackParts
     RingParts,
     "runtime" | "store" | "settings" | "log" | "placement" | "persistence" | "onOldDirectory"
   > {
-  readonly ring: Pick<RingPort, "topology" | "runId" | "isFenced"> & { lose(reason: string): void };
+  readonly ring: Pick<RingPort, "topology" | "runId" | "isFenced"> & {
+    readonly hints?: Pick<Hints, "forget">;
+    lose(reason: string): void;
+  };
   readonly peers: Peers;
   graves(): NodeState["graves"];
   /** Returns a number that changes with each decision on the topology or the users. */
@@ -51,9 +61,11 @@ export interface RollbackParts
 interface Finding {
   readonly evidence: string;
   readonly foundAt: number;
-  /** The latest hello of each member, and its Runtime.monotonic() time. */
-  readonly answers: Map<string, Statement & { readonly heardAt: number }>;
+  /** The latest hello of each member, its topology digest, and its Runtime.monotonic() time. */
+  readonly answers: Map<string, Statement & { readonly digest: unknown; readonly heardAt: number }>;
   mayBeFullRestore: boolean;
+  /** See Situation.gapMs. */
+  gapMs: number;
   /** The time of the newest missing mark. */
   missingUpTo: number;
   isResuming: boolean;
@@ -79,6 +91,7 @@ export class RollbackGuard {
   #defersUntil = Number.NEGATIVE_INFINITY;
   /** True if a Raft group has failed here, so that the node cannot resume without a restart. */
   #hasLeftGroup = false;
+  #hasVoted = false;
   #stamp = 0n;
   #decisions = 0;
 
@@ -105,11 +118,12 @@ export class RollbackGuard {
   async start(): Promise<void> {
     const dataEndsAt = Number(this.#parts.store.newestStamp >> 16n);
     if (this.#own !== undefined) this.#seen.load(await this.#own.load(dataEndsAt));
+    if (this.#own?.isRefilling) this.#deferElections(true);
   }
 
   /** Writes a last mark, so that every copy from before the stop is recognized. */
   close(): Promise<void> | undefined {
-    return this.#own?.flush();
+    return this.#own?.close();
   }
 
   /** True while this node stays out of the cluster because its directory is old. */
@@ -156,7 +170,8 @@ export class RollbackGuard {
     // An old peer may have run among copies, and have seen the marks of a copy of this node.
     else if (!isPeerOld || settings.get("acceptDataLoss")) this.#checkOwn(directory.seen, address);
     if (this.#finding !== undefined) {
-      this.#finding.answers.set(id, { ...statement, heardAt: runtime.monotonic() });
+      const digest = peer.state.topology;
+      this.#finding.answers.set(id, { ...statement, digest, heardAt: runtime.monotonic() });
       return `the data directory of ${formatHostPort(ring.topology.self.address)} has gone back in time`;
     }
     if (isPeerOld || directory?.isOld) {
@@ -191,6 +206,16 @@ export class RollbackGuard {
     this.#own.tick();
   }
 
+  /**
+   * Call this after a vote is stored, and send the vote when the result resolves. The receiver then
+   * has a mark that every copy without the vote lacks. Returns undefined without a data directory.
+   */
+  markVote(): Promise<void> | undefined {
+    this.#hasVoted = true;
+    this.noteStored(false);
+    return this.#own?.flush();
+  }
+
   // ---- For Raft groups; see DirectoryWatch ----
 
   noteStored(isUrgent: boolean): void {
@@ -223,16 +248,15 @@ export class RollbackGuard {
   #checkOwn(seen: readonly SeenMark[], witness: string): void {
     const own = this.#own;
     if (own?.history === undefined) return;
-    const { ring, settings } = this.#parts;
+    const { ring } = this.#parts;
     for (const mark of seen) {
       const ms = mark.member === ring.topology.self.id ? missingMs(own.history, mark) : 0;
       if (ms === 0) continue;
       // The clock of the member's earlier directory was ahead.
       if (own.isNew) own.supersede(mark.at);
       else {
-        const isBrief = ms <= settings.get("repairSettleMs") * (1 - IDLE_SHARE);
         const evidence = `${witness} has seen this member with data that was about ${Math.ceil(ms / 1000)} s newer`;
-        this.#find(evidence, isBrief && mark.isLive !== true, mark.at);
+        this.#find(evidence, mark.isLive !== true, mark.at, ms);
       }
     }
   }
@@ -249,10 +273,11 @@ export class RollbackGuard {
     return rangesOf(this.#parts.placement).own.filter(({ members }) => members.includes(member));
   }
 
-  #find(evidence: string, mayBeFullRestore: boolean, missingUpTo = 0): void {
+  #find(evidence: string, mayBeFullRestore: boolean, missingUpTo = 0, gapMs = Infinity): void {
     if (this.#own === undefined) return;
     if (this.#finding !== undefined) {
       this.#finding.mayBeFullRestore &&= mayBeFullRestore;
+      this.#finding.gapMs = Math.max(this.#finding.gapMs, gapMs);
       this.#finding.missingUpTo = Math.max(this.#finding.missingUpTo, missingUpTo);
       return;
     }
@@ -263,6 +288,7 @@ export class RollbackGuard {
       foundAt,
       answers: new Map(),
       mayBeFullRestore,
+      gapMs,
       missingUpTo,
       isResuming: false,
     };
@@ -276,50 +302,79 @@ export class RollbackGuard {
 
   #consider(finding: Finding): void {
     if (this.verdict !== undefined || finding.isResuming) return;
-    const decision = decide(this.#situationOf(finding));
-    if (decision === "resume") void this.#resume(finding);
-    else if (decision !== "wait") {
-      this.verdict = oldDirectory(decision === "replace", finding.evidence);
+    const situation = this.#situationOf(finding);
+    const decision = decide(situation);
+    if (decision === "wait") return;
+    const since = Math.floor(Math.max(finding.missingUpTo, this.#parts.runtime.now()));
+    if (decision === "replace" || decision === "refill" || decision === "stop") {
+      const verdict = oldDirectory(decision !== "stop", finding.evidence);
+      this.verdict = decision === "refill" ? { ...verdict, refillsSince: since } : verdict;
       this.#parts.onOldDirectory!(this.verdict);
+    } else {
+      finding.isResuming = true;
+      void this.#resume(decision, situation, since);
     }
   }
 
-  #situationOf({ answers, foundAt, mayBeFullRestore }: Finding): Situation {
+  #situationOf({ answers, foundAt, mayBeFullRestore, gapMs, missingUpTo }: Finding): Situation {
     const { ring, runtime, placement, settings } = this.#parts;
     const now = runtime.monotonic();
     const members = ring.topology.members.map(({ id }) => id);
     const all = [...answers.values()];
     const seen = [...this.#seenMarks, ...all.flatMap(({ directory }) => directory?.seen ?? [])];
-    const conditionOf = (one: Statement) => {
-      if (one.directory?.isOld || lacksMark(one, seen)) return "old";
-      return one.state.forgetful ? "empty" : "intact";
+    const ownCopiedAt = missingUpTo - gapMs;
+    const describe = (one: Statement): OtherMember => {
+      const wasReset = (one.directory?.history?.since ?? 0) >= missingUpTo;
+      const aheadMs = copiedAt(one, seen, wasReset) - ownCopiedAt;
+      if (one.directory?.isOld || lacksMark(one, seen)) {
+        return { condition: "old", hasData: false, aheadMs };
+      }
+      const hasData = !one.state.forgetful;
+      if (wasReset) return { condition: "reset", hasData, aheadMs };
+      return { condition: hasData ? "intact" : "empty", hasData, aheadMs };
     };
+    const strict = strictDatabasesIn(settings.get("strictDatabases"));
     const current = all.filter(
       ({ member, heardAt }) => members.includes(member) && now - heardAt <= MAJORITY_WAIT_MS,
     );
     return {
       members,
       ranges: rangesOf(placement).own.map((range) => range.members.map(({ id }) => id)),
-      others: new Map(current.map((one) => [one.member, conditionOf(one)])),
+      others: new Map(current.map((one) => [one.member, describe(one)])),
       mayBeFullRestore,
+      gapMs,
+      briefMs: settings.get("repairSettleMs") * (1 - IDLE_SHARE),
+      hasSameTopology: current.every(({ digest }) => digest === ring.topology.digest),
+      hasDiverged: this.#hasChangedAfter(missingUpTo),
+      hasRingDatabases: strict.size < DATABASES,
+      hasStrictDatabases: strict.size > 0,
       acceptsLoss: settings.get("acceptDataLoss") && !this.#hasLeftGroup,
       waitedMs: now - foundAt,
     };
   }
 
+  /** Returns true if this node may have voted or stored writes after a mark that it lacks. */
+  #hasChangedAfter(missingAt: number): boolean {
+    const { ring, store } = this.#parts;
+    if (this.#hasVoted || Number(store.newestStamp >> 16n) > missingAt) return true;
+    return this.#own!.history!.marks.some(({ run, at }) => run !== ring.runId && at > missingAt);
+  }
+
+  #deferElections(hasNewerReplica: boolean): void {
+    this.#defersUntil = this.#parts.runtime.monotonic() + DEFERRAL_MS * (hasNewerReplica ? 2 : 1);
+  }
+
   /** Returns to the cluster with the old files, as a member does after a power loss. */
-  async #resume(finding: Finding): Promise<void> {
-    const { ring, runtime, log, changed } = this.#parts;
-    finding.isResuming = true;
-    log.warn(
-      finding.mayBeFullRestore
-        ? "All members seem to be restored from copies that were made moments apart. This member continues with its files, and fetches what is newer from the others."
-        : "This member continues with its old data directory, because of --accept-data-loss. Remove the flag before the next start.",
-    );
+  async #resume(reason: Resumption, situation: Situation, since: number): Promise<void> {
+    const { ring, log, changed, peers } = this.#parts;
+    const { ranges, others, gapMs, briefMs } = situation;
+    log.warn(RESUMPTION_WARNINGS[reason]);
+    // The receivers may have deleted the keys of these hints, and freed the tombstones.
+    if (gapMs > briefMs) for (const { member } of peers.all) ring.hints?.forget(member.index);
     ring.lose("its data directory has gone back in time");
-    this.#own!.supersede(Math.max(finding.missingUpTo, runtime.now()));
+    this.#own!.supersede(since);
     await this.#own!.flush();
-    this.#defersUntil = runtime.monotonic() + DEFERRAL_MS;
+    this.#deferElections(ranges.flat().some((id) => (others.get(id)?.aheadMs ?? 0) > briefMs));
     this.#finding = undefined;
     despiteTrap(changed);
   }

@@ -307,7 +307,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   let oldData: RingletError | undefined;
   const handleOldData = async () => {
     try {
-      if (oldData?.code === "DATA_REPLACED") await data!.setAside();
+      const { mayReplace, refillsSince } = await member!.oldDirectory;
+      if (mayReplace) await data!.setAside(refillsSince);
     } catch (cause) {
       const message = `${oldData!.message}. Its files could not be set aside (${messageOf(cause)}). Start this member with an empty directory`;
       oldData = new RingletError("DATA_OLD", message, { cause });

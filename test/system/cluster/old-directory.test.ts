@@ -1,6 +1,7 @@
 // Starts members on old copies of their data directories. The variants run in the simulated network.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { testDirectory } from "../certificates.ts";
 import { ELECTION } from "../cluster-harness.ts";
@@ -47,4 +48,39 @@ it("a member on an old directory stops without a majority, and replaces its file
   await settled([a, b, await start(2)]);
   expect(readdirSync(join(root, "2"))).not.toContain(".old-2");
   expect(cluster.logOf(2)).not.toMatch(/damaged|are missing/);
+}, 120_000);
+
+it("members that are all restored from distant copies take the newest state", async () => {
+  const root = testDirectory();
+  const quick = { repairSettleMs: 2000, maxStampAheadMs: 500 };
+  const cluster = await peersCluster(3, false, { ...ELECTION, ...quick, strictDatabases: "1" });
+  const start = (n: number) => cluster.start(n, [0, 1, 2], { data: join(root, String(n)) });
+  const startAll = async () => {
+    const nodes = await Promise.all([start(0), start(1), start(2)]);
+    await settled(nodes);
+    return nodes;
+  };
+  const restores = [];
+  for (const n of [0, 1, 2]) {
+    const nodes = await startAll();
+    if (n < 2) await nodes[2].set("deleted", "1");
+    else {
+      await nodes[2].del("deleted");
+      await writeKeys(nodes[2]);
+      await setTimeout(quick.repairSettleMs);
+    }
+    for (const node of nodes) await node.close();
+    restores.push(takeImage(join(root, String(n))));
+  }
+  for (const restore of restores) restore();
+
+  const [a] = await startAll();
+  await expectKeys(a);
+  expect(await a.execute(["EXISTS", "deleted"])).toBe(0);
+  for (const n of [0, 1]) {
+    const aside = readdirSync(join(root, String(n), ".old-1")).join();
+    expect(aside).toContain("changes-");
+    expect(aside).not.toContain("strict-");
+    expect(cluster.logOf(n)).not.toMatch(/damaged|are missing/);
+  }
 }, 120_000);

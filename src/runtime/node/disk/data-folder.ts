@@ -49,8 +49,8 @@ export interface DataFolder {
   readonly hasPendingSnapshot: boolean;
   /** Called after the node has started. Marks the directory as containing table files. */
   begun(): Promise<void>;
-  /** Sets the data aside after the node has closed. Only the membership remains. */
-  setAside(): Promise<void>;
+  /** Sets the data aside after the node has closed. See OldDirectory.refillsSince. */
+  setAside(refillsSince?: number): Promise<void>;
   /** Closes the files and releases the lock. */
   close(): Promise<void>;
 }
@@ -196,12 +196,12 @@ async function openLocked(
       restrictModes(folder, log);
       if (wasMarked === undefined) await persistence.write([{ kind: "put", ...MARK }], false);
     },
-    setAside: async () => {
+    setAside: async (refillsSince) => {
       const { setOldFilesAside } = await import("./old-files.ts");
-      const { forgetOldRecords } = await import("../../../ring/rollback/records.ts");
+      const records = await import("../../../ring/rollback/records.ts");
       hasBegun = false;
       await persistence.sync();
-      const aside = await setOldFilesAside(folder).catch((cause) => {
+      const aside = await setOldFilesAside(folder, refillsSince !== undefined).catch((cause) => {
         throw unusable(folder, cause);
       });
       await persistence.write(
@@ -211,7 +211,8 @@ async function openLocked(
         ],
         false,
       );
-      await forgetOldRecords(persistence);
+      if (refillsSince === undefined) await records.forgetOldRecords(persistence);
+      else await records.forgetOldTable(persistence, refillsSince);
       log.warn(
         "The old files were set aside, and the other members supply the data. Delete the old files when the cluster is healthy.",
         { folder: aside },

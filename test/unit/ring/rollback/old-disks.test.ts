@@ -4,7 +4,7 @@ import type { SettingValues } from "../../../../src/base/settings/setting-table.
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { breadth } from "../../../breadth.ts";
 import { groupOf, strictRing } from "../membership/strict-ring.ts";
-import { QUORUM, SIX, THREE } from "../simulated-ring.ts";
+import { QUORUM, SIX, SimulatedRing, THREE } from "../simulated-ring.ts";
 
 const QUICK = { repairSettleMs: 6000, maxStampAheadMs: 1000, repairIntervalMs: 1000 };
 
@@ -102,6 +102,8 @@ describe("one member on an old disk", () => {
     await ring.until(() => b.served?.node.ring?.peers[0]?.session !== undefined);
     a.crash("process");
     c.start();
+    // The only witness has restarted, so the member waits for a restore of all members.
+    await ring.settle(60_000);
     await ring.until(() => logged("DATA_OLD").length > 0);
     expect(groupOf(b).own.raft!.leader).toBeUndefined();
     for (const node of [a, c]) node.start();
@@ -121,6 +123,80 @@ describe("one member on an old disk", () => {
     await expectCurrent();
     expect(logged("its Raft log lacks entries")).toEqual([ring.nodes.indexOf(follower)]);
   });
+});
+
+it.each(["a leader", "the users", "the topology"])(
+  "a disk from just before a vote on %s is old",
+  async (subject) => {
+    const { ring, whole, logged } = await scene();
+    const voter = ring.nodes.findLast((node) => groupOf(node).own.raft!.role !== "leader")!;
+    const other = ring.nodes.find((node) => node !== voter)!;
+    const { rollback, keeper } = voter.served!.node.ring!;
+    rollback.tick = () => {};
+    await ring.settle();
+    const image = await voter.copyDisk();
+    if (subject === "a leader") {
+      const rafts = ring.nodes
+        .filter((node) => node !== voter)
+        .map((node) => groupOf(node).own.raft!);
+      const successor = rafts.find(({ role }) => role !== "leader")!;
+      rafts.find(({ role }) => role === "leader")!.transfer(successor.id);
+      await ring.until(() => successor.role === "leader");
+    } else if (subject === "the users") {
+      await (await ring.connect(other)).run("ACL SETUSER added");
+    } else {
+      const ballot = { round: 1, by: 0 };
+      void keeper.decisions.vote({
+        type: "promise",
+        version: keeper.version + 1,
+        ballot,
+        knows: "",
+      });
+    }
+    await ring.settle(50);
+    await voter.restoreDisk(image);
+    voter.start();
+    await whole();
+    expect(logged("has seen this member with data")).toEqual([ring.nodes.indexOf(voter)]);
+  },
+);
+
+it("a sole replica serves its old disk with a warning", async () => {
+  const ring = await SimulatedRing.start(SIX.slice(0, 2), QUICK, {
+    disks: true,
+    areChanging: true,
+  });
+  const [a, b] = ring.nodes as [SimNode, SimNode];
+  const keys = Array.from({ length: 20 }, (_, n) => `key${n}`);
+  const client = await ring.connect(a);
+  await client.run(...keys.map((key) => `SET ${key} 1`));
+  await ring.settle(1500);
+  const held = b.served!.node.store.databases[0]!.size;
+  expect(held).toBeGreaterThan(0);
+  const image = await b.copyDisk();
+  await client.run(`DEL ${keys.join(" ")}`);
+  await ring.settle(10_000);
+  await b.restoreDisk(image);
+  b.start();
+  await ring.whole();
+  expect(await client.run(`EXISTS ${keys.join(" ")}`)).toBe(held);
+  expect(ring.cluster.log.map(({ message }) => message).join()).toContain(
+    "no other member has its keys",
+  );
+});
+
+it("an old majority that has accepted writes stops when the intact member restarts", async () => {
+  const { ring, a, b, c, inBoth, change, logged } = await scene();
+  const images = [await b.copyDisk(), await c.copyDisk()];
+  await change();
+  a.crash("process");
+  for (const node of [b, c]) await node.restoreDisk(images.shift()!);
+  for (const node of [b, c]) node.start();
+  await ring.settle(5000);
+  await inBoth(b, "SET diverged 1");
+  a.start();
+  await ring.settle(65_000);
+  expect(logged("DATA_OLD")).toEqual([1, 2]);
 });
 
 it("two of three members on old disks stop, until the operator accepts the loss", async () => {
@@ -185,6 +261,32 @@ describe("no disk counts as old", () => {
 });
 
 describe("a restore of all members", () => {
+  it.each([
+    { name: "three", shape: THREE, strictDatabases: "1" },
+    { name: "three strict", shape: THREE, strictDatabases: "all" },
+    ...breadth([], [{ name: "six", shape: SIX, strictDatabases: "1" }]),
+  ])("takes the newest of distant copies of $name members", async ({ shape, strictDatabases }) => {
+    const { ring, a, change, expectCurrent, logged } = await scene({ strictDatabases }, shape);
+    const keys = Array.from({ length: 20 }, (_, n) => `key${n}`);
+    const client = await ring.connect(a);
+    await client.run(...keys.map((key) => `SET ${key} 1`));
+    const images = [];
+    for (const node of ring.nodes) {
+      // Only the copies of the last rack have the changes.
+      if (images.length === (shape.length * 2) / 3) {
+        await client.run(`DEL ${keys.slice(10).join(" ")}`);
+        await change();
+      }
+      await ring.settle(7000);
+      images.push(await node.copyDisk());
+    }
+    for (const node of ring.nodes) await node.restoreDisk(images.shift()!);
+    for (const node of ring.nodes) node.start();
+    await expectCurrent();
+    expect(await (await ring.connect(a)).run(`EXISTS ${keys.join(" ")}`)).toBe(10);
+    expect(logged("DATA_OLD")).toEqual([]);
+  });
+
   it.each([
     { apartMs: 0, startsApartMs: 0 },
     { apartMs: 1200, startsApartMs: 0 },
