@@ -11,6 +11,7 @@ import { encodeSearchCommand, SEARCH_FIELD } from "../../../src/rdb/search-comma
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { Random } from "../../../src/sim/random.ts";
+import { breadth } from "../../breadth.ts";
 import { SEED } from "../../seed.ts";
 import { loaderOf } from "../../unit/bucket/table/archived-node.ts";
 import { runRinglet, startRinglet } from "../harness.ts";
@@ -58,7 +59,7 @@ async function redisWith(context, file: string) {
   return clientOf(await RestartableServer.redis(context, undefined, "--dir", dirname(file)));
 }
 
-it("restores the right total of transfers between accounts, at 100 random times", async (context) => {
+it("restores the right total of transfers between accounts, at random times", async (context) => {
   const { path, names, url } = places();
   const bucket = await bucketAt(url("a"), KEY, { snapshotLogBytes: 1, minRecordBytes: 30_000 });
   const { home, client } = await homeIn(bucket);
@@ -84,7 +85,7 @@ it("restores the right total of transfers between accounts, at 100 random times"
   await home.whenStored();
 
   const kernel = loadTypes();
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < breadth(15, 100); round++) {
     const at = Math.floor(random.between(marks[0].time, marks.at(-1).time));
     const loader = loaderOf(nodeRuntime, {}, kernel);
     await loadAt(bucket, loader, { at });
