@@ -4,7 +4,7 @@
 //    0 u32 flags   4 u32 database
 //    8 u32 bytes of a partial command that have been parsed   12 u32 arguments that it still needs
 //   16 u8 read level   17 u8 write level (255: not a ring client)   18 u8 GATE_ flags
-//   19 u8 index of the set of the last write plus 1, at most 255 (0: none, or known to the host)
+//   19 u8 index of the written set plus 1 (255: several or unknown; 0: none, or known to the host)
 //   20 u32 first and 24 u32 last unreleased slot, in command order (ring/waiting/slots.ts)
 //   28 u32 first and 32 u32 last block of the reply stream (ring/waiting/streams.ts)
 //   36 u32 taken, 40 u32 end and 44 u32 released position in the stream

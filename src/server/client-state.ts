@@ -77,12 +77,8 @@ export class ClientState implements Client {
   /** Returns true for strict databases. Undefined if there are none. */
   #isStrict: ((database: number) => boolean) | undefined;
   #fenced: ReadonlySet<number> | undefined;
-  /** The last value of WRITTEN_SET that the host has seen, or 0. */
-  #writtenNumber = 0;
 
   hasStrictWrite = false;
-  /** True if the command that takeWrittenSet() reports may have written nothing. */
-  isWriteUncertain = false;
   /** True for a connection of the application that embeds the node. */
   isTrusted = false;
   /**
@@ -207,33 +203,24 @@ export class ClientState implements Client {
   }
 
   /**
-   * Returns the index in RingPort.sets of the replica set that received the client's last write, -1
-   * if it is unknown, or undefined if there was no write since the previous call.
+   * Returns the index in RingPort.sets of the replica set that received the client's writes since the
+   * previous call, -1 if it is unknown or there are several, or undefined if there was no write.
    */
   takeWrittenSet(): number | undefined {
     const { bytes } = this.#store.memory;
     const number = bytes[this.kernelConnection + WRITTEN_SET]!;
     if (number === 0) return undefined;
     bytes[this.kernelConnection + WRITTEN_SET] = 0;
-    this.#writtenNumber = number;
     return number === LAST_NUMBER ? -1 : number - 1;
   }
 
   /** Records a write for takeWrittenSet(). The kernel does so for the writes that it runs. */
-  set writtenSet(index: number) {
+  noteWrite(index: number): void {
+    const { bytes } = this.#store.memory;
+    const at = this.kernelConnection + WRITTEN_SET;
     const number = index === -1 ? LAST_NUMBER : Math.min(index + 1, LAST_NUMBER);
-    this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET] = number;
-    this.#writtenNumber = number;
-    this.isWriteUncertain = false;
+    bytes[at] = bytes[at] === 0 || bytes[at] === number ? number : LAST_NUMBER;
     this.readFromExecutor();
-  }
-
-  /** Records a script or a transaction. It may write nothing, so the previous write still counts. */
-  notePossibleWrite(index: number): void {
-    const marked = this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET]!;
-    const isSame = (number: number) => number === 0 || number === index + 1;
-    this.writtenSet = isSame(marked) && isSame(this.#writtenNumber) ? index : -1;
-    this.isWriteUncertain = true;
   }
 
   /**

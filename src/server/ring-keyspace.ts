@@ -322,7 +322,6 @@ export class RingKeyspace extends LocalKeyspace {
       this.#noteWritten(
         client,
         isOfOneSet ? words.slice(firstKey, firstKey + 1) : keysOf(row, words),
-        isScript,
       );
     }
     if (blocking !== undefined) return this.#block(client, row, words, blocking, after);
@@ -402,9 +401,7 @@ export class RingKeyspace extends LocalKeyspace {
     // Only a read may take several turns. A range could begin to move in the middle of a write.
     if (!row.write && !isScript) return super.run(client, row, args, reply, false);
     super.admit(client, row, args);
-    const set = this.ring.sets.indexOf(commands.sole.set!);
-    if (isScript) client.notePossibleWrite(set);
-    else client.writtenSet = set;
+    client.noteWrite(this.ring.sets.indexOf(commands.sole.set!));
     const { database, noTouch } = client;
     const keys = isScript ? indexes.map((index) => args.bytes(index)) : undefined;
     return commands.runAsSole(keys, this.#optionsOf(client, isScript), (reach) =>
@@ -422,7 +419,7 @@ export class RingKeyspace extends LocalKeyspace {
     const { session } = client;
     const { tracker } = session;
     const after = this.#earlier(session);
-    if (run.writes) this.#noteRun(session, run);
+    if (run.writes) session.noteWrite(run.group === SEVERAL_GROUPS ? -1 : run.group);
     const start = run.requests.byteOffset;
     const end = start + run.requests.length;
     if (tracker === undefined) {
@@ -561,27 +558,11 @@ export class RingKeyspace extends LocalKeyspace {
   }
 
   /** Records the replica set of a write, for WAIT. It is unknown if the keys have several. */
-  #noteWritten(session: ClientState, keys: readonly Uint8Array[], isScript = false): void {
+  #noteWritten(session: ClientState, keys: readonly Uint8Array[]): void {
     const { ring } = this;
     const set = keys[0] && ring.replicasOf(keys[0]);
     const isOne = set && keys.every((key, i) => i === 0 || isSameSet(set, ring.replicasOf(key)));
-    const index = isOne ? ring.sets.indexOf(set) : -1;
-    if (isScript) session.notePossibleWrite(index);
-    else session.writtenSet = index;
-  }
-
-  #noteRun(session: ClientState, run: ForwardedRun): void {
-    const index = run.group === SEVERAL_GROUPS ? -1 : run.group;
-    if (run.commands === 1 && !startsWithScript(run.requests)) {
-      session.writtenSet = index;
-      return;
-    }
-    // The run has replaced the mark of any write that the kernel has coordinated by itself.
-    const hasSeenAllWrites =
-      session.levels?.write !== "DC_ONE" &&
-      this.commands.sole.set === undefined &&
-      this.store.ringFormat >= RING_FORMAT.orderedWrites;
-    session.notePossibleWrite(hasSeenAllWrites ? index : -1);
+    session.noteWrite(isOne ? ring.sets.indexOf(set) : -1);
   }
 
   /**
@@ -660,7 +641,7 @@ export class RingKeyspace extends LocalKeyspace {
           )
         : undefined;
     if (run === undefined) return this.#execAtExecutor(session, ended, split, runQueued);
-    session.notePossibleWrite(this.ring.sets.indexOf(owner as ReplicaSet));
+    session.noteWrite(this.ring.sets.indexOf(owner as ReplicaSet));
     split.merge(run(), runQueued)(reply);
     return undefined;
   }
@@ -679,7 +660,7 @@ export class RingKeyspace extends LocalKeyspace {
       const client = this.#optionsOf(session, queue.runsScripts);
       const entries = owner === SEVERAL_OWNERS ? undefined : session.entryQueue;
       const after = entries === undefined ? this.#earlier(session) : undefined;
-      session.notePossibleWrite(this.ring.sets.indexOf(set));
+      session.noteWrite(this.ring.sets.indexOf(set));
       const replies = await (owner === SEVERAL_OWNERS
         ? commands.splitTransaction(onKeys, client, after)
         : commands.transaction(set, onKeys, watched, client, after, entries));
@@ -740,14 +721,6 @@ export class RingKeyspace extends LocalKeyspace {
 const keysOf = (row: CommandRow, args: readonly Uint8Array[]): Uint8Array[] =>
   keyIndexes(row.keyspace!, args).map((index) => args[index]!);
 
-/** Recognizes EVAL, EVALSHA and FCALL by two letters, with which no other command begins. */
-function startsWithScript(requests: Uint8Array): boolean {
-  const name = requests.indexOf(LINE_FEED, requests.indexOf(DOLLAR)) + 1;
-  const letters = String.fromCharCode(requests[name]! | 0x20, requests[name + 1]! | 0x20);
-  return letters === "ev" || letters === "fc";
-}
-
-const LINE_FEED = 10;
 const DOLLAR = 36;
 /** The owner of a transaction that will be split by replica set. */
 const SEVERAL_OWNERS: KeyOwner = Object.freeze({});

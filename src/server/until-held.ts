@@ -20,7 +20,7 @@ export interface ReplicationTarget {
   readonly write: (others: number, isHeldLocally: boolean) => LateWrite;
 }
 
-/** Blocks the client until enough other members have its last write, or until the timeout. */
+/** Blocks the client until enough other members have its writes, or until the timeout. */
 export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterReply {
   const { host, session } = call;
   const { clients, runtime } = host;
@@ -34,7 +34,6 @@ export function untilHeld(call: SessionCall, request: ReplicationTarget): LaterR
     if (!isHere || others() < request.others) return;
     if (request.others === 0 && !polls.every((poll) => poll.hasAllResponses)) return;
     if (request.awaitsLocal?.() && !isHeldLocally()) return;
-    if (request.others > 0) holders.history.noteConfirmed(session);
     waiting?.answer(write);
   };
   const polls: ReplicaPoll[] = holders.ask(session, request.onDisk, look);

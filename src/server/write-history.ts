@@ -1,5 +1,5 @@
 /**
- * Remembers the circumstances of each client's last write in a ring, for WAIT and WAITAOF.
+ * Remembers the circumstances of each client's writes in a ring, for WAIT and WAITAOF.
  *
  * A write only marks its connection with a replica set. The marks are collected whenever a link
  * opens or closes or the topology changes, so each write belongs to a *period* between such events.
@@ -10,6 +10,7 @@ import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import type { RingPort } from "../ring/ring-api.ts";
 import type { ClientState } from "./client-state.ts";
 import type { LocalKeyspaceParts } from "./local-keyspace.ts";
+import { appendBatch, type WriteBatch } from "./write-batch.ts";
 
 export interface HistoryRing extends Pick<RingPort, "sets" | "topology" | "runIdOf"> {
   onMembers(listener: (event: MemberEvent) => void): unknown;
@@ -21,21 +22,12 @@ export interface WriteHistoryParts extends Pick<LocalKeyspaceParts, "clients"> {
   readonly ring: HistoryRing;
 }
 
-/** All times are in ms of Runtime.monotonic(). */
-export interface LastWrite {
-  readonly period: number;
-  /** A time before the write began. */
-  readonly since: number;
-  /** The replica sets of that period. Undefined if another member coordinated the write. */
-  readonly sets: readonly ReplicaSet[] | undefined;
-  /** Undefined if the write may have gone to any set. */
-  readonly set: ReplicaSet | undefined;
-  /** True if a majority of the replicas in this datacenter had to acknowledge the write. */
+/** The kinds of database to which a connection may have written. */
+export interface WriteSummary {
+  readonly ring: boolean;
+  readonly strict: boolean;
+  /** True if every write in the ring needed a majority. */
   readonly hasQuorum: boolean;
-  /** The time of the first WAIT, by which the write had ended. */
-  endedBy?: number;
-  /** True once a WAIT has reached its number of replicas. */
-  isConfirmed?: boolean;
 }
 
 export class WriteHistory {
@@ -43,9 +35,7 @@ export class WriteHistory {
   #period = 0;
   #startedAt: number;
   #sets: readonly ReplicaSet[];
-  readonly #writes = new WeakMap<ClientState, LastWrite>();
-  /** The connections that have left a strict database since their last certain write in the ring. */
-  readonly #fromStrict = new WeakSet<ClientState>();
+  readonly #batches = new WeakMap<ClientState, WriteBatch[]>();
   /** When each connection was last known to have no mark. */
   readonly #unmarkedAt = new WeakMap<ClientState, number>();
   /** Each member's process, and the period that began when it was seen to have restarted. */
@@ -69,52 +59,46 @@ export class WriteHistory {
     });
   }
 
-  /** Turns a connection's mark into its last write. Call this before its write level changes. */
+  /** Turns a connection's mark into a batch. Call this before its write level changes. */
   collect(session: ClientState): void {
     const index = session.takeWrittenSet();
-    if (session.hasStrictWrite) this.#writes.delete(session);
-    session.hasStrictWrite = false;
     if (index === undefined) return;
-    const write = this.#writeOf(session, this.#sets[index]);
-    const earlier = session.isWriteUncertain ? this.#writes.get(session) : undefined;
-    this.#writes.set(session, earlier === undefined ? write : covering(earlier, write));
-    if (!session.isWriteUncertain) this.#fromStrict.delete(session);
-    session.isWriteUncertain = false;
+    const batches = this.#batches.get(session) ?? [];
+    appendBatch(batches, this.#newBatch(session, this.#sets[index]));
+    this.#batches.set(session, batches);
     this.#unmarkedAt.set(session, this.#parts.runtime.monotonic());
   }
 
-  noteLeftStrict(session: ClientState): void {
-    this.#fromStrict.add(session);
-  }
-
-  /** Returns the kinds of database that may have a connection's last write. */
-  kindsOf(session: ClientState, isInStrict: boolean): { ring: boolean; strict: boolean } {
+  summaryOf(session: ClientState): WriteSummary {
     this.collect(session);
-    return { ring: this.#writes.has(session), strict: isInStrict || this.#fromStrict.has(session) };
+    const batches = this.#batches.get(session) ?? [];
+    return {
+      ring: batches.length > 0,
+      strict: session.hasStrictWrite,
+      hasQuorum: batches.every(({ hasQuorum }) => hasQuorum),
+    };
   }
 
-  noteConfirmed(session: ClientState): void {
-    const write = this.#writes.get(session);
-    if (write !== undefined) write.isConfirmed = true;
+  /** Records the writes that a connection has made before it moved to this member. */
+  noteMoved(session: ClientState, { ring, strict, hasQuorum }: WriteSummary): void {
+    session.hasStrictWrite = strict;
+    if (!ring) return;
+    this.#batches.set(session, [{ ...this.#newBatch(session), sets: undefined, hasQuorum }]);
   }
 
-  /** Records that a connection has moved here from another member, where it may have written. */
-  noteMoved(session: ClientState): void {
-    this.#writes.set(session, { ...this.#writeOf(session, undefined), sets: undefined });
-  }
-
-  lastOf(session: ClientState): LastWrite {
+  /** Returns at least one batch, the oldest first. The connection's writes must have ended. */
+  batchesOf(session: ClientState): readonly WriteBatch[] {
     this.collect(session);
-    const write = this.#writes.get(session) ?? this.#writeOf(session, undefined);
-    write.endedBy ??= this.#parts.runtime.monotonic();
-    return write;
+    const batches = this.#batches.get(session) ?? [this.#newBatch(session)];
+    for (const batch of batches) batch.endedBy ??= this.#parts.runtime.monotonic();
+    return batches;
   }
 
-  hasRestartedSince({ period }: LastWrite, member: Member): boolean {
+  hasRestartedSince({ period }: WriteBatch, member: Member): boolean {
     return (this.#runs.get(member)?.period ?? 0) > period;
   }
 
-  wasLostSince({ period }: LastWrite, member: Member): boolean {
+  wasLostSince({ period }: WriteBatch, member: Member): boolean {
     return (this.#losses.get(member)?.period ?? 0) > period;
   }
 
@@ -123,12 +107,13 @@ export class WriteHistory {
     return this.#losses.get(member)?.at ?? Number.NEGATIVE_INFINITY;
   }
 
-  #writeOf(session: ClientState, set: ReplicaSet | undefined): LastWrite {
+  #newBatch(session: ClientState, set?: ReplicaSet): WriteBatch {
     return {
       period: this.#period,
       since: Math.max(this.#startedAt, this.#unmarkedAt.get(session) ?? 0),
       sets: this.#sets,
-      set,
+      targets: set === undefined ? this.#sets : [set],
+      receipts: new Map(),
       hasQuorum: session.levels?.write !== "DC_ONE",
     };
   }
@@ -147,15 +132,4 @@ export class WriteHistory {
     if (id === undefined || id === before?.id) return;
     this.#runs.set(member, { id, period: before === undefined ? 0 : this.#period });
   }
-}
-
-/** Extends a command that may have written nothing, so that its proof covers the write before it. */
-function covering(earlier: LastWrite, write: LastWrite): LastWrite {
-  if (earlier.isConfirmed) return write;
-  const hasQuorum = earlier.hasQuorum && write.hasQuorum;
-  if (earlier.period === write.period && earlier.sets === write.sets) {
-    return { ...write, since: earlier.since, hasQuorum };
-  }
-  // Without a quorum, the copies would need every replica, and block WAIT while one is down.
-  return hasQuorum ? { ...write, sets: undefined } : write;
 }

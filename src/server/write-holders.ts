@@ -1,5 +1,5 @@
 /**
- * Counts the other members that have a client's last write, for WAIT and WAITAOF.
+ * Counts the other members that have all of a client's writes, for WAIT and WAITAOF.
  *
  * The format of REQUEST_KIND.holds:
  *   request   u8    1 if the write must be on disk
@@ -26,10 +26,17 @@ import { placeName } from "../ring/placement/member.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState } from "./client-state.ts";
-import { type HistoryRing, WriteHistory, type WriteHistoryParts } from "./write-history.ts";
-import { type Confirmation, membersOf, WriteProof } from "./write-proof.ts";
+import { membersOf, type WriteBatch } from "./write-batch.ts";
+import {
+  type HistoryRing,
+  WriteHistory,
+  type WriteHistoryParts,
+  type WriteSummary,
+} from "./write-history.ts";
+import { type Confirmation, WriteProof } from "./write-proof.ts";
 
 export interface HoldersRing extends RingPort {
   readonly missedWrites: Pick<CatchingUp, "mayLackWritesOf" | "refusals">;
@@ -85,38 +92,38 @@ export class WriteHolders {
     const strict = this.#parts.strict();
     // The writes may have gone to any shard, whose number of voters this member does not know.
     if (strict?.covers(session.database) !== true || strict.shards !== undefined) return 0;
-    if (this.history.kindsOf(session, true).ring) return 0;
+    if (this.history.summaryOf(session).ring) return 0;
     return (strict.group.status?.votes.needed ?? 1) - 1;
   }
 
   /** Returns true if the selected database on this member is known to have the write. */
   isKnownLocally(session: ClientState): boolean {
     const isInStrict = this.#parts.strict()?.covers(session.database) === true;
-    const { ring, strict } = this.history.kindsOf(session, isInStrict);
+    const { ring, strict } = this.history.summaryOf(session);
     if (isInStrict) return !ring;
     return !strict && (!ring || this.#parts.ring.topology.members.length === 1);
   }
 
-  /** Records that a connection has moved here. Its last write is taken to be in its database. */
-  noteMoved(session: ClientState): void {
-    if (this.#parts.strict()?.covers(session.database) !== true) this.history.noteMoved(session);
-  }
-
-  /** Call this before a connection changes its database. */
-  beforeSelect(session: ClientState): void {
+  /** Records that a connection has moved here. Members up to release 0.5.0 send no summary. */
+  noteMoved(session: ClientState, summary: WriteSummary | undefined): void {
     const strict = this.#parts.strict();
-    if (strict === undefined) return;
-    this.history.collect(session);
-    if (strict.covers(session.database)) this.history.noteLeftStrict(session);
+    const databases = Array.from({ length: DATABASES }, (_, index) => index);
+    const assumed = {
+      ring: databases.some((index) => strict?.covers(index) !== true),
+      strict: databases.some((index) => strict?.covers(index) === true),
+      hasQuorum: session.levels?.write !== "DC_ONE",
+    };
+    this.history.noteMoved(session, summary ?? assumed);
   }
 
   /**
-   * Starts a poll for each kind of database that may have the last write. `changed` is called after
+   * Starts a poll for each kind of database that may have a write. `changed` is called after
    * each response.
    */
   ask(session: ClientState, onDisk: boolean, changed: () => void): ReplicaPoll[] {
     const isInStrict = this.#parts.strict()?.covers(session.database) === true;
-    const { ring, strict } = this.history.kindsOf(session, isInStrict);
+    const { ring, strict: hasStrictWrite } = this.history.summaryOf(session);
+    const strict = isInStrict || hasStrictWrite;
     const polls = [];
     // WAITAOF itself syncs the disk of the selected database.
     if (strict) polls.push(this.#strictPoll(onDisk).begin(changed, onDisk && !isInStrict));
@@ -126,8 +133,10 @@ export class WriteHolders {
 
   #strictPoll(onDisk: boolean): ReplicaPoll {
     const { ring, runtime } = this.#parts;
-    const strict = this.#parts.strict()!;
+    const strict = this.#parts.strict();
     const { members } = ring.topology;
+    // A moved connection may have written to a strict database that this member has yet to open.
+    if (strict === undefined) return new ReplicaPoll([members], ring, runtime, async () => false);
     const shards = strict.shards?.map.all;
     const entry = shards ? ALL_ACKNOWLEDGED : (strict.group.status?.applied ?? 0);
     const sets = shards?.map((one) => members.filter((m) => one.members.includes(placeName(m))));
@@ -137,13 +146,24 @@ export class WriteHolders {
   }
 
   #ringPoll(session: ClientState, onDisk: boolean): ReplicaPoll {
-    const { ring, runtime, executors, persisted } = this.#parts;
+    const { ring, runtime, persisted } = this.#parts;
+    const batches = this.history.batchesOf(session);
+    const proofs = batches.map((batch) => this.#proofOf(batch, batches.at(-1)!, onDisk));
+    const holds: Holds = async (member, timeoutMs) =>
+      (await Promise.all(proofs.map((one) => one.isHeldBy(member, timeoutMs)))).every(Boolean) &&
+      (member !== ring.topology.self || (await persisted?.sync()) === true);
+    const sets = new Set(proofs.flatMap((proof) => proof.sets));
+    return new ReplicaPoll([...sets].map(membersOf), ring, runtime, holds);
+  }
+
+  #proofOf(batch: WriteBatch, latest: WriteBatch, onDisk: boolean): WriteProof {
+    const { ring, runtime, executors } = this.#parts;
     const { self } = ring.topology;
-    const { history } = this;
-    const write = history.lastOf(session);
-    const proof = new WriteProof(write, {
+    return new WriteProof(batch, {
       ring,
-      history,
+      onDisk,
+      latest,
+      history: this.history,
       executors: executors(),
       isReached: this.#isReached,
       confirm: ({ from, to, lost, isLast }, timeoutMs) => {
@@ -155,14 +175,10 @@ export class WriteHolders {
           : this.#request(to, question, timeoutMs);
       },
       hasCopied: async (replica, { index: source }, timeoutMs) => {
-        const copy = { source, withinMs: Math.floor(runtime.monotonic() - write.endedBy!) };
+        const copy = { source, withinMs: Math.floor(runtime.monotonic() - batch.endedBy!) };
         return (await this.#request(replica, { onDisk, entry: COPIED, copy }, timeoutMs)).holds;
       },
     });
-    const holds: Holds = async (member, timeoutMs) =>
-      (await proof.isHeldBy(member, timeoutMs)) &&
-      (member !== self || (await persisted?.sync()) === true);
-    return new ReplicaPoll(proof.sets.map(membersOf), ring, runtime, holds);
   }
 
   /** Returns true for a connected member, except for a Dynomite node, which cannot be asked. */
@@ -301,7 +317,7 @@ export class ReplicaPoll {
   #checksSelf = false;
   #isEnded = false;
 
-  /** `sets` holds the replica set of the write, or all possible sets if it is unknown. */
+  /** `sets` holds the replica sets that the writes may have gone to. */
   constructor(
     sets: readonly (readonly Member[])[],
     ring: Pick<RingPort, "topology" | "runIdOf">,

@@ -364,7 +364,7 @@ export class StrictKeyspace implements Keyspace {
 
   run(session: Client, row: CommandRow, args: Arguments): LaterReply {
     const words = args.copy();
-    if (row.write && row.facts.group !== "scripting") session.hasStrictWrite = true;
+    if (row.write) session.hasStrictWrite = true;
     if (row.facts.flags.includes("blocking")) {
       const parts = {
         lines: this.#lines,
@@ -430,6 +430,7 @@ export class StrictKeyspace implements Keyspace {
   exec(session: Client, transaction: EndedTransaction, runQueued: RunQueued): LaterReply {
     // A key in this node's own table could change before the transaction is committed.
     if (transaction.watchesLocalKeys) throw new CommandError(MIXED_KINDS);
+    if (transaction.queue.writes) session.hasStrictWrite = true;
     const slot = this.#router?.slotForExec(session, transaction);
     return this.#transactions.exec(session, transaction, runQueued, slot);
   }

@@ -11,12 +11,14 @@ import {
   saveSession,
 } from "../../server/saved-session.ts";
 import { Tracker, type TrackingOptions } from "../../server/tracking/tracker.ts";
+import type { WriteSummary } from "../../server/write-history.ts";
 
 export interface MovedState {
   readonly session: SavedSession;
   readonly isOrderedByKey: boolean;
   readonly transaction: { commands: readonly Uint8Array[][]; isBroken: boolean } | undefined;
   readonly hasWatched: boolean;
+  readonly writes: WriteSummary | undefined;
   readonly tracking:
     | { options: TrackingOptions; prefixes: string[]; isChosen: boolean }
     | undefined;
@@ -55,6 +57,7 @@ export function takeState(host: Dispatcher, connection: RespConnection): MovedSt
     isOrderedByKey,
     transaction: transaction && { commands: transaction.commands, isBroken: transaction.broken },
     hasWatched,
+    writes: host.ring?.holders.history.summaryOf(session),
     tracking,
     scripts: scriptsOf(host),
   };
@@ -73,7 +76,7 @@ export async function restoreState(
   const prints = printsFor(hasTicket ? login.key : undefined);
   if (restoreSession(host, connection, state.session, prints) !== undefined) return false;
   if (host.ring !== undefined && session.levels !== undefined) session.setLevels(session.levels);
-  host.ring?.holders.noteMoved(session);
+  host.ring?.holders.noteMoved(session, state.writes);
   session.isOrderedByKey = state.isOrderedByKey;
   host.scripts?.addAll(state.scripts);
   // This node does not know what has changed since the client watched or cached its keys.

@@ -29,7 +29,6 @@ export const reset: SessionCommand = {
     session.tracker?.stop();
     session.writeSeries = undefined;
     session.strictSeries = undefined;
-    host.ring?.holders.beforeSelect(session);
     session.database = 0;
     session.protocol = 2;
     session.name = "";

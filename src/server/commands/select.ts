@@ -12,7 +12,6 @@ export const select: SessionCommand = {
     if (host.clustering.ports.hasOneDatabase(session) && readInteger(args, 1) !== 0n) {
       throw new CommandError("ERR SELECT is not allowed in cluster mode");
     }
-    host.ring?.holders.beforeSelect(session);
     session.database = selectedBy(args);
     host.clustering.shares.exempt(session);
     reply.ok();

@@ -124,6 +124,7 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     reply: RespWriter,
   ): LaterReply | undefined {
     const { host, strict, router, isRouted } = this.#parts;
+    if (row.write) session.hasStrictWrite = true;
     if (isOnIndexes(row)) return this.#search.run(session, row, args, reply);
     const spansShards = this.#spansShards(session, row, args);
     if (row.facts.shards === "cursor") this.#noteScan(session, spansShards);
@@ -173,6 +174,7 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     const flushes = ended.queue.names.some(isFlush);
     if (!isRouted(session) && !flushes) return strict.exec(session, ended, runQueued);
     if (ended.watchesLocalKeys) throw new CommandError(MIXED_KINDS);
+    if (ended.queue.writes) session.hasStrictWrite = true;
     const digests: Uint8Array[] = [];
     let slot: number | undefined;
     for (const { key } of ended.watched) slot = sameSlot(slot, keySlot(key));

@@ -25,6 +25,7 @@ export function changeStrictIndex(
   const mayChange = session.permissions!.indexCheckOf(row.keyspace!, args);
   if (mayChange([""])) return strict.run(session, row, args);
   refuseDeletingDocuments(row, args);
+  session.hasStrictWrite = true;
   const words = args.copy();
   const { database, protocol, noTouch } = session;
   const reader = { database, protocol, noTouch, reads: "newest" } as const;

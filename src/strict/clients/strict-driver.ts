@@ -196,7 +196,7 @@ export class StrictDriver implements RequestDriver {
       if (end === at || (writes && (isMoved || !databases.hasFreeMemory(end - at)))) break;
       // The host proposes the requests one by one, so that only those that are too long fail.
       if (isLogged && count > 1 && end - at > databases.maxProposalBytes) break;
-      if (writes && !scanner.runsLua) session.hasStrictWrite = true;
+      if (writes) session.hasStrictWrite = true;
       const proposal = proposalOf(
         session,
         at === 0 && end === total ? bytes : bytes.subarray(at, end),
@@ -296,6 +296,7 @@ export class StrictDriver implements RequestDriver {
     for (const { kind, commands } of run.units) {
       this.#requests += kind === "transaction" ? commands + 2 : commands;
     }
+    if (writes) session.hasStrictWrite = true;
     const watched = isWatched && run.encodeWatched(session.database, this.#encoder);
     const proposal = watched
       ? proposalOf(session, this.#copies.of(watched), false, false, runsLua, true)

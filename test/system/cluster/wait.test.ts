@@ -72,7 +72,7 @@ it("in strict databases, WAIT and WAITAOF count the followers that have applied 
   expect(await ask("EXEC")).toBe("*2\r\n+OK\r\n:1\r\n");
 });
 
-it("in ring databases, WAIT counts the replicas of the last written key", async () => {
+it("in ring databases, WAIT counts the replicas of the written keys", async () => {
   const nodes = await startNodes(2, 2);
   const writes = [
     (key: string) => ["SET", key, "v"],
@@ -81,9 +81,10 @@ it("in ring databases, WAIT counts the replicas of the last written key", async 
     (key: string) => ["EVAL", "return redis.call('SET', KEYS[1], 'v')", "1", key],
   ];
   const keys = Array.from({ length: 8 }, (_, i) => `key${i}`);
-  const waitAfterEach = async (ask: Awaited<ReturnType<typeof connect>>, timeout: string) => {
+  const waitAfterEach = async (client: () => ReturnType<typeof connect>, timeout: string) => {
     const counts = [];
     for (const [at, key] of keys.entries()) {
+      const ask = await client();
       expect(await ask(...writes[at % writes.length]!(`${key}:${at % writes.length}`))).not.toMatch(
         /^-/,
       );
@@ -93,11 +94,11 @@ it("in ring databases, WAIT counts the replicas of the last written key", async 
   };
   for (const node of nodes) {
     const ask = await connect(node);
-    expect(new Set(await waitAfterEach(ask, "0"))).toEqual(new Set([":1\r\n"]));
+    expect(new Set(await waitAfterEach(async () => ask, "0"))).toEqual(new Set([":1\r\n"]));
     expect(await ask("WAITAOF", "1", "1", "0")).toBe("*2\r\n:1\r\n:1\r\n");
   }
   await nodes[3]!.close();
   // Half of the keys have lost one of their two replicas.
-  const counts = await waitAfterEach(await connect(nodes[0]!), "50");
+  const counts = await waitAfterEach(() => connect(nodes[0]!), "50");
   expect(new Set(counts)).toEqual(new Set([":0\r\n", ":1\r\n"]));
 });

@@ -95,11 +95,13 @@ export function place(address: u32): u32 {
   return load<u32>(client, CONNECTION_END) + (address - output);
 }
 
-/** Records the replica set of the client's last write, for WAIT. */
+/** Records the replica set of a write for WAIT, or 255 if the client has written to several. */
 // @ts-ignore: decorator
 @inline
 export function noteWritten(set: u32): void {
-  store<u8>(client, <u8>min(setNumber(set) + 1, 255), CONNECTION_WRITTEN);
+  const mark = min(setNumber(set) + 1, 255);
+  const earlier = <u32>load<u8>(client, CONNECTION_WRITTEN);
+  store<u8>(client, <u8>(earlier == 0 || earlier == mark ? mark : 255), CONNECTION_WRITTEN);
 }
 
 /** Returns true if the host may answer a command on keys with MOVED (CONNECTION_REDIRECTED). */

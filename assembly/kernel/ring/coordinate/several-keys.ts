@@ -115,7 +115,6 @@ export function writeMany(command: u32, argv: u32, argc: u32, reply: u32, level:
     if (marks != 0) attachmentFree(marks);
     return unlessFull(outcome, reply);
   }
-  noteWritten(routeMembers(argument(argv, last), argumentLength(argv, last)));
   let handle = NO_SLOT;
   if (need != 0) {
     gate();
@@ -132,6 +131,7 @@ export function writeMany(command: u32, argv: u32, argc: u32, reply: u32, level:
     const key = argument(argv, i);
     const keyLength = argumentLength(argv, i);
     const keySet = level == LEVEL_ONE ? routeMembers(key, keyLength) : set;
+    noteWritten(keySet);
     const waiting = need != 0 && i != last ? handle | PART : handle;
     const sent = sendRecord(keySet, waiting, database, record, key, keyLength, 0);
     if (need != 0) slotExpects(handle, sent);

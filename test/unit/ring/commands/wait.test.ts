@@ -207,6 +207,54 @@ describe("after a failure since the write", () => {
     expect([await run("INCR key0"), await run("WAIT 2 0"), copies()]).toEqual([1, 2, 2]);
   });
 
+  it.each(["EVAL return(0) 1 key0", "SETNX old v"])("%s does not hide the write", async (line) => {
+    const { local, write, copies, cut, world, ask } = await start(
+      { dc1: 3 },
+      { settings: { writeConsistency: "dc_one" } },
+    );
+    await ask(local[1], ["SET", "old", "v"], ["WAIT", "2", "0"]);
+    const heals = [await cut(local[0], local[2])];
+    const { settings } = local[1].served!.node;
+    settings.set("maxMemoryBytes", 1);
+    const run = await write(local[1], ["INCR key0"]);
+    heals.push(await cut(local[0], local[1]));
+    settings.set("maxMemoryBytes", 0);
+    await world.advance(3000);
+    expect([await run(line), await run("WAIT 1 700"), copies()]).toEqual([0, 0, 0]);
+    for (const heal of heals) heal();
+    expect([await run("WAIT 2 0"), copies()]).toEqual([2, 2]);
+  });
+
+  it.each(["dc_one", "dc_quorum"] as const)(
+    "a connection keeps counting through a rolling restart at %s",
+    async (writeConsistency) => {
+      const { local, nodes, write, whole, world } = await start(
+        { dc1: 3 },
+        { settings: { writeConsistency } },
+      );
+      const waiting = await write(local[1], ["INCR a"]);
+      const silent = await write(local[1], ["INCR b"]);
+      for (const member of [local[0], local[2], local[0]]) {
+        expect(await waiting("WAIT 2 0")).toBe(2);
+        member.crash("process");
+        await world.advance(3000);
+        await silent("INCR b");
+        await waiting("INCR a");
+        expect(await waiting("WAIT 1 3000")).toBe(1);
+        member.start();
+        await whole();
+      }
+      expect([await silent("INCR b"), await silent("WAIT 2 9000")]).toEqual([5, 2]);
+      const pages = () => nodes.map(({ served }) => served!.node.ring!.servedPages);
+      await world.advance(3000);
+      const before = pages();
+      for (let n = 6; n < 12; n++) {
+        expect([await silent("INCR b"), await silent("WAIT 2 50")]).toEqual([n, 2]);
+      }
+      expect(pages()).toEqual(before);
+    },
+  );
+
   it("a replica that fails while WAIT blocks is counted again only with the write", async () => {
     const { local, write, copies, world } = await start({ dc1: 3 });
     const run = await write(local[1]);
