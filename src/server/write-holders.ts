@@ -11,10 +11,10 @@
  *             u16   with COPIED: the member whose data the receiver must have copied, followed by u16 0
  *             u64   with COPIED: the longest time since that copy began, in ms
  *   response  u8    1 if the member has all of the data
- *             u64   optional: the maximum age, in ms, of a write that the response confirms
+ *             u64   for a hop: the maximum age, in ms, of a write that the response confirms
  *
  * Members up to release 0.4.0 neither send nor read the ring's fields, and answer only for themselves.
- * Members up to release 0.5.0 answer COPIED with 0.
+ * Members up to release 0.5.0 answer COPIED with 0, and send no age.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -232,9 +232,11 @@ export class WriteHolders {
     const target = route && ring.topology.memberAt(route.target);
     let validFrom = executors().relayedAt;
     if (target && !ring.isUp(target)) validFrom = Math.max(validFrom, this.history.lostAt(target));
-    const writer = new FieldWriter().u8(holds ? 1 : 0);
-    if (Number.isFinite(validFrom)) writer.integer(Math.floor(runtime.monotonic() - validFrom));
-    return writer.done();
+    const age = Math.min(Math.floor(runtime.monotonic() - validFrom), Number.MAX_SAFE_INTEGER);
+    return new FieldWriter()
+      .u8(holds ? 1 : 0)
+      .integer(age)
+      .done();
   }
 
   async #hasCopied({ onDisk, copy }: Question): Promise<boolean> {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { places, startCluster } from "../system/cluster-harness.ts";
+import { RawClient } from "../system/differential/raw-client.ts";
 import { runRinglet } from "../system/harness.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 
@@ -32,6 +33,9 @@ it.for([
     }
   };
   await expectCopies(2);
+  const lasting = await RawClient.connect({ host: "127.0.0.1", port: members[0]!.port });
+  onTestFinished(() => lasting.close());
+  await lasting.send([["INCR", "m"]]);
   const flags = ["--lose-copy", "dc1/r3", "--node", `127.0.0.1:${members[0]!.port}`];
   const { stdout, stderr } = await runRinglet([
     "leave",
@@ -40,5 +44,11 @@ it.for([
   ]);
   expect(stdout, stderr).toContain("the change is complete");
   await expectCopies(1);
+  expect(
+    await lasting.send([
+      ["INCR", "m"],
+      ["WAIT", 1, 0],
+    ]),
+  ).toEqual([":2\r\n", ":1\r\n"]);
   expect(await members[0]!.send(["GET", "n"])).toEqual(["$1\r\n5\r\n"]);
 });
