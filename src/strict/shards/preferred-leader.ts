@@ -2,6 +2,7 @@
  * Spreads the leaders of the shards over the racks. Shard n prefers its voter in rack n modulo the
  * number of racks. That member asks for the leadership itself, because only it knows that it has
  * applied the log and can serve clients at once. A slow member does not ask until it is stable.
+ * A full leader would refuse all forwarded writes, so the next rack takes the place of a full member.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -15,6 +16,8 @@ export interface PreferredParts {
   readonly map: Pick<ShardMap, "self" | "own" | "members">;
   readonly member: Pick<StrictMember, "leads" | "isReady" | "catchUp" | "manage" | "own">;
   readonly who: WhoNow;
+  /** Returns true if the member at a place has reported that it is out of memory. */
+  isFull(place: string): boolean;
   readonly runtime: Pick<Runtime, "monotonic">;
 }
 
@@ -58,13 +61,15 @@ export class PreferredLeader {
   }
 
   #isPreferred(): boolean {
-    const { map, member, who } = this.#parts;
+    const { map, member, who, isFull } = this.#parts;
     const voters = member.own.raft?.configuration.voters.map(nodeOf);
     if (map.own === undefined || voters === undefined) return false;
     const { candidates } = who();
     const staying = voters.filter((place) => candidates.includes(place));
     const racks = [...racksOf(map.members.filter(({ place }) => staying.includes(place))).values()];
-    return racks[map.own.number % racks.length]?.[0] === map.self;
+    const first = map.own.number % racks.length;
+    const order = [...racks.slice(first), ...racks.slice(0, first)].flat();
+    return order.find((place) => !isFull(place)) === map.self;
   }
 
   async #takeOver(): Promise<void> {

@@ -217,7 +217,11 @@ export class Shards {
     this.#node.ring?.keeper.onChange(() => links.refresh());
     // A member that leaves its group after an error reports no change of leader.
     this.#node.onTick(announce);
-    const preferred = new PreferredLeader({ map, member, runtime, who: this.who });
+    const isFull = (place: string) =>
+      ring?.topology.members.some(
+        (one) => ring.members.of(one).condition?.isOutOfMemory && placeName(one) === place,
+      ) === true;
+    const preferred = new PreferredLeader({ map, member, runtime, who: this.who, isFull });
     this.#node.onTick(() => preferred.tick());
   }
 }

@@ -6,6 +6,7 @@ import { whyNotReady } from "../../../src/doors/http/readiness.ts";
 import { Voter } from "../../../src/ring/membership/ballots.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
+import { groupOf, strictRing } from "./membership/strict-ring.ts";
 import { QUORUM, SIX, SimulatedRing, THREE, TWO_DATACENTERS } from "./simulated-ring.ts";
 
 const healthAt = ({ served }: SimNode) => served!.clusterHealth!();
@@ -144,6 +145,21 @@ it.each([1, 3])(
     expect(await client.run("SET key 2")).not.toBe("OK");
   },
 );
+
+it("replaces the full leader of a shard, so that forwarded writes succeed", async () => {
+  const ring = await strictRing(SIX, { strictShards: true });
+  await ring.settle(5000);
+  const full = ring.nodes.find((node) => groupOf(node).leads)!;
+  limit(full, 2);
+  await ring.settle(5000);
+  for (const node of ring.nodes.filter((one) => one !== full)) {
+    const client = await ring.connect(node);
+    expect([await client.run("SET a 1"), await client.run("SET b 1")]).toEqual(["OK", "OK"]);
+  }
+  expect(groupOf(full).leads).toBe(false);
+  limit(full, 0);
+  await ring.until(() => groupOf(full).leads);
+});
 
 it("copies the refused writes after a restart with more memory", async () => {
   const { ring, last, client, fill, expectKeysOnceHealthy } = await start();

@@ -80,6 +80,7 @@ it("the preferred leader of a shard returns only after a stable period", async (
   const preferred = new PreferredLeader({
     map: { self: node.name, own: { number: 0 }, members: [{ place: node.name }] },
     who: () => ({ candidates: [node.name] }),
+    isFull: () => false,
     runtime: node.process,
     member,
   } as unknown as PreferredParts);
