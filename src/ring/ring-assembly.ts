@@ -226,6 +226,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     ...parts,
     ring,
     peers,
+    hints,
     graves,
     decisions: () => keeper.version + (status.users ?? 0),
     announce: () => status.sayToAll(),

@@ -44,10 +44,10 @@ export interface RollbackParts
     "runtime" | "store" | "settings" | "log" | "placement" | "persistence" | "onOldDirectory"
   > {
   readonly ring: Pick<RingPort, "topology" | "runId" | "isFenced"> & {
-    readonly hints?: Pick<Hints, "forget">;
     lose(reason: string): void;
   };
   readonly peers: Peers;
+  readonly hints: Pick<Hints, "forget">;
   graves(): NodeState["graves"];
   /** Returns a number that changes with each decision on the topology or the users. */
   decisions(): number;
@@ -366,11 +366,11 @@ export class RollbackGuard {
 
   /** Returns to the cluster with the old files, as a member does after a power loss. */
   async #resume(reason: Resumption, situation: Situation, since: number): Promise<void> {
-    const { ring, log, changed, peers } = this.#parts;
+    const { ring, log, changed, peers, hints } = this.#parts;
     const { ranges, others, gapMs, briefMs } = situation;
     log.warn(RESUMPTION_WARNINGS[reason]);
     // The receivers may have deleted the keys of these hints, and freed the tombstones.
-    if (gapMs > briefMs) for (const { member } of peers.all) ring.hints?.forget(member.index);
+    if (gapMs > briefMs) for (const { member } of peers.all) hints.forget(member.index);
     ring.lose("its data directory has gone back in time");
     this.#own!.supersede(since);
     await this.#own!.flush();
