@@ -51,11 +51,12 @@ it.for([
   },
 );
 
-it("docs/operations/bucket.md: data is restored, and moves into a home and back", async () => {
+it("docs/operations/bucket-restore.md: data is restored, and moves into a home and back", async () => {
   const shell = new PageShell();
-  const block = (heading: string) => blocksOf("docs/operations/bucket.md", heading)[0]!.text;
+  const block = (heading: string) =>
+    blocksOf("docs/operations/bucket-restore.md", heading)[0]!.text;
   const urlOf = (name: string) => pathToFileURL(join(shell.folder, name)).href;
-  await shell.program(block("A first home"));
+  await shell.program(blocksOf("docs/operations/bucket.md", "A first home")[0]!.text);
   shell.set("BUCKET", urlOf("bucket"));
   shell.set("NEW_BUCKET", urlOf("restored"));
   const restored = await shell.run(`set -e\n${block("Restore")}`);
