@@ -36,6 +36,22 @@ export function verifyBucket(
   });
 }
 
+/** Like verifyBucket(), but loads only the newest snapshot and the records after it. */
+export function verifyLatest(
+  bucket: Bucket,
+  { periods, snapshotTime = 0 }: BucketReport,
+  table: LoadedTable,
+  signal?: AbortSignal,
+): Promise<UnrestorablePeriod[]> {
+  return withSession(bucket, signal, async (session) => {
+    const last = periods.at(-1);
+    if (last === undefined) return [];
+    const from = Math.max(last.from, snapshotTime);
+    const failure = await check(session, table, { from, to: last.to });
+    return failure === undefined ? [] : [failure];
+  });
+}
+
 async function snapshotTimes(session: Session, { head }: BucketReport): Promise<number[]> {
   const times: number[] = [];
   for (const slot of await listManifests(session)) {

@@ -20,6 +20,16 @@ export const BUCKET_FLAGS = [
     flagOnly: true,
   },
   {
+    name: "verify-latest",
+    value: "",
+    isSwitch: true,
+    description:
+      "For status: load only the latest state, which is the newest snapshot and the records after it.",
+    default: "off",
+    flagOnly: true,
+    alsoCalled: ["latest", "quick"],
+  },
+  {
     name: "at",
     value: "time",
     description:

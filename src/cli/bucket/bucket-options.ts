@@ -8,7 +8,7 @@ import { BUCKET_FLAGS } from "./bucket-flags.ts";
 export interface StatusOptions {
   readonly action: "status";
   readonly source: string;
-  readonly verifies: boolean;
+  readonly verifies: "all" | "latest" | "nothing";
 }
 
 export interface RestoreOptions {
@@ -29,7 +29,7 @@ export const isUrl = (text: string): boolean => /^[\s"'“‘]*[a-z][a-z\d+]+:/i
 
 /** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readBucket(action: string, given: GivenFlags): BucketOptions {
-  const [bucket, verify, at, to, replace, allowPartial, target] = BUCKET_FLAGS;
+  const [bucket, verify, verifyLatest, at, to, replace, allowPartial, target] = BUCKET_FLAGS;
   const has = (flag: Flag) => given.last(flag) !== undefined;
   const refuse = (flags: readonly Flag[], purpose: string) => {
     const flag = flags.find(has);
@@ -46,9 +46,13 @@ export function readBucket(action: string, given: GivenFlags): BucketOptions {
   }
   if (action === "status") {
     refuse([at, to, replace, allowPartial, target], "ringlet bucket restore");
-    return { action, source, verifies: has(verify) };
+    if (has(verify)) {
+      refuse([verifyLatest], "a quicker check than --verify, which includes the latest state");
+      return { action, source, verifies: "all" };
+    }
+    return { action, source, verifies: has(verifyLatest) ? "latest" : "nothing" };
   }
-  refuse([verify], "ringlet bucket status");
+  refuse([verify, verifyLatest], "ringlet bucket status");
   const destination = given.last(to)?.value ?? "";
   if (destination.trim() === "") {
     throw new UsageError(

@@ -9,7 +9,7 @@ import type { RecordHeader } from "../../bucket/format.ts";
 import { type BucketReport, inspectBucket, type Period } from "../../bucket/inspect.ts";
 import { probeStore } from "../../bucket/probe.ts";
 import { isUnfinishedRestore } from "../../bucket/restore.ts";
-import { type UnrestorablePeriod, verifyBucket } from "../../bucket/verify.ts";
+import { type UnrestorablePeriod, verifyBucket, verifyLatest } from "../../bucket/verify.ts";
 import { newLoader, withProgress } from "../../migration/staged-data.ts";
 import type { Colour, Paint } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
@@ -23,13 +23,15 @@ interface Findings {
   readonly report: BucketReport;
   /** Why the probe has failed. */
   readonly probeError: RingletError | undefined;
+  readonly isLatestOnly: boolean;
   /** Undefined if the data was not loaded. */
   readonly failures: readonly UnrestorablePeriod[] | undefined;
 }
 
-/** The verdicts. Only the first two have the exit code 0. */
+/** The verdicts. Only the first three have the exit code 0. */
 const COLOURS = {
   Verified: "green",
+  "Latest state verified": "green",
   "Not verified": "yellow",
   Empty: "red",
   Damaged: "red",
@@ -47,11 +49,14 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
     // The probe writes, so it comes after the check that the prefix is Ringlet's.
     const report = await inspectBucket(bucket, job.signal);
     const probeError = await probe(bucket, job.signal);
-    const failures = options.verifies
-      ? await verifyBucket(bucket, report, withProgress(newLoader(), job, "verifying"), job.signal)
-      : undefined;
+    const isLatestOnly = options.verifies === "latest";
+    const verify = isLatestOnly ? verifyLatest : verifyBucket;
+    const failures =
+      options.verifies === "nothing"
+        ? undefined
+        : await verify(bucket, report, withProgress(newLoader(), job, "verifying"), job.signal);
     const isEncrypted = source.key !== undefined;
-    return { url: bucket.store.url, isEncrypted, report, probeError, failures };
+    return { url: bucket.store.url, isEncrypted, report, probeError, isLatestOnly, failures };
   });
   const [name, explanation, errorCode] = verdictOf(findings);
   const rows = rowsOf(findings);
@@ -78,7 +83,7 @@ const PROBE_MS = 20_000;
 
 const isReadOnly = (error: RingletError): boolean => error.code === "BUCKET_DENIED";
 
-function verdictOf({ url, report, probeError, failures }: Findings): Verdict {
+function verdictOf({ url, report, probeError, isLatestOnly, failures }: Findings): Verdict {
   const { head, periods, isCurrent, damagedObjects } = report;
   const [object] = damagedObjects;
   const error =
@@ -114,6 +119,12 @@ function verdictOf({ url, report, probeError, failures }: Findings): Verdict {
     ];
   }
   const unprobed = probeError === undefined ? "" : " The store was not probed.";
+  if (isLatestOnly) {
+    return [
+      "Latest state verified",
+      `the latest data can be restored. Use --verify to load the earlier times too.${unprobed}`,
+    ];
+  }
   return failures === undefined
     ? ["Not verified", `the listing shows no damage. Add --verify to load the data.${unprobed}`]
     : ["Verified", `every time in the restorable periods can be restored.${unprobed}`];
@@ -122,7 +133,14 @@ function verdictOf({ url, report, probeError, failures }: Findings): Verdict {
 const ROLES = { home: "home", backup: "backup", restore: "output of a restore" } as const;
 const LABEL_WIDTH = 13;
 
-function rowsOf({ url, isEncrypted, report, probeError, failures }: Findings): string[] {
+function rowsOf({
+  url,
+  isEncrypted,
+  report,
+  probeError,
+  isLatestOnly,
+  failures,
+}: Findings): string[] {
   const { head, snapshotTime, snapshots, records, damagedObjects } = report;
   const rows = [row("Bucket", url), row("Store", probeText(probeError))];
   if (head !== undefined) {
@@ -140,7 +158,10 @@ function rowsOf({ url, isEncrypted, report, probeError, failures }: Findings): s
   rows.push(...damagedObjects.map((name) => row("Damaged", name)));
   if (failures !== undefined && report.periods.length > 0) {
     const outcome = failures.length === 0 ? "all can be loaded" : "some cannot be loaded";
-    rows.push(row("Checked", `the snapshots and records of each period: ${outcome}`));
+    const checked = isLatestOnly
+      ? "the newest snapshot and the records after it"
+      : "the snapshots and records of each period";
+    rows.push(row("Checked", `${checked}: ${outcome}`));
   }
   return rows;
 }

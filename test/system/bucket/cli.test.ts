@@ -290,6 +290,13 @@ it("reports a missing or changed object, also if only an earlier time needs it",
   ]);
   expect(text.match(/(?<=Restorable \S+ to )\S+/g)).toEqual([iso(ends[0]), iso(ends[2])]);
 
+  const latest = ["status", url("a"), "--verify-latest"];
+  await expectRun(latest, 0, [/^Latest state verified/, "Checked the newest snapshot"]);
+  const newest = fs.readFileSync(path("a", parts[2]));
+  fs.appendFileSync(path("a", parts[2]), "x");
+  await expectRun(latest, 1, [`Damaged: The object ${parts[2]}`]);
+
+  fs.writeFileSync(path("a", parts[2]), newest);
   fs.writeFileSync(path("a", parts[1]), original);
   fs.rmSync(path("a", parts[0]));
   await expectRun(verify, 1, [new RegExp(`^Damaged: The object ${parts[0]} .* is missing`)]);

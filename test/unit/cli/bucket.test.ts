@@ -50,6 +50,8 @@ it("takes the URL from an argument, or else from RINGLET_BUCKET", () => {
 it.each([
   ["status", "give the URL of a bucket, or set RINGLET_BUCKET"],
   ["status s3://one --at 1", "--at is for ringlet bucket restore"],
+  ["status s3://one --verify --verify-latest", "--verify-latest is for a quicker check"],
+  ["restore s3://one --verify-latest", "--verify-latest is for ringlet bucket status"],
   ["restore s3://one", "--to dump.rdb"],
   ["restore s3://one s3://key:secret@two", /^give one bucket to read. The .* follows --to$/],
   ["restore s3://one --at 2027-01-05 14:02Z --to a.rdb", "quote a value with spaces"],
