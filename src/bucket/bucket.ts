@@ -30,6 +30,8 @@ export const BUCKET_SIZES = {
   snapshotLogBytes: 128 * MIB,
   /** Each record counts as at least this many bytes, which limits the requests at startup. */
   minRecordBytes: 128 * 1024,
+  /** Old snapshots are thinned to one for each interval of this length. */
+  thinningMs: 30 * 60_000,
 };
 
 export interface BucketParts {

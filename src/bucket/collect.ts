@@ -19,10 +19,14 @@ const PARALLEL_DELETIONS = 8;
 
 /**
  * Keeps the newest snapshot that was whole at `time`, and everything after it. This is safe in any
- * process at any moment, because nothing that it deletes is ever needed again.
+ * process at any moment, because nothing that it deletes is ever needed again. `slots` are the
+ * manifests that remain after thinning, so no other process thins the snapshot that is kept.
  */
-export async function collect(session: Session, time: number): Promise<void> {
-  const slots = await listManifests(session);
+export async function collect(
+  session: Session,
+  slots: readonly number[],
+  time: number,
+): Promise<void> {
   const kept = await newestManifestAt(session, slots, time);
   if (kept === undefined || (await findMissingPart(session, kept)) !== undefined) return;
   // The manifests go first, so that no reader chooses a snapshot that is no longer complete.
@@ -52,7 +56,7 @@ async function* oldRecords(session: Session, kept: Manifest): AsyncGenerator<str
   }
 }
 
-async function deleteAll(
+export async function deleteAll(
   session: Session,
   names: AsyncIterable<string> | Iterable<string>,
 ): Promise<void> {

@@ -100,14 +100,18 @@ export async function newestManifestAt(
   slots: readonly number[],
   time: number,
 ): Promise<Manifest | undefined> {
+  const remaining = [...slots];
   let found: Manifest | undefined;
   for (let low = 0, high = slots.length; low < high; ) {
     const middle = (low + high) >>> 1;
-    const manifest = await readManifest(session, slots[middle]!);
-    if (manifest !== undefined && manifest.time > time) high = middle;
+    const manifest = await readManifest(session, remaining[middle]!);
+    if (manifest === undefined) {
+      // The snapshot has just been collected or thinned, so its time is unknown.
+      remaining.splice(middle, 1);
+      high--;
+    } else if (manifest.time > time) high = middle;
     else {
-      // A manifest that has just been collected is older than those that remain.
-      found = manifest ?? found;
+      found = manifest;
       low = middle + 1;
     }
   }

@@ -11,11 +11,13 @@ import type { ArchivedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
 import { collect, findMissingObject } from "./collect.ts";
 import type { Ask, RecordHeader } from "./format.ts";
+import { listManifests } from "./head.ts";
 import { Lease, RENEWAL_MS } from "./lease.ts";
 import { type Batch, PendingChanges } from "./pending-changes.ts";
 import { Session } from "./session.ts";
 import { manifestOf, SnapshotSchedule, SnapshotUpload, storeManifest } from "./snapshot.ts";
 import type { Term } from "./takeover.ts";
+import { Thinning } from "./thinning.ts";
 
 /**
  * How a term has ended. After "released" and "handed over", the bucket has all changes. "fenced"
@@ -87,6 +89,7 @@ export class LogWriter {
   #wasOvertaken = false;
   #collection: Session | undefined;
   #collectionDueAt = 0;
+  readonly #thinning = new Thinning();
   #mark: { readonly at: number; readonly time: Promise<number | undefined> } | undefined;
   #release: "released" | "handed over" | undefined;
   /** The last batch of the term. Changes after it are never stored or acknowledged. */
@@ -459,7 +462,10 @@ export class LogWriter {
           { bucket: session.url, object: missing },
         );
         this.#needsSnapshot = true;
-      } else await collect(session, this.#retainedFrom());
+      } else {
+        const slots = await this.#thinning.run(session, await listManifests(session));
+        await collect(session, slots, this.#retainedFrom());
+      }
     } catch (error) {
       if (session.isCancelled) return;
       bucket.log.warn(

@@ -89,11 +89,18 @@ export async function storeManifest(session: Session, manifest: Manifest): Promi
 
 /** The longest time that a change waits for a snapshot, in ms. */
 const MAX_UNCOVERED_MS = 86_400_000;
+/**
+ * Above this size of the data, the number of small records between two snapshots grows with the
+ * square root of the size. This divides the cost of more data between the uploads and the start.
+ */
+const SMALL_DATA_BYTES = 5 * 1024 * 1024;
 
 /** Measures the records that a loader must replay on one snapshot. */
 export class SnapshotSchedule {
   readonly #sizes: Bucket["sizes"];
   #logBytes = 0;
+  /** Like #logBytes, but each record counts as at least `minRecordBytes`. */
+  #replayCost = 0;
   #firstChangeTime: number | undefined;
   /** Undefined if there is no snapshot, or while it is being uploaded. */
   manifest: Manifest | undefined;
@@ -109,7 +116,8 @@ export class SnapshotSchedule {
       bytes += frameBytes(frames);
       if (bytes > 0) this.#firstChangeTime ??= time;
     }
-    this.#logBytes += Math.max(bytes, this.#sizes.minRecordBytes);
+    this.#logBytes += bytes;
+    this.#replayCost += Math.max(bytes, this.#sizes.minRecordBytes);
   }
 
   /**
@@ -119,7 +127,11 @@ export class SnapshotSchedule {
    */
   isDue(now: number, retentionMs: number): boolean {
     const { snapshotLogBytes } = this.#sizes;
-    if (this.#logBytes > Math.max(snapshotLogBytes, this.manifest?.bytes ?? 0)) return true;
+    const dataBytes = this.manifest?.bytes ?? 0;
+    const maxLogBytes = Math.max(snapshotLogBytes, dataBytes);
+    const scaledBytes = snapshotLogBytes * Math.sqrt(dataBytes / SMALL_DATA_BYTES);
+    if (this.#logBytes > maxLogBytes) return true;
+    if (this.#replayCost > Math.max(maxLogBytes, scaledBytes)) return true;
     return now - (this.#firstChangeTime ?? now) > Math.min(MAX_UNCOVERED_MS, retentionMs / 2);
   }
 }
