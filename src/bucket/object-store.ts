@@ -7,9 +7,19 @@ export interface ListedObject {
   readonly bytes: number;
 }
 
+/** The metadata of a store's reply. */
+export interface ReplyMetadata {
+  /** The store's clock (`Date`) in Unix milliseconds, rounded down to a whole second. */
+  readonly date?: number | undefined;
+  /** When a lifecycle rule will delete the object (`x-amz-expiration`), in Unix milliseconds. */
+  readonly expiresAt?: number | undefined;
+}
+
 export interface RequestOptions {
   /** Abandons the request. The store may still apply it, even much later. */
   readonly signal?: AbortSignal | undefined;
+  /** Called for each successful reply, before the method resolves. A directory never calls it. */
+  readonly onReply?: ((metadata: ReplyMetadata) => void) | undefined;
 }
 
 export interface ListOptions extends RequestOptions {

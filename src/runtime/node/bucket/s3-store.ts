@@ -8,6 +8,7 @@ import type {
   ListedObject,
   ListOptions,
   ObjectStore,
+  ReplyMetadata,
   RequestOptions,
 } from "../../../bucket/object-store.ts";
 import { realNow } from "../real-time.ts";
@@ -137,6 +138,7 @@ export class S3Store implements ObjectStore {
     } catch (error) {
       throw signal?.aborted ? abandoned(this.url) : networkError(attempt, error);
     }
+    if (reply.status < 300) options?.onReply?.(metadataOf(reply));
     const error = (): RingletError => {
       this.#isExpired ||= hasExpired(reply);
       return replyError(attempt, reply);
@@ -211,6 +213,12 @@ const MAX_PAGE_OBJECTS = 1000;
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 const MAX_SIGNING_KEYS = 4;
 const CREDENTIALS_MS = 15_000;
+
+function metadataOf({ headers }: HttpReply): ReplyMetadata {
+  const expiry = /expiry-date="([^"]+)"/.exec(String(headers["x-amz-expiration"]))?.[1];
+  const timeOf = (text = "") => Date.parse(text) || undefined;
+  return { date: timeOf(headers.date), expiresAt: timeOf(expiry) };
+}
 
 const isPage = ({ headers }: HttpReply): boolean => /html/i.test(headers["content-type"] ?? "");
 
