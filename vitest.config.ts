@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { breadth } from "./test/breadth.ts";
 import { compiledSources } from "./test/compiled-sources.ts";
+import { WORKER_FLAGS } from "./test/v8-flags.ts";
 import { isFresh, parts } from "./tools/build.mjs";
 
 const BREADTH = "test/**/*.breadth.test.ts";
@@ -57,8 +58,7 @@ const COMMON = {
   // A spy records its calls, and with them whole clusters, for as long as the worker lives.
   clearMocks: true,
   restoreMocks: true,
-  // The tests use all cores, so the garbage collector's threads would only add work.
-  execArgv: ["--single-threaded-gc", "--min-semi-space-size=32", "--max-semi-space-size=32"],
+  execArgv: WORKER_FLAGS,
   // As long as until() waits.
   expect: { poll: { timeout: 30_000 } },
   // Mutants and dist/ are built files, which Node.js loads faster than vitest transforms them.

@@ -16,6 +16,7 @@ import { breadth } from "../breadth.ts";
 import hashVectors from "../fixtures/hash-vectors.json" with { type: "json" };
 import { freePorts } from "../system/cluster-harness.ts";
 import { type RunningNode, type RunOptions, startNode } from "../system/harness.ts";
+import { CHILD_FLAGS } from "../v8-flags.ts";
 import { entryPointsIn, programOfNames } from "./package/api-names.ts";
 import { addSmokeTest, type InstalledPackage, installPackage } from "./package/installed.ts";
 import { runInPage } from "./package/page.ts";
@@ -282,7 +283,7 @@ describe("the package", () => {
     const attw = join(ROOT, "node_modules/@arethetypeswrong/cli/dist/index.js");
     const args = [installed.tarball, "--profile", "esm-only", "--no-definitely-typed"];
     const files = ["--exclude-entrypoints", "codec.wasm", "kernel.wasm"];
-    await run(process.execPath, [attw, ...args, ...files]).catch((error) => {
+    await run(process.execPath, [...CHILD_FLAGS, attw, ...args, ...files]).catch((error) => {
       throw new Error(error.stdout);
     });
   });

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished } from "vitest";
+import { CHILD_FLAGS } from "../v8-flags.ts";
 
 const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
@@ -50,8 +51,9 @@ export interface Ending {
 /** Starts `ringlet` with the given arguments. */
 export function startRinglet(args: readonly string[], options: RunOptions = {}): RingletProcess {
   const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
-  const checks = options.node === undefined ? ["--require", CHECK_INVARIANTS] : [];
-  const program = [...checks, ...(options.nodeFlags ?? []), options.main ?? MAIN];
+  const testFlags =
+    options.node === undefined ? [...CHILD_FLAGS, "--require", CHECK_INVARIANTS] : [];
+  const program = [...testFlags, ...(options.nodeFlags ?? []), options.main ?? MAIN];
   const child = spawn(options.node ?? process.execPath, [...program, ...args], {
     cwd: options.cwd,
     env: { ...Object.fromEntries(inherited), ...options.env },

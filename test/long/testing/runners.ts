@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, type TestContext } from "vitest";
 import { requirePackages } from "../../system/programs.ts";
+import { CHILD_FLAGS } from "../../v8-flags.ts";
 import { requireRuntime } from "../package/runtimes.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -76,7 +77,7 @@ export async function testInJest({ jest, environment, ioredis }: JestCase, conte
       ...(ioredis === 4 && { "^(redis|@redis/client)(/.*)?$": join(nodeRedis4(context), "$1$2") }),
     },
   };
-  const args = [...jestArgs(context, jest), "--config", JSON.stringify(config)];
+  const args = [...CHILD_FLAGS, ...jestArgs(context, jest), "--config", JSON.stringify(config)];
   const output = await runNode(FIXTURES, args);
   expect(output).toMatch(/Tests: +(\d+) passed, \1 total/);
   expect(output).toMatch(/Test Suites: 4 passed/);

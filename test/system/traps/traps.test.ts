@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
+import { CHILD_FLAGS } from "../../v8-flags.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { senderTo } from "../full-node.ts";
 import { type RunOptions, runRinglet, startNode } from "../harness.ts";
@@ -28,7 +29,9 @@ it.for([
   async ({ mode, runs }) => {
     const ports = (await freePorts(3)).map(String);
     const args = [script("sweep.mjs"), mode, "1", String(runs), await newDirectory(), ...ports];
-    const result = JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
+    const result = JSON.parse(
+      (await promisify(execFile)(process.execPath, [...CHILD_FLAGS, ...args])).stdout,
+    );
     expect(result.faults).toEqual([]);
     expect(result.runs).toBeGreaterThanOrEqual(Math.min(runs, 50));
   },

@@ -1,0 +1,29 @@
+// V8 flags that save processor time in tests. Test processes run much code for a short time, so with
+// the defaults they spend up to a quarter of their time in the optimizing compiler.
+import { breadth } from "./breadth.ts";
+
+/**
+ * Makes V8 optimize a function only after it has run this many bytes of bytecode. Later versions of
+ * Node.js do not have the flag.
+ */
+const optimizeAfter = (bytes: number) =>
+  process.versions.node.startsWith("20.") ? [`--interrupt-budget=${bytes}`] : [];
+
+// The tests use all cores, so the garbage collector's threads would only add work.
+const COMMON = ["--single-threaded-gc", "--no-turbo-inlining", "--no-flush-bytecode"];
+
+/** The flags of Vitest's workers. */
+export const WORKER_FLAGS = [
+  ...COMMON,
+  ...optimizeAfter(200_000),
+  "--min-semi-space-size=32",
+  "--max-semi-space-size=32",
+  "--initial-old-space-size=256",
+  "--no-memory-reducer",
+];
+
+/**
+ * The flags of processes that tests start with process.execPath. They keep the default heap sizes,
+ * because tests measure their memory. Breadth runs use no flags, as users do.
+ */
+export const CHILD_FLAGS = breadth([...COMMON, ...optimizeAfter(1_000_000)], []);
