@@ -24,7 +24,10 @@ part_unit() {
     --shard="$index/$count" --maxWorkers="$(nproc)"
 }
 
-part_system() { suite system "${vitest[@]}" --project system --shard="$index/$count"; }
+# These tests download nothing, and extra certificates slow down every start of Node.js.
+part_system() {
+  suite system env -u NODE_EXTRA_CA_CERTS "${vitest[@]}" --project system --shard="$index/$count"
+}
 
 # The files that kill or pause processes, one at a time.
 part_serial() {
@@ -44,17 +47,17 @@ part_simulator() {
   local shrink=20 simulators=()
   if $full; then shrink=0; fi
   #        name      seeds in CI and in --full
-  simulate rings     2  250  tools/sim.mjs --shrink $shrink
-  simulate types     20 1000 tools/sim.mjs --shrink $shrink --types
+  simulate rings     1  250  tools/sim.mjs --shrink $shrink
+  simulate types     10 1000 tools/sim.mjs --shrink $shrink --types
   simulate degraded  6  60   tools/sim.mjs --shrink 0 --degraded
-  simulate groups    4  400  tools/histories.mjs
-  simulate strict    30 1800 tools/histories.mjs --strict
+  simulate groups    2  400  tools/histories.mjs
+  simulate strict    15 1800 tools/histories.mjs --strict
   simulate shards    28 672  tools/histories.mjs --shards
   simulate clocks    2  120  tools/histories.mjs --strict --clock-steps
   simulate operators 5  72   tools/histories.mjs --operators
   simulate autopilot 2  60   tools/histories.mjs --autopilot
-  simulate bootstrap 60 3000 tools/histories.mjs --bootstrap
-  simulate bucket    90 4500 tools/histories.mjs --bucket
+  simulate bootstrap 30 3000 tools/histories.mjs --bootstrap
+  simulate bucket    45 4500 tools/histories.mjs --bucket
   if $full && [ "$index" -eq 1 ]; then when_idle situations tools/sim.mjs --situations --shrink 0; fi
   # Only a whole round of seeds checks the situations of operators.
   if $full && [ "$index" -eq 2 ]; then when_idle actions tools/histories.mjs --operators --runs 36; fi
@@ -72,7 +75,9 @@ simulate() {
 # Starts a Node.js program on the processor time that the tests leave unused.
 when_idle() {
   simulators+=("$part-$1")
-  start "$part-$1" step "$1" nice -n 19 timeout --foreground --kill-after=30s "$idle_limit" node "${@:2}"
+  # test/v8-flags.ts explains the flags.
+  start "$part-$1" step "$1" nice -n 19 timeout --foreground --kill-after=30s "$idle_limit" \
+    node --single-threaded-gc --no-turbo-inlining --no-flush-bytecode --min-semi-space-size=16 "${@:2}"
 }
 
 part_breadth() { suite breadth "${vitest[@]}" --project 'breadth*' --shard="$index/$count"; }

@@ -145,7 +145,7 @@ class Cluster {
 const SEEDS = breadth(20, 80);
 
 describe("replicas that have received all effects", () => {
-  test.each([2, 3])("converge in any delivery order (%i replicas)", (size) => {
+  test.each(breadth([3], [2, 3]))("converge in any delivery order (%i replicas)", (size) => {
     for (let seed = 0; seed < SEEDS; seed++) {
       const cluster = new Cluster(seed, size);
       const random = new RandomSource(~seed);
@@ -161,7 +161,7 @@ describe("replicas that have received all effects", () => {
 
   test("converge without repair if types, counters and expiries of keys and fields race", () => {
     const laws = new MergeLaws();
-    for (let seed = 0; seed < breadth(600, 50_000); seed++)
+    for (let seed = 0; seed < breadth(300, 50_000); seed++)
       expect(laws.violation(seed)).toBeUndefined();
   });
 

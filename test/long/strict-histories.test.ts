@@ -59,7 +59,7 @@ it("strict histories are linearizable and converge", async () => {
 });
 
 it("strict histories with scripts are linearizable and converge", async () => {
-  for (let seed = 1000; seed < 1000 + 2 * RUNS; seed++) {
+  for (let seed = 1000; seed < 1000 + breadth(2, 2 * SEEDS); seed++) {
     const options = { seed: String(seed), makeKernel: loadTypes, durable: seed % 2 === 0 };
     const { problems } = await runStrict({ ...options, addScripts, durationMs: SHORT_MS });
     expect(problems, `seed ${seed}`).toEqual([]);

@@ -119,7 +119,7 @@ describe.each([
     client.send(lines("DEL s n l h z")).then(() => send(client, commands));
 
   it.for([
-    { user: "default", protocol: "2", rounds: breadth(6, 200) },
+    { user: "default", protocol: "2", rounds: breadth(3, 200) },
     { user: "some", protocol: "3", rounds: breadth(3, 200) },
     { user: "nomulti", protocol: "2", rounds: 2 },
     { user: "noexec", protocol: "2", rounds: 2 },

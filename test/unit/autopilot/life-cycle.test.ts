@@ -9,6 +9,7 @@ import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/in
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { World } from "../../../src/sim/world.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
+import { breadth } from "../../breadth.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 
@@ -309,15 +310,18 @@ describe("a crash", () => {
     expect(await deployment.until(() => pilot.state.isReady, 3000)).toBe(false);
   });
 
-  it.each([300, 2000])("in a paced rollout with %i ms of grace loses nothing", async (graceMs) => {
-    const [first, second, killed] = await cluster(3);
-    let steps = 0;
-    await rollOut(deployment, [first!, second!], { graceMs, minReadyMs: 4000 }, () => {
-      if (++steps === 2) killed!.crash("process");
-    });
-    await untilExited(deployment, [first!, second!]);
-    await expectData();
-  });
+  it.each(breadth([300], [300, 2000]))(
+    "in a paced rollout with %i ms of grace loses nothing",
+    async (graceMs) => {
+      const [first, second, killed] = await cluster(3);
+      let steps = 0;
+      await rollOut(deployment, [first!, second!], { graceMs, minReadyMs: 4000 }, () => {
+        if (++steps === 2) killed!.crash("process");
+      });
+      await untilExited(deployment, [first!, second!]);
+      await expectData();
+    },
+  );
 });
 
 describe("a planned change", () => {

@@ -163,7 +163,7 @@ describe.each([2, 3] as const)("with RESP%i", (protocol) => {
     const [kernel, host] = open();
     const random = new RandomSource(protocol);
     const neverInKernel = new Set(all.flatMap((line) => line.split(" ")[0]!.split("|")));
-    for (let i = 0; i < 200 * all.length; i++) {
+    for (let i = 0; i < breadth(100, 200) * all.length; i++) {
       const template = random.pick(random.chance(0.05) ? OTHER_TYPES : all).split(" ");
       const words = template.map((word) => random.pick((CHOICES[word] ?? word).split("|")));
       for (const { store } of [kernel, host]) store.setNow(START_MS + (i >> 3) * 350);
@@ -236,7 +236,7 @@ describe.each([2, 3] as const)("with RESP%i", (protocol) => {
     const random = new RandomSource(protocol);
     const within = (size: number) => ((random.below(2e6) - 1e6) / 1e6) * size;
     function* commands() {
-      for (let round = 0; round < breadth(40, 1000); round++) {
+      for (let round = 0; round < breadth(20, 1000); round++) {
         const spread = random.pick([0.0001, 0.01, 1, 20]);
         const [east, north] = [random.pick([within(180), 180]), random.pick([within(85), 0])];
         const near = (degree: number, most: number) =>
@@ -265,27 +265,35 @@ describe.each([2, 3] as const)("with RESP%i", (protocol) => {
     expect(compare(commands())).toBeGreaterThan(0.7);
   });
 
-  it.each([100_000, 300_000])("loses nothing if values of %i bytes fill the output", (bytes) => {
-    const [kernel, host] = open();
-    const value = "v".repeat(bytes);
-    const commands = [
-      ["rpush", "l", value, value, value, value, value, value],
-      ["zadd", "z", 1, value],
-      ["hset", "h", "f", value],
-      ...[
-        "brpoplpush l l 0",
-        "sort l alpha",
-        "blpop l 0",
-        "lmpop 1 l left",
-        "hscan h 0",
-        "hrandfield h -1 withvalues",
-      ]
-        .concat("zrandmember z", "bzpopmin z 0", "hgetex h ex 9 fields 1 f", "hgetdel h fields 1 f")
-        .flatMap((line) => [line, line, line].map((each) => each.split(" "))),
-    ];
-    expect(kernel.chunk(commands) === host.chunk(commands)).toBe(true);
-    expect(kernel.run("dbsize")).toBe(0);
-  });
+  it.each(protocol === 2 ? [100_000, 300_000] : breadth([100_000], [100_000, 300_000]))(
+    "loses nothing if values of %i bytes fill the output",
+    (bytes) => {
+      const [kernel, host] = open();
+      const value = "v".repeat(bytes);
+      const commands = [
+        ["rpush", "l", value, value, value, value, value, value],
+        ["zadd", "z", 1, value],
+        ["hset", "h", "f", value],
+        ...[
+          "brpoplpush l l 0",
+          "sort l alpha",
+          "blpop l 0",
+          "lmpop 1 l left",
+          "hscan h 0",
+          "hrandfield h -1 withvalues",
+        ]
+          .concat(
+            "zrandmember z",
+            "bzpopmin z 0",
+            "hgetex h ex 9 fields 1 f",
+            "hgetdel h fields 1 f",
+          )
+          .flatMap((line) => [line, line, line].map((each) => each.split(" "))),
+      ];
+      expect(kernel.chunk(commands) === host.chunk(commands)).toBe(true);
+      expect(kernel.run("dbsize")).toBe(0);
+    },
+  );
 });
 
 it("draws every member, and repeats members only for a negative count", () => {

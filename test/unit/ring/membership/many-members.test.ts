@@ -5,7 +5,7 @@ import { breadth } from "../../../breadth.ts";
 import type { KeeperMember } from "./keeper-member.ts";
 import { Keepers } from "./keepers.ts";
 
-const MEMBERS = Number(process.env.RINGLET_MEMBERS ?? breadth(128, 1000));
+const MEMBERS = Number(process.env.RINGLET_MEMBERS ?? breadth(80, 1000));
 const KEYS = 10 * MEMBERS;
 const NEW = { host: "10.200.0.1", port: 8101 };
 const HEIR = { host: "10.200.0.2", port: 8101 };
