@@ -45,7 +45,10 @@ export function nextHeader(
 export function startHeader(
   session: Session,
   last: RecordHeader | undefined,
-  own: Pick<RecordHeader, "role" | "dataset" | "writer" | "refusesHandover"> & {
+  own: Pick<
+    RecordHeader,
+    "role" | "dataset" | "writer" | "refusesHandover" | "properties" | "mark"
+  > & {
     /** Lowers the log's Raft index, after the cluster has lost its last entries. */
     readonly raftIndex?: number | undefined;
   },
@@ -68,6 +71,8 @@ export function startHeader(
     raftIndex: own.raftIndex ?? last?.raftIndex ?? 0,
     refusesHandover: own.refusesHandover,
     isHandover: false,
+    properties: own.properties,
+    mark: own.mark,
   };
 }
 

@@ -10,12 +10,12 @@ import { notABackup, otherDataset, unfinishedRestore } from "./errors.ts";
 import { type RecordHeader, recordName, type WriterInfo } from "./format.ts";
 import { findHead } from "./head.ts";
 import type { Follower } from "./log-reader.ts";
-import { LogWriter, type WriterStatistics } from "./log-writer.ts";
+import { LogWriter, type WriterOptions, type WriterStatistics } from "./log-writer.ts";
 import { Session } from "./session.ts";
 import { SnapshotSchedule } from "./snapshot.ts";
 import { Takeover, type Term } from "./takeover.ts";
 
-export interface BackupOptions {
+export interface BackupOptions extends Pick<WriterOptions, "nextMark"> {
   /** The id of the table's data, of up to 100 characters. A log with another id is refused. */
   readonly dataset: string;
   /** The dataset of the restored prefix that the table was loaded from, which it may continue. */
@@ -23,7 +23,10 @@ export interface BackupOptions {
   readonly writer: WriterInfo;
   /** Called at the start of each term. The backup closes the table at the end of the term. */
   archive(): ArchivedTable;
-  readonly retentionMs: number;
+  /** Undefined keeps the bucket's retention. */
+  readonly retentionMs: number | undefined;
+  /** Sees the last record of its own dataset before each ask and start. Throw to refuse the log. */
+  readonly check?: ((head: RecordHeader) => void) | undefined;
   /** Returns the index that a strict member has applied. It waits until it has reached the log's. */
   readonly raftIndex?: (() => number) | undefined;
   /** Returns true if the cluster has lost the last entries in the log, and will never reach them. */
@@ -149,11 +152,13 @@ export class Backup {
     const session = this.#session;
     const { dataset, writer, isSoleWriter, raftIndex, hasLost } = this.#options;
     const takeover = new Takeover(session, {
+      named: this.#options,
       identity: (last) => ({
         role: "backup",
         dataset,
         writer,
         refusesHandover: true,
+        mark: last?.mark,
         raftIndex: last && hasLost?.(last) ? raftIndex?.() : undefined,
       }),
       mayContinue: (head) => this.#mayContinue(head),
@@ -175,6 +180,7 @@ export class Backup {
     const isAdopted = head.role === "restore" && head.dataset === adopts;
     if (head.role === "restore" && !isAdopted) throw notAdopted(url);
     if (head.dataset !== dataset && !isAdopted) throw otherDataset(url, head);
+    this.#options.check?.(head);
     // A member that lags would replace the backup's newest state with an older one.
     return raftIndex === undefined || raftIndex() >= head.raftIndex || hasLost?.(head) === true;
   }
@@ -185,7 +191,8 @@ export class Backup {
     const writer: LogWriter = new LogWriter(bucket, term, {
       table: this.#options.archive(),
       schedule: new SnapshotSchedule(bucket.sizes),
-      retentionMs: this.#options.retentionMs,
+      retentionMs: term.retentionMs,
+      nextMark: this.#options.nextMark,
       isSynchronous: false,
       refusesHandover: () => true,
       onStep: () => {

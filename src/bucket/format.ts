@@ -23,6 +23,17 @@ export interface WriterInfo {
   readonly proof?: string | undefined;
 }
 
+/** The settings that belong to the data, and outlast a writer. */
+export interface Properties {
+  readonly retentionMs: number;
+  /** True if the retention was derived from the age of the history, and no start has named one. */
+  readonly isInferred?: boolean | undefined;
+  readonly isSynchronous?: boolean | undefined;
+}
+
+/** A state of a standalone node's data directory. See directory-marks.ts. */
+export type Mark = readonly [run: string, count: number];
+
 export interface RecordHeader {
   readonly slot: number;
   readonly kind: "start" | "changes" | "release";
@@ -45,6 +56,9 @@ export interface RecordHeader {
   readonly refusesHandover: boolean;
   /** True for a release that another process has requested. */
   readonly isHandover: boolean;
+  /** Both are missing in the terms of release 0.5.0. */
+  readonly properties?: Properties | undefined;
+  readonly mark?: Mark | undefined;
 }
 
 /** Begins the dataset id of a home that has imported Redis's files. */

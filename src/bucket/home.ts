@@ -32,7 +32,8 @@ export interface HomeOptions {
   archive(): ArchivedTable | Promise<ArchivedTable>;
   /** Holds all output until the bucket has the changes before it. */
   readonly isSynchronous: boolean;
-  readonly retentionMs: number;
+  /** Undefined keeps the bucket's retention. */
+  readonly retentionMs: number | undefined;
   /**
    * Asks a live writer to hand over. Pass this only in a process that has not been the writer
    * before, or two processes could take turns for ever.
@@ -70,6 +71,7 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
       return true;
     };
     const takeover = new Takeover(session, {
+      named: options,
       identity: (last) => ({
         role: "home",
         dataset: last?.dataset ?? session.randomId(),
@@ -155,7 +157,7 @@ export class Home implements Settling {
     this.#writer = new LogWriter(bucket, term, {
       table: options.table,
       schedule: options.schedule,
-      retentionMs: options.retentionMs,
+      retentionMs: term.retentionMs,
       get isSynchronous() {
         return home.isSynchronous;
       },

@@ -10,7 +10,7 @@ import { appendRecord, nextHeader, putAsk } from "./append.ts";
 import type { ArchivedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
 import { collect, findMissingObject } from "./collect.ts";
-import type { Ask, RecordHeader } from "./format.ts";
+import type { Ask, Mark, RecordHeader } from "./format.ts";
 import { listManifests } from "./head.ts";
 import { Lease, RENEWAL_MS } from "./lease.ts";
 import { type Batch, PendingChanges } from "./pending-changes.ts";
@@ -33,6 +33,8 @@ export interface WriterOptions {
   /** Uploads changes at once, instead of once a second. */
   readonly isSynchronous: boolean;
   refusesHandover(): boolean;
+  /** See DirectoryMarks.next(). */
+  readonly nextMark?: ((hasChanges: boolean) => Promise<Mark | undefined>) | undefined;
   /** Called whenever a property of the writer may have changed, but never by its own methods. */
   onStep(): void;
 }
@@ -297,7 +299,7 @@ export class LogWriter {
     const batches = this.#pending.forRecord(this.#bucket.sizes.recordBytes);
     const batch = batches.at(-1);
     const isLast = batch !== undefined && batch === this.#releaseBatch;
-    const header = nextHeader(this.#session, last, {
+    let header = nextHeader(this.#session, last, {
       kind: isLast ? "release" : "changes",
       time: batch?.time ?? this.#pending.nextTime(),
       gap: batch?.isAfterGap ? last.slot + 1 : last.gap,
@@ -307,10 +309,14 @@ export class LogWriter {
       isHandover: isLast && this.#release === "handed over",
     });
     const manifest = batch?.snapshot && manifestOf(batch.snapshot, last, header);
-    const record = { header, changes: batches, manifest };
     const noteStored = this.#lease.beginRecord();
     this.#sending = batches.length;
     this.#sentAt = this.#bucket.runtime.monotonic();
+    if (this.#options.nextMark !== undefined) {
+      const hasChanges = batches.some(({ frames }) => frames.length > 0);
+      header = { ...header, mark: await this.#options.nextMark(hasChanges) };
+    }
+    const record = { header, changes: batches, manifest };
     const isStored = await appendRecord(this.#session, record);
     if (this.end !== undefined) return;
     if (isStored) {

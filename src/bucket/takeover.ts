@@ -6,11 +6,13 @@ import { lastSlotAfter } from "./head.ts";
 import { type Instant, instantOf, NO_ASK, TAKEOVER_MS } from "./lease.ts";
 import type { Follower } from "./log-reader.ts";
 import { probeStore } from "./probe.ts";
+import { chooseProperties, logProperties, type NamedProperties } from "./properties.ts";
 import type { Session } from "./session.ts";
 
 /** The right to append to a log. */
 export interface Term {
   readonly start: RecordHeader;
+  readonly retentionMs: number;
   /** The time of the record before the start, or of the start in an empty bucket. */
   readonly previousTime: number;
   /** The ask that the start record has answered, and the moment before the record was sent. */
@@ -19,6 +21,7 @@ export interface Term {
 }
 
 export interface TakeoverRules {
+  readonly named: NamedProperties;
   /** Returns what the start record says about the new writer. */
   identity(last: RecordHeader | undefined): Parameters<typeof startHeader>[2];
   /** Throws if this process must never continue the log. Returns false if it must not yet. */
@@ -197,12 +200,22 @@ export class Takeover {
     // If somebody has deleted the ask, the writer may never have seen it.
     if (answered === undefined) this.#askedAt = undefined;
     if (!this.#isFree(last)) return undefined;
-    const start = startHeader(session, last, this.#rules.identity(last));
+    const chosen = await chooseProperties(session, last, this.#rules.named);
+    const { properties } = chosen;
+    const start = startHeader(session, last, { ...this.#rules.identity(last), properties });
     const sent = instantOf(session.bucket.runtime);
     const isStored = await appendRecord(session, { header: start, changes: [] });
     // After a long pause, the slot may have been free only because it had been collected.
     if (isStored && (await lastSlotAfter(session, start.slot)) === 0) {
-      return { start, previousTime: (last ?? start).time, answered: answered ?? NO_ASK, sent };
+      logProperties(session.bucket.log, this.#rules.named, chosen);
+      const { retentionMs } = properties;
+      return {
+        start,
+        retentionMs,
+        previousTime: (last ?? start).time,
+        answered: answered ?? NO_ASK,
+        sent,
+      };
     }
     await follower.catchUp();
     return undefined;

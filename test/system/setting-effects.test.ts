@@ -164,9 +164,9 @@ it("bucketRetentionDays decides which snapshots are deleted", async () => {
     await node.close();
   }
   const [, day4, day10, day12] = snapshots();
-  const byDefault = await start(home);
+  const forAWeek = await start({ ...home, bucketRetentionDays: 7 });
   await expect.poll(snapshots).toEqual([day4, day10, day12]);
-  await byDefault.close();
+  await forAWeek.close();
   await start({ ...home, bucketRetentionDays: 1 });
   await expect.poll(snapshots).toEqual([day10, day12]);
 });

@@ -36,6 +36,7 @@ import type { BucketHooks } from "./bucket-hooks.ts";
 import type { BucketLink } from "./bucket-link.ts";
 import { NodeBackup } from "./node-backup.ts";
 import { attachBucket, probeRoutes } from "./observe.ts";
+import { type DirectoryGuard, guardDirectory } from "./old-directory.ts";
 import { restoreCommand } from "./restore-command.ts";
 import { logUndoOfFlushes } from "./undo-flush.ts";
 
@@ -86,6 +87,7 @@ class BackupStart implements BucketHooks {
   #restored: { readonly loaded: LoadedData; readonly dataset: string } | undefined;
   #record: BackupRecord | undefined;
   #backup: NodeBackup | undefined;
+  #guard: DirectoryGuard | undefined;
 
   constructor(link: BucketLink, given: NodeOptions) {
     this.#link = link;
@@ -134,6 +136,7 @@ class BackupStart implements BucketHooks {
       await this.#store(persistence, { dataset: newDataset(), ...this.#record, url });
     }
     this.#restored = undefined;
+    this.#guard = await guardDirectory(url, served, persistence);
     const backup = new NodeBackup(this.#link, served);
     this.#backup = backup;
     attachBucket(served, () => backup.status);
@@ -143,7 +146,7 @@ class BackupStart implements BucketHooks {
   /** Call it when the node has started, so that the backup contains no part of an import. */
   backUp(): void {
     const { dataset, adopts } = this.#record!;
-    this.#backup!.start({ dataset, adopts, isSoleWriter: true });
+    this.#backup!.start({ ...this.#guard, dataset, adopts, isSoleWriter: true });
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,6 @@
 // Checks the bucket settings against each other and against the node's mode, without I/O.
 import { SettingError } from "../../../base/settings/setting-error.ts";
-import { SETTINGS, type SettingValues } from "../../../base/settings/setting-table.ts";
+import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import type { BucketUse } from "../../../bucket/status.ts";
 import { DATABASES } from "../../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../../store/strict-setting.ts";
@@ -10,7 +10,8 @@ export interface BucketSettings extends BucketUse {
   /** The normalized URL, which has no credentials. */
   readonly url: string;
   readonly key: string | undefined;
-  readonly retentionMs: number;
+  /** Undefined keeps the bucket's retention. */
+  readonly retentionMs: number | undefined;
   readonly wantsHandover: boolean;
   /** How long a stopping node waits for its last upload. */
   readonly stopTimeoutMs: number;
@@ -73,7 +74,7 @@ export function readBucketSettings(
   const { url } = parseBucketUrl(given.bucket);
   // An application does not otherwise read variables, but must never store data unencrypted by mistake.
   const key = bucketKey ?? process.env.RINGLET_BUCKET_KEY;
-  const retentionDays = settings.bucketRetentionDays ?? SETTINGS.bucketRetentionDays.default;
+  const retentionDays = settings.bucketRetentionDays;
   return {
     bucket: {
       role,
@@ -81,7 +82,7 @@ export function readBucketSettings(
       key: key === undefined ? undefined : parseBucketKey(key),
       isSynchronous,
       wantsHandover,
-      retentionMs: retentionDays * DAY_MS,
+      retentionMs: retentionDays === undefined ? undefined : retentionDays * DAY_MS,
       // A member needs `leaveTimeoutMs` for leaving, which takes much longer.
       stopTimeoutMs: (isMember ? undefined : leaveTimeoutMs) ?? STOP_TIMEOUT_MS[role],
     },

@@ -26,6 +26,7 @@ import { localWord } from "../local-shell.ts";
 import type { BucketLink } from "./bucket-link.ts";
 import { NodeBackup } from "./node-backup.ts";
 import { attachBucket } from "./observe.ts";
+import type { DirectoryGuard } from "./old-directory.ts";
 import { StartGate } from "./start-gate.ts";
 import { undoAdvice } from "./undo-flush.ts";
 
@@ -51,6 +52,8 @@ export class ClusterBackup {
   readonly #strict: StrictKeyspace;
   readonly #reports: BackupReports;
   readonly #backup: NodeBackup;
+  /** Only a standalone node has one. */
+  readonly #guard: DirectoryGuard | undefined;
   readonly #run: string;
   /** The gaps that this process had recorded before this node started. */
   readonly #earlierGaps: number;
@@ -73,10 +76,11 @@ export class ClusterBackup {
   /** The record whose Raft index this member has not reached, and since when it has seen it. */
   #ahead: { readonly id: string; readonly since: number; isLost: boolean } | undefined;
 
-  constructor(link: BucketLink, served: ServedNode) {
+  constructor(link: BucketLink, served: ServedNode, guard: DirectoryGuard | undefined) {
     const { runtime } = served.node;
     this.#link = link;
     this.#served = served;
+    this.#guard = guard;
     this.#strict = served.dispatcher.strict!;
     this.#reports = this.#strict.backups!;
     this.#run = toHex(runtime.randomBytes(8));
@@ -274,6 +278,7 @@ export class ClusterBackup {
     this.#dataset = this.gate.dataset!;
     if (member !== null) log.info("This member starts the backup of the cluster.");
     this.#backup.start({
+      ...this.#guard,
       dataset: this.#dataset,
       writer: member === null ? writer : { description: `${member} on ${writer.description}` },
       raftIndex: () => machine.index,

@@ -5,6 +5,7 @@
 import { despiteTrap } from "../../../base/despite-trap.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
+import { numberText } from "../../../base/quantity-texts.ts";
 import type { Settings } from "../../../base/settings/settings.ts";
 import type { ArchivedTable } from "../../../bucket/archived-table.ts";
 import type { RecordHeader } from "../../../bucket/format.ts";
@@ -93,6 +94,12 @@ export class HomeTerm implements BucketHooks {
     attachBucket(served, status, { output: home, disk });
     logUndoOfFlushes(link, dispatcher, (mayCut) => home.markRestorePoint(mayCut));
     this.#follow(home, served);
+    const keys = served.node.store.databases.reduce((sum, { size }) => sum + size, 0);
+    link.log.info(
+      home.head.term === 1
+        ? `Created a new home in ${link.url}, which was empty. If you expected data, check the URL.`
+        : `Loaded ${numberText(keys)} ${keys === 1 ? "key" : "keys"} from the home in ${link.url}.`,
+    );
   }
 
   /** False once the node's output is dropped for good. */

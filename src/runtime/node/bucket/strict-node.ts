@@ -2,6 +2,7 @@
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { sleep } from "../../../base/sleep.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
+import type { Persistence } from "../../../store/persistence.ts";
 import { watchExit } from "../instance/exit-watch.ts";
 import type { Node } from "../node-api.ts";
 import type { NodeOptions } from "../node-options.ts";
@@ -9,6 +10,7 @@ import type { BucketHooks } from "./bucket-hooks.ts";
 import type { BucketLink } from "./bucket-link.ts";
 import { NOT_FOR_RINGS } from "./bucket-settings.ts";
 import { ClusterBackup } from "./cluster-backup.ts";
+import { guardDirectory } from "./old-directory.ts";
 
 /** The interval at which a node that must import Redis's files checks its gate, in ms. */
 const CHECK_MS = 50;
@@ -52,7 +54,7 @@ export class StrictHooks implements BucketHooks {
 
   async restore(): Promise<undefined> {}
 
-  async begin(served: ServedNode): Promise<void> {
+  async begin(served: ServedNode, persistence?: Persistence): Promise<void> {
     const { strict, store, state, runtime } = served.dispatcher;
     // What the cluster has stored takes precedence over the options.
     if (strict?.shards !== undefined) {
@@ -64,7 +66,11 @@ export class StrictHooks implements BucketHooks {
     if (!store.databases.every(({ index }) => strict?.covers(index))) {
       throw new SettingError("bucket", `the cluster has ring databases, and ${NOT_FOR_RINGS}`);
     }
-    this.backup = new ClusterBackup(this.#link, served);
+    const guard =
+      served.ring === undefined && persistence !== undefined
+        ? await guardDirectory(this.#link.url, served, persistence)
+        : undefined;
+    this.backup = new ClusterBackup(this.#link, served, guard);
     if (this.#beforeImport === undefined) return this.backup.start();
     while (state.loading !== undefined) {
       this.#beforeImport.signal?.throwIfAborted();

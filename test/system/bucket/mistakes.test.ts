@@ -1,0 +1,64 @@
+// Starts with a forgotten option, an unset variable or an old copy of the data directory.
+import { cpSync, readdirSync } from "node:fs";
+import { describe, it } from "vitest";
+import type { CreateNodeOptions, Node } from "../../../src/runtime/node/exports.ts";
+import { until } from "../until.ts";
+import { healthOf, Site, TEXT } from "./nodes.ts";
+
+const untilHealth = (node: Node, pattern: RegExp) =>
+  until(async () => pattern.test(await healthOf(node)));
+
+describe.concurrent("a start", () => {
+  it("logs the loaded keys, a changed retention and a weaker bucketSync", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const logOf = async (options: CreateNodeOptions) => {
+      const lines: string[] = [];
+      const node = await site.node(options, lines);
+      await node.execute(["MSET", "a", 1, "b", 2]);
+      await node.close();
+      return lines.join("\n");
+    };
+    const first = await logOf({ bucketRetentionDays: 90, bucketSync: "always" });
+    expect(first).toContain("Created a new home");
+    const forgetful = await logOf({});
+    expect(forgetful).toMatch(/last written with bucketSync always.*Loaded 2 keys/s);
+    expect(forgetful).not.toMatch(/retention|Created/);
+    const shorter = await logOf({ bucketRetentionDays: 7 });
+    expect(shorter).toContain("retention changes from 90 days to 7 days");
+    expect(shorter).not.toContain("bucketSync");
+  });
+});
+
+describe.concurrent.for([{}, { strict: "all" }] as const)("a backup with %o", (options) => {
+  it("is not replaced from an old copy of the data directory", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const start = (name: string, bucket = site.url) =>
+      site.node({ ...options, bucket, data: site.path(name) });
+    const run = async (name: string, ...command: [string, ...string[]]) => {
+      const node = await start(name);
+      await untilHealth(node, /^Healthy/);
+      await node.execute(command);
+      await node.close();
+    };
+    await run("old", "MSET", "kept", "1", "deleted", "2");
+    cpSync(site.path("old"), site.path("moved"), { recursive: true });
+    // A run without writes does not make the copy old.
+    await run("old", "GET", "kept");
+    await run("moved", "DEL", "deleted");
+
+    const records = readdirSync(site.path("my bucket/log"));
+    // Neither its own writes nor a restart make the old directory look current.
+    for (const value of ["first", "second"]) {
+      const old = await start("old");
+      await untilHealth(old, /^Degraded: .*never had.*bucket restore.*new prefix/);
+      for (let i = 0; i < 10; i++) await old.set("own", value);
+      expect(await old.get("deleted", TEXT)).toBe("2");
+      await old.close();
+    }
+    expect(readdirSync(site.path("my bucket/log"))).toEqual(records);
+    await untilHealth(await start("old", site.urlOf("new")), /^Healthy/);
+    await run("moved", "GET", "kept");
+  });
+});
