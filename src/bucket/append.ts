@@ -98,7 +98,18 @@ async function sealRecord(session: Session, name: string, record: LogRecord): Pr
  * Replaces the ask, in one attempt. An ask must never be stored twice: if it came back after the
  * writer had answered it, it would hide a later ask, and the writer would keep its lease.
  */
-export async function putAsk(session: Session, fields: Omit<Ask, "id">): Promise<void> {
-  const contents = encodeFields({ id: session.randomId(), ...fields });
-  await session.putOnce(ASK, await session.bucket.sealer.sealUncompressed(ASK, contents));
+export async function putAsk(session: Session, fields: Omit<Ask, "id">): Promise<Uint8Array> {
+  const sealed = await sealAsk(session, fields);
+  await session.putOnce(ASK, sealed);
+  return sealed;
 }
+
+/** Creates an ask unless one exists, so that its absence reveals a deletion. Returns its bytes. */
+export async function createAsk(session: Session, slot: number): Promise<Uint8Array> {
+  const sealed = await sealAsk(session, { slot });
+  await session.create(ASK, sealed);
+  return sealed;
+}
+
+const sealAsk = (session: Session, fields: Omit<Ask, "id">): Promise<Uint8Array> =>
+  session.bucket.sealer.sealUncompressed(ASK, encodeFields({ id: session.randomId(), ...fields }));

@@ -83,6 +83,7 @@ export class Backup {
     const now = this.#bucket.runtime.monotonic();
     return {
       lagMs: Math.max(own?.lagMs ?? 0, now - (this.#behindSince ?? now)),
+      loss: own?.loss,
       pendingBytes: own?.pendingBytes ?? 0,
       snapshotTime: own?.snapshotTime ?? this.#snapshotTime,
     };
@@ -111,6 +112,11 @@ export class Backup {
     if (this.#writer !== undefined) this.#writer.release();
     else if (this.state !== "starting") this.#session.cancel();
     return this.#stopped;
+  }
+
+  /** See LogGuard.check(). Resolves to false if this process is not the writer. */
+  check(readMs: number): Promise<boolean> {
+    return this.#writer?.check(readMs) ?? Promise.resolve(false);
   }
 
   /** Stops at once, like a crash. */

@@ -19,10 +19,22 @@ export function damaged(
     : " If the object belongs to a snapshot and an older snapshot exists, you can instead delete the damaged snapshot's object in manifests/, which loses no data unless a gap lies between the two.";
   return new RingletError(
     "BUCKET_DAMAGED",
-    `The object ${name} in ${url} ${problem}. Nothing was overwritten. Put the original back, and remove any lifecycle rule that expires objects. Otherwise run \`${command("status", url)} --verify\`, and restore one of its periods into a new prefix with --at.${ofSnapshot}`,
+    `The object ${name} in ${url} ${problem}. Nothing was overwritten. If the bucket's writer is still running, it has the current data: keep it running, and send it BGSAVE to repair the latest state. Put the original back if you can, and remove any lifecycle rule that expires objects. Otherwise run \`${command("status", url)} --verify\`, and restore one of its periods into a new prefix with --at.${ofSnapshot}`,
     { cause },
   );
 }
+
+const LOSSES = {
+  damaged: "objects in it were deleted or changed, and the repair did not finish",
+  replaced: "its objects were deleted, and another process has written to it since",
+  gone: "the bucket or directory no longer exists",
+};
+
+export const unrepaired = (url: string, loss: keyof typeof LOSSES): RingletError =>
+  new RingletError(
+    "BUCKET_UNSAVED",
+    `The node has stopped, but ${url} may lack its last writes or all its data, because ${LOSSES[loss]}. Nothing was overwritten. Put the original objects back if you can, and run \`${command("status", url)} --verify\` to see what can be restored.`,
+  );
 
 /** `time` is the last one that can be restored. */
 export const openGap = (url: string, time: number, { writer }: RecordHeader): RingletError =>

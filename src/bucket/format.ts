@@ -96,6 +96,8 @@ export interface Manifest extends SnapshotParts {
   /** The slot and time of the record with which the table is whole. */
   readonly until: number;
   readonly time: number;
+  /** True if the snapshot replaces damaged objects, so that no earlier snapshot leads to it. */
+  readonly isRepair?: boolean;
 }
 
 /** A request to the writer to prove that it is alive. */
@@ -106,6 +108,10 @@ export interface Ask {
   readonly slot: number;
   /** The term of the writer that is asked to hand over. */
   readonly handover?: number | undefined;
+  /** True if the asker has found the bucket damaged. */
+  readonly cannotLoad?: boolean;
+  /** True if the writer has stopped, and `slot` holds its release. */
+  readonly isFinal?: boolean;
 }
 
 // ---- Names ----

@@ -6,10 +6,12 @@ import { callEach } from "../base/call-each.ts";
 import type { Settling } from "../store/disk/held-stream.ts";
 import type { WaitingTask } from "../store/disk/waiting.ts";
 import type { ArchivedTable, LoadedTable } from "./archived-table.ts";
+import { withRepair } from "./ask-for-repair.ts";
 import type { Bucket } from "./bucket.ts";
 import { damaged, notAHome, unfinishedRestore } from "./errors.ts";
 import { manifestName, type RecordHeader, type WriterInfo } from "./format.ts";
 import { findHead } from "./head.ts";
+import type { Loss } from "./log-guard.ts";
 import { type Follower, LogReader } from "./log-reader.ts";
 import {
   LogWriter,
@@ -96,10 +98,10 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
       get last() {
         return reader.last;
       },
-      poll: () => reader.poll().then(refuseGap),
-      catchUp: () => reader.catchUp().then(refuseGap),
+      poll: () => withRepair(session, () => reader.poll().then(refuseGap)),
+      catchUp: () => withRepair(session, () => reader.catchUp().then(refuseGap)),
     };
-    await takeover.askEarly(await findHead(session));
+    await takeover.askEarly(await withRepair(session, () => findHead(session)));
     const term = await takeover.run(follower);
     const table = await options.archive();
     return new Home(bucket, term, { ...options, table, schedule: reader.schedule });
@@ -188,6 +190,19 @@ export class Home implements Settling {
     return this.#writer.statistics;
   }
 
+  get loss(): Loss | undefined {
+    return this.#writer.loss;
+  }
+
+  get isChecking(): boolean {
+    return this.#writer.isChecking;
+  }
+
+  /** See LogGuard.check(). */
+  check(readMs: number): Promise<boolean> {
+    return this.#writer.check(readMs);
+  }
+
   get ended(): Promise<WriterEnd> {
     return this.#writer.ended;
   }
@@ -210,7 +225,7 @@ export class Home implements Settling {
   get isSettled(): boolean {
     const writer = this.#writer;
     if (writer.isReleasing || !writer.hasLease) return false;
-    return !this.#mustStore || (writer.pendingBytes === 0 && !writer.hasGap);
+    return !this.#mustStore || (writer.pendingBytes === 0 && !writer.hasGap && !writer.loss);
   }
 
   /** True if output must wait for the changes before it. */
@@ -267,8 +282,8 @@ export class Home implements Settling {
    * stored, and later output is dropped. This waits for the bucket until close() is called.
    * `hasSuccessor` reserves the bucket for the process with that Rank.
    */
-  release(hasSuccessor = false): Promise<WriterEnd> {
-    this.#writer.release(hasSuccessor ? "handed over" : "released");
+  release(hasSuccessor = false, maxReadMs?: number): Promise<WriterEnd> {
+    this.#writer.release(hasSuccessor ? "handed over" : "released", maxReadMs);
     return this.ended;
   }
 

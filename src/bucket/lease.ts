@@ -32,12 +32,14 @@ export const instantOf = (runtime: Runtime): Instant => ({
   wall: realNowOf(runtime),
 });
 
-/** Stands for an ask that does not exist. */
-export const NO_ASK: Uint8Array = new Uint8Array(0);
+export const isWithinLease = (runtime: Runtime, { monotonic, wall }: Instant): boolean =>
+  runtime.monotonic() - monotonic < LEASE_MS && Math.abs(realNowOf(runtime) - wall) < LEASE_MS;
+
+export type ChangedAsk = Ask | "missing" | "unreadable";
 
 export class Lease {
   readonly #bucket: Bucket;
-  readonly #onRead: (ask?: Ask) => void;
+  readonly #onRead: (ask?: ChangedAsk) => void;
   /** The reads in flight, oldest first. They overlap, so that one slow read costs no lease. */
   readonly #reads = new Set<Session>();
   #since: Instant;
@@ -47,9 +49,14 @@ export class Lease {
 
   /**
    * `answered` was read before the start record was sent at `since`. `onRead` is called after each
-   * read, and receives the ask if it is new.
+   * read, and receives the ask if it is new. A missing ask renews nothing.
    */
-  constructor(bucket: Bucket, answered: Uint8Array, since: Instant, onRead: (ask?: Ask) => void) {
+  constructor(
+    bucket: Bucket,
+    answered: Uint8Array,
+    since: Instant,
+    onRead: (ask?: ChangedAsk) => void,
+  ) {
     this.#bucket = bucket;
     this.#answered = this.#latest = answered;
     this.#since = since;
@@ -57,11 +64,7 @@ export class Lease {
   }
 
   get isValid(): boolean {
-    const { runtime } = this.#bucket;
-    const { monotonic, wall } = this.#since;
-    return (
-      runtime.monotonic() - monotonic < LEASE_MS && Math.abs(realNowOf(runtime) - wall) < LEASE_MS
-    );
+    return isWithinLease(this.#bucket.runtime, this.#since);
   }
 
   get needsAnswer(): boolean {
@@ -85,23 +88,24 @@ export class Lease {
     if (this.#reads.size >= LEASE_MS / RENEWAL_MS) oldest!.cancel();
     const session = new Session(bucket, "temporary errors");
     const sent = instantOf(bucket.runtime);
-    let found: Uint8Array;
+    let found: Uint8Array | undefined;
     this.#reads.add(session);
     try {
-      found = (await session.attempt((options) => bucket.store.get(ASK, options))) ?? NO_ASK;
+      found = await session.attempt((options) => bucket.store.get(ASK, options));
     } catch (error) {
       if (!session.isCancelled && !this.isValid) bucket.warnOfRetries(error);
       return;
     } finally {
       this.#reads.delete(session);
     }
+    if (found === undefined) return this.#onRead("missing");
     if (areEqualBytes(found, this.#answered)) this.#extend(sent);
     if (sent.monotonic < this.#latestSentAt) return this.#onRead();
     this.#latestSentAt = sent.monotonic;
     if (areEqualBytes(found, this.#latest)) return this.#onRead();
     const ask = await openAsk(session, found);
     this.#latest = found;
-    this.#onRead(ask);
+    this.#onRead(ask ?? "unreadable");
   }
 
   close(): void {

@@ -9,10 +9,11 @@ import type { Timer } from "../base/runtime.ts";
 import { appendRecord, nextHeader, putAsk } from "./append.ts";
 import type { ArchivedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
-import { collect, findMissingObject } from "./collect.ts";
-import type { Ask, Mark, RecordHeader } from "./format.ts";
+import { collect } from "./collect.ts";
+import type { Mark, RecordHeader } from "./format.ts";
 import { listManifests } from "./head.ts";
-import { Lease, RENEWAL_MS } from "./lease.ts";
+import { type ChangedAsk, Lease, RENEWAL_MS } from "./lease.ts";
+import { LogGuard, type Loss } from "./log-guard.ts";
 import { type Batch, PendingChanges } from "./pending-changes.ts";
 import { Session } from "./session.ts";
 import { manifestOf, SnapshotSchedule, SnapshotUpload, storeManifest } from "./snapshot.ts";
@@ -46,6 +47,7 @@ export interface WriterStatistics {
   readonly pendingBytes: number;
   /** The time of the newest snapshot that this process has loaded or written. */
   readonly snapshotTime: number | undefined;
+  readonly loss?: Loss | undefined;
 }
 
 const UPLOAD_INTERVAL_MS = 1000;
@@ -60,6 +62,8 @@ const MAX_COLLECTION_INTERVAL_MS = 3_600_000;
 const MAX_LEAD_MS = 60_000;
 /** How long a stopping process waits for the ask that records its release, in ms. */
 const LAST_ASK_MS = 1000;
+/** How long a stopping writer reads its objects to find changed ones, in ms. */
+const LAST_READ_MS = 3000;
 
 export class LogWriter {
   readonly #bucket: Bucket;
@@ -69,6 +73,7 @@ export class LogWriter {
   readonly #session: Session;
   readonly #pending: PendingChanges;
   readonly #lease: Lease;
+  readonly #guard: LogGuard;
   readonly #ticker: Timer;
   /** The times of the start record and the one before it, and the monotonic time of the start. */
   readonly #began: { readonly time: number; readonly previousTime: number; readonly at: number };
@@ -108,9 +113,21 @@ export class LogWriter {
     this.#options = options;
     this.#table = table;
     this.#isHome = start.role === "home";
-    this.#session = new Session(bucket, "all errors");
     this.#pending = new PendingChanges(table, runtime, start.time);
     this.#lease = new Lease(bucket, answered, sent, (ask) => this.#onAsk(ask));
+    this.#guard = new LogGuard(bucket, {
+      start,
+      lease: this.#lease,
+      last: () => ({ ...this.#last, snapshot: this.#snapshotSlot }),
+      hasGap: () => this.hasGap,
+      requestSnapshot: () => {
+        this.#needsSnapshot = true;
+        this.wake();
+      },
+      fence: () => this.#finish("fenced"),
+      wake: () => this.wake(),
+    });
+    this.#session = new Session(bucket, "all errors", this.#guard.untilWritable);
     this.#began = { time: start.time, previousTime, at: sent.monotonic };
     this.#last = start;
     this.#schedule = options.schedule;
@@ -144,7 +161,20 @@ export class LogWriter {
   }
 
   get hasLease(): boolean {
-    return this.end === undefined && this.#lease.isValid;
+    return this.end === undefined && this.#lease.isValid && this.loss !== "replaced";
+  }
+
+  get loss(): Loss | undefined {
+    return this.#guard.loss;
+  }
+
+  get isChecking(): boolean {
+    return this.#guard.isChecking;
+  }
+
+  /** See LogGuard.check(). */
+  check(readMs: number): Promise<boolean> {
+    return this.#guard.check(readMs);
   }
 
   get isReleasing(): boolean {
@@ -166,12 +196,13 @@ export class LogWriter {
   }
 
   get statistics(): WriterStatistics {
-    const { lagMs, pendingBytes } = this;
-    return { lagMs, pendingBytes, snapshotTime: this.#schedule.manifest?.time };
+    const { lagMs, pendingBytes, loss } = this;
+    return { lagMs, pendingBytes, loss, snapshotTime: this.#schedule.manifest?.time };
   }
 
+  /** A record that builds on lost objects counts only after the repair. */
   get storedNumber(): number {
-    return this.#pending.storedNumber;
+    return this.loss === undefined ? this.#pending.storedNumber : 0;
   }
 
   /** Returns the value of storedNumber at which a home's bucket has all changes so far. */
@@ -212,8 +243,13 @@ export class LogWriter {
     return time;
   }
 
-  /** Stores the remaining changes, and lets a successor start without a wait. */
-  release(end: "released" | "handed over" = "released"): void {
+  /**
+   * Stores the remaining changes, repairs the bucket if necessary, and lets a successor start without
+   * a wait. Before a handover, the successor reads the objects instead of this writer.
+   */
+  release(end: "released" | "handed over" = "released", maxReadMs = LAST_READ_MS): void {
+    const readMs = end === "released" ? Math.min(maxReadMs, LAST_READ_MS) : 0;
+    if (!this.isReleasing) void this.check(readMs);
     this.#release ??= end;
     this.#snapshotNotBefore = 0;
     this.wake();
@@ -225,8 +261,10 @@ export class LogWriter {
     this.wake();
   }
 
-  #onAsk(ask: Ask | undefined): void {
-    if (ask?.handover === this.#last.term && !this.#options.refusesHandover()) {
+  #onAsk(ask: ChangedAsk | undefined): void {
+    if (ask !== undefined) this.#guard.noteAsk(ask);
+    const isHandover = typeof ask === "object" && ask.handover === this.#last.term;
+    if (isHandover && this.loss !== "replaced" && !this.#options.refusesHandover()) {
       this.release("handed over");
     }
     this.#step();
@@ -234,6 +272,7 @@ export class LogWriter {
 
   #step(): void {
     try {
+      if (this.isReleasing && this.loss === "replaced") this.#finish("fenced");
       if (this.end === undefined) this.#advance();
     } catch (error) {
       this.#fail(error);
@@ -246,21 +285,23 @@ export class LogWriter {
     const { runtime, sizes } = this.#bucket;
     const now = runtime.monotonic();
     const interval = this.#options.isSynchronous ? SYNCHRONOUS_INTERVAL_MS : UPLOAD_INTERVAL_MS;
+    this.#guard.step();
     this.#checkGap();
     if (this.#table.pendingBytes > 0) pending.noteChange();
 
     const isUrgent = this.isReleasing || pending.bytes >= sizes.recordBytes;
     const waitMs = isUrgent ? 0 : this.#sentAt + interval - now;
-    const maySend = this.#sending === undefined && waitMs <= 0;
+    const maySend = this.#sending === undefined && waitMs <= 0 && this.#guard.mayWrite;
     if (this.#mayCut) {
-      if (this.isReleasing && this.#gap === "none") {
+      if (this.isReleasing && this.#gap === "none" && !this.isChecking) {
         const batch = pending.cut(true);
         // A partly applied Raft entry can hold back earlier changes.
         const isLast = this.#table.pendingBytes === 0 && pending.bytes < sizes.maxBatchBytes;
         if (isLast) this.#releaseBatch = batch;
       } else if (pending.uncutSince !== undefined) {
         // While an upload is slow, each second still gets a batch, to which one can restore.
-        const isOld = this.#sending !== undefined && now - pending.uncutSince >= UPLOAD_INTERVAL_MS;
+        const isHeld = this.#sending !== undefined || !this.#guard.mayWrite;
+        const isOld = isHeld && now - pending.uncutSince >= UPLOAD_INTERVAL_MS;
         if (maySend || isOld || this.#table.pendingBytes >= sizes.recordBytes) pending.cut(false);
       }
       this.#checkGap();
@@ -370,14 +411,14 @@ export class LogWriter {
     if (this.#snapshot !== undefined || now < this.#snapshotNotBefore) return false;
     // A snapshot builds on the records after the gap, so the gap's record must be stored first.
     if (this.#gap !== "none") return this.#gap === "closing" || !this.#pending.hasBatches;
-    if (this.isReleasing) return false;
+    if (this.isReleasing) return this.#needsSnapshot && this.loss === "damaged";
     const { retentionMs } = this.#options;
     return this.#needsSnapshot || this.#schedule.isDue(this.#bucket.runtime.now(), retentionMs);
   }
 
   async #takeSnapshot(): Promise<void> {
     const bucket = this.#bucket;
-    const session = new Session(bucket, "all errors");
+    const session = new Session(bucket, "all errors", this.#guard.untilWritable);
     const schedule = new SnapshotSchedule(bucket.sizes);
     const replacesTable = this.#isHome && this.#gap !== "none";
     const upload = new SnapshotUpload(session, this.#last.slot);
@@ -411,7 +452,7 @@ export class LogWriter {
       }
       const manifest = manifestOf(parts, from, until);
       isReferenced = true;
-      await storeManifest(session, manifest);
+      await storeManifest(session, this.loss ? { ...manifest, isRepair: true } : manifest);
       session.throwIfCancelled();
       schedule.manifest = manifest;
       this.#schedule = schedule;
@@ -456,19 +497,10 @@ export class LogWriter {
     const bucket = this.#bucket;
     const { runtime } = bucket;
     const { retentionMs } = this.#options;
-    const session = new Session(bucket, "temporary errors");
+    const session = new Session(bucket, "temporary errors", this.#guard.untilWritable);
     this.#collection = session;
     try {
-      const last = { ...this.#last, snapshot: this.#snapshotSlot };
-      const isSettled = this.#snapshot === undefined && !this.hasGap;
-      const missing = isSettled ? await findMissingObject(session, last) : undefined;
-      if (missing !== undefined) {
-        bucket.log.error(
-          "An object has been deleted from the bucket, so the node takes a new snapshot. Remove any lifecycle rule that expires objects.",
-          { bucket: session.url, object: missing },
-        );
-        this.#needsSnapshot = true;
-      } else {
+      if (this.hasGap || (await this.check(0))) {
         const slots = await this.#thinning.run(session, await listManifests(session));
         await collect(session, slots, this.#retainedFrom());
       }
@@ -520,6 +552,7 @@ export class LogWriter {
     this.#ticker.cancel();
     this.#timer?.timer.cancel();
     this.#lease.close();
+    this.#guard.close();
     this.#session.cancel();
     this.#snapshot?.session.cancel();
     this.#collection?.cancel();
@@ -537,7 +570,7 @@ export class LogWriter {
   async #recordRelease(): Promise<void> {
     const session = new Session(this.#bucket, "temporary errors");
     const timer = this.#bucket.runtime.after(LAST_ASK_MS, () => session.cancel());
-    await putAsk(session, { slot: this.#last.slot }).catch(() => {});
+    await putAsk(session, { slot: this.#last.slot, isFinal: true }).catch(() => {});
     timer.cancel();
   }
 }

@@ -41,11 +41,20 @@ const MAX_PAGE_OBJECTS = 64_000;
 export class Session {
   readonly bucket: Bucket;
   readonly #repeats: "temporary errors" | "all errors";
+  readonly #untilWritable: (() => Promise<void>) | undefined;
   readonly #onCancel = new Set<(reason: unknown) => void>();
   #cancelled: { readonly reason: unknown } | undefined;
 
-  /** A writer repeats after all errors, because it has changes that it must not give up. */
-  constructor(bucket: Bucket, repeats: "temporary errors" | "all errors") {
+  /**
+   * A writer repeats after all errors, because it has changes that it must not give up. Each attempt
+   * to create or delete an object waits for `untilWritable`.
+   */
+  constructor(
+    bucket: Bucket,
+    repeats: "temporary errors" | "all errors",
+    untilWritable?: () => Promise<void>,
+  ) {
+    this.#untilWritable = untilWritable;
     this.bucket = bucket;
     this.#repeats = repeats;
   }
@@ -139,9 +148,12 @@ export class Session {
 
   /** Resolves to false if the object exists, which an earlier attempt may have caused. */
   create(name: string, body: Uint8Array): Promise<boolean> {
-    return this.request((options) => {
-      this.#countUpload(body);
-      return this.bucket.store.create(name, body, options);
+    return this.repeat(async () => {
+      if (this.#untilWritable !== undefined) await this.wait(this.#untilWritable);
+      return this.attempt((options) => {
+        this.#countUpload(body);
+        return this.bucket.store.create(name, body, options);
+      });
     });
   }
 
@@ -152,7 +164,10 @@ export class Session {
   }
 
   delete(name: string): Promise<void> {
-    return this.request((options) => this.bucket.store.delete(name, options));
+    return this.repeat(async () => {
+      if (this.#untilWritable !== undefined) await this.wait(this.#untilWritable);
+      return this.attempt((options) => this.bucket.store.delete(name, options));
+    });
   }
 
   /** Lists objects in pages, so that a long log needs little memory. */

@@ -79,12 +79,19 @@ export function bucketStatus(bucket: Bucket, use: BucketUse, writer: WriterStatu
   };
 }
 
+const REPLACED =
+  "sends no replies, because its objects were deleted and another process has written to its bucket since. Only its memory has its data. To store that data again, stop the other process and empty the prefix. To discard it, stop this node";
+
 type Finding = readonly [verdict: BucketStatus["verdict"], clause: string];
 
 function findingOf(use: BucketUse, writer: WriterStatus, isFailing: boolean): Finding {
   const { state, detail, lagMs = 0 } = writer;
   const isHome = use.role === "home";
   const withoutWriter = isHome ? "Unavailable" : "Degraded";
+  if (writer.loss === "replaced") return ["Unavailable", REPLACED];
+  if (writer.loss === "damaged" && state === "current") {
+    return ["Degraded", "is uploading its data again, because its bucket is damaged"];
+  }
   switch (state) {
     case "starting":
       if (isFailing) return [withoutWriter, "cannot reach its bucket"];

@@ -1,9 +1,9 @@
 // Makes a process the writer of a log, once the previous writer has released it or has gone silent.
 import { hasCode } from "../base/errors.ts";
-import { appendRecord, putAsk, startHeader } from "./append.ts";
+import { appendRecord, createAsk, putAsk, startHeader } from "./append.ts";
 import { ASK, type RecordHeader } from "./format.ts";
 import { lastSlotAfter } from "./head.ts";
-import { type Instant, instantOf, NO_ASK, TAKEOVER_MS } from "./lease.ts";
+import { type Instant, instantOf, TAKEOVER_MS } from "./lease.ts";
 import type { Follower } from "./log-reader.ts";
 import { probeStore } from "./probe.ts";
 import { chooseProperties, logProperties, type NamedProperties } from "./properties.ts";
@@ -195,7 +195,7 @@ export class Takeover {
 
   async #start(follower: Follower): Promise<Term | undefined> {
     const session = this.#session;
-    const [answered] = await Promise.all([session.get(ASK), follower.catchUp()]);
+    let [answered] = await Promise.all([session.get(ASK), follower.catchUp()]);
     const { last } = follower;
     // If somebody has deleted the ask, the writer may never have seen it.
     if (answered === undefined) this.#askedAt = undefined;
@@ -203,6 +203,10 @@ export class Takeover {
     const chosen = await chooseProperties(session, last, this.#rules.named);
     const { properties } = chosen;
     const start = startHeader(session, last, { ...this.#rules.identity(last), properties });
+    // The release may look like the end only because a later writer's records have been deleted.
+    if (last?.kind === "release") {
+      answered = await session.repeat(() => putAsk(session, { slot: last.slot }));
+    }
     const sent = instantOf(session.bucket.runtime);
     const isStored = await appendRecord(session, { header: start, changes: [] });
     // After a long pause, the slot may have been free only because it had been collected.
@@ -213,7 +217,7 @@ export class Takeover {
         start,
         retentionMs,
         previousTime: (last ?? start).time,
-        answered: answered ?? NO_ASK,
+        answered: answered ?? (await createAsk(session, start.slot)),
         sent,
       };
     }

@@ -38,6 +38,7 @@ export class Thinning {
       const isRedundant =
         base !== undefined &&
         !this.#kept.has(slot) &&
+        !manifest.isRepair &&
         intervalOf(base) === intervalOf(manifest) &&
         (await leadsTo(session, base, checked, slot));
       if (isRedundant) {

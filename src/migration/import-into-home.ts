@@ -3,8 +3,8 @@
 
 import type { Logger } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
+import { readRepairedHead } from "../bucket/ask-for-repair.ts";
 import { isImport } from "../bucket/format.ts";
-import { readHead } from "../bucket/head.ts";
 import { isUnfinishedRestore, writeRestored } from "../bucket/restore.ts";
 import { ServedNode } from "../doors/served-node.ts";
 import { RingletNode } from "../node/node.ts";
@@ -35,7 +35,7 @@ export async function importIntoHome(link: BucketLink, parts: HomeImport): Promi
   const { files, settings, log, signal } = parts;
   const found = findRedisFiles(files);
   if (found === undefined) return;
-  const head = await readHead(bucket, signal);
+  const head = await readRepairedHead(bucket, signal);
   if (head !== undefined && isUnfinishedRestore(head) && isImport(head)) {
     log.warn("The previous start did not finish. The node discards its import and repeats it.");
   } else if (head !== undefined) {

@@ -1,7 +1,8 @@
 // SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data persists every change automatically,
 // so these commands sync or rewrite its files. On a node with Redis's `dir` or `dbfilename`, SAVE
 // and BGSAVE also write the RDB file, and LASTSAVE describes that file. If a bucket is the data's
-// home, SAVE waits for the upload.
+// home, SAVE waits for the upload and replaces missing objects. BGSAVE also replaces changed
+// objects, in a home or a backup.
 
 import type { LaterReply } from "../../engine/kernel-driver.ts";
 import { CommandError, NO_KEYS, syntaxError } from "../../store/command.ts";
@@ -36,13 +37,22 @@ export const save: SessionCommand = {
   run: ({ host }) => {
     const { rdbFile } = host.state;
     if (rdbFile === undefined && !hasStorage(host)) requireDisk(host);
-    const saves = [rdbFile?.request("finish"), hasStorage(host) ? syncWithOthers(host) : undefined];
+    const saves = [
+      rdbFile?.request("finish"),
+      hasStorage(host) ? syncWithOthers(host) : undefined,
+      checkHome(host),
+    ];
     return replyAfter(
       Promise.all(saves).then((errors) => errors.find(Boolean)),
       "OK",
     );
   },
 };
+
+async function checkHome({ state: { bucket } }: CommandHost): Promise<string | undefined> {
+  if (bucket?.home === undefined || (await bucket.check(0))) return undefined;
+  return "ERR the bucket could not be checked, and may lack data. See the log of the node";
+}
 
 async function replyAfter(outcome: Promise<string | undefined>, success: string): LaterReply {
   const error = await outcome;
@@ -62,6 +72,7 @@ export const bgsave: SessionCommand = {
     if (rdbFile === undefined && !hasStorage(host)) requireDisk(host);
     // A sync in the middle of a transaction would store a part of it.
     if (host.persisted !== undefined) void Promise.resolve(host).then(syncWithOthers);
+    void host.state.bucket?.check(Number.POSITIVE_INFINITY);
     const started = rdbFile?.request(args.length === 2 || inTransaction ? "schedule" : "start");
     const success = "Background saving started";
     if (started !== undefined && !inTransaction) return replyAfter(started, success);

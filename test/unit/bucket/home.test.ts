@@ -238,12 +238,13 @@ describe("takeover", () => {
     const { machine, home } = await site.home();
     const { slot } = home.head;
     machine.store.downUntil = Number.POSITIVE_INFINITY;
+    const ask = site.objects.get("ask");
     const other = site.candidate();
-    await site.until(() => site.objects.has("ask"));
+    await site.until(() => site.objects.get("ask") !== ask);
     site.objects.delete("ask");
-    machine.store.downUntil = 0;
-    await site.world.advance(5000);
+    await site.world.advance(14_000);
     expect(home.head.slot).toBe(slot);
+    machine.store.downUntil = 0;
     await site.world.advance(15_000);
     expect(other.home).toBeUndefined();
     expect(home.head.slot).toBeGreaterThan(slot);
@@ -294,11 +295,16 @@ describe("takeover", () => {
     const { bucket } = site.machine();
     expect(await site.result(readHead(bucket))).toMatchObject({ role: "home", writer });
     expect(bucket.counters.requests).toBe(4);
+    const ask = site.objects.get("ask");
     let mayAsk = false;
     const standby = site.candidate({ mayAsk: () => mayAsk });
     owner.machine.process.kill();
     await site.world.advance(30_000);
-    expect([standby.home, standby.table.values[0], site.names("ask")]).toEqual([undefined, 1, []]);
+    expect([standby.home, standby.table.values[0], site.objects.get("ask")]).toEqual([
+      undefined,
+      1,
+      ask,
+    ]);
     mayAsk = true;
     await site.result(standby.opened);
   });
@@ -440,9 +446,12 @@ describe("retention", () => {
     const site = new Site();
     const { store } = await site.home({ retentionMs: 400_000 });
     await store(1);
-    site.objects.clear();
+    site.objects.delete("log/0000000000000002");
     await site.until(() => site.names("manifests/").length === 1);
     expect(await site.restore()).toBe(1);
-    expect(site.logged).toEqual([expect.stringContaining("has been deleted from the bucket")]);
+    expect(site.logged).toEqual([
+      expect.stringContaining("has been deleted from the bucket"),
+      expect.stringContaining("has the current data again"),
+    ]);
   });
 });

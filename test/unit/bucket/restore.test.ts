@@ -294,10 +294,10 @@ describe("the format", () => {
     const stable = (text: string) =>
       text.replace(/[\da-f]{32}/g, "ID").replace(/18\d{11}/g, "TIME");
     expect(texts.map(stable).join("\n")).toMatchInlineSnapshot(`
-      "ask {"id":"ID","slot":3}
-      log/0000000000000001 {"header":{"slot":1,"kind":"start","id":"ID","previous":"","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":0,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false},"sizes":[]}
-      log/0000000000000002 {"header":{"slot":2,"kind":"changes","id":"ID","previous":"ID","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":2,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false},"sizes":[[TIME,0]],"manifest":{"folder":"0000000000000001-ID","parts":[388],"bytes":384,"from":1,"previous":"ID","until":2,"time":TIME}}
-      log/0000000000000003 {"header":{"slot":3,"kind":"release","id":"ID","previous":"ID","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":2,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false},"sizes":[[TIME,0]]}
+      "ask {"id":"ID","slot":3,"isFinal":true}
+      log/0000000000000001 {"header":{"slot":1,"kind":"start","id":"ID","previous":"","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":0,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false,"properties":{"retentionMs":604800000,"isSynchronous":false}},"sizes":[]}
+      log/0000000000000002 {"header":{"slot":2,"kind":"changes","id":"ID","previous":"ID","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":2,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false,"properties":{"retentionMs":604800000,"isSynchronous":false}},"sizes":[[TIME,0]],"manifest":{"folder":"0000000000000001-ID","parts":[388],"bytes":384,"from":1,"previous":"ID","until":2,"time":TIME}}
+      log/0000000000000003 {"header":{"slot":3,"kind":"release","id":"ID","previous":"ID","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":2,"snapshot":2,"raftIndex":0,"refusesHandover":false,"isHandover":false,"properties":{"retentionMs":604800000,"isSynchronous":false}},"sizes":[[TIME,0]]}
       manifests/0000000000000002 {"folder":"0000000000000001-ID","parts":[388],"bytes":384,"from":1,"previous":"ID","until":2,"time":TIME}
       snapshots/0000000000000001-ID/000000"
     `);

@@ -139,7 +139,7 @@ class BackupStart implements BucketHooks {
     this.#guard = await guardDirectory(url, served, persistence);
     const backup = new NodeBackup(this.#link, served);
     this.#backup = backup;
-    attachBucket(served, () => backup.status);
+    attachBucket(served, () => backup.status, backup.check);
     logUndoOfFlushes(this.#link, served.dispatcher, (mayCut) => backup.markRestorePoint(mayCut));
   }
 

@@ -95,7 +95,11 @@ export class ClusterBackup {
       if (own.gaps > 0) this.#otherGaps.set(run, own.gaps);
       if (warning !== undefined) link.log.warn(warning);
     };
-    attachBucket(served, () => statusOf(link, this.describe(), served.ring !== undefined));
+    attachBucket(
+      served,
+      () => statusOf(link, this.describe(), served.ring !== undefined),
+      this.#backup.check,
+    );
     served.node.onTick(() => this.#tick());
     this.#strict.machine.onStore(() => this.#followTable());
     this.#followTable();

@@ -10,7 +10,7 @@ import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { Settings } from "../../../base/settings/settings.ts";
-import { timeText } from "../../../bucket/errors.ts";
+import { timeText, unrepaired } from "../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../bucket/format.ts";
 import type { HomeOptions } from "../../../bucket/home.ts";
 import { TAKEOVER_MS } from "../../../bucket/lease.ts";
@@ -215,6 +215,8 @@ export class HomeKeeper<Started extends KeptNode> {
     const trap = await node.closed;
     if (trap !== undefined) return trap;
     const end = await term.ended;
+    const { loss } = term;
+    if (signal.aborted && loss !== undefined) return unrepaired(link.url, loss);
     if (signal.aborted) return isStored ? undefined : this.#unsaved(end);
     this.#logEnd(end);
     return undefined;

@@ -10,6 +10,7 @@ import type { Settings } from "../../../base/settings/settings.ts";
 import type { ArchivedTable } from "../../../bucket/archived-table.ts";
 import type { RecordHeader } from "../../../bucket/format.ts";
 import { type Home, type HomeOptions, openHome } from "../../../bucket/home.ts";
+import type { Loss } from "../../../bucket/log-guard.ts";
 import type { WriterEnd } from "../../../bucket/log-writer.ts";
 import type { BucketState, WriterStatus } from "../../../bucket/status.ts";
 import {
@@ -37,6 +38,9 @@ export interface TermOptions
 
 /** If the bucket has all changes, a release only spares the next process a wait. In ms. */
 const BARE_RELEASE_MS = 3000;
+const CHECK_MS = 100;
+/** The largest share of the time for a stop in which the writer reads its objects. */
+const READ_SHARE = 1 / 3;
 
 export class HomeTerm implements BucketHooks {
   readonly #link: BucketLink;
@@ -86,12 +90,12 @@ export class HomeTerm implements BucketHooks {
     const home = await this.#write(() => archiveOf(dispatcher, this.#loaded.values));
     const disk = {
       get isSaved() {
-        return home.state === "serving" && home.statistics.pendingBytes === 0;
+        return home.state === "serving" && home.statistics.pendingBytes === 0 && !home.loss;
       },
       sync: () => home.whenStored(),
     };
     const status = () => ({ ...link.status(this.status), isSynchronous: home.isSynchronous });
-    attachBucket(served, status, { output: home, disk });
+    attachBucket(served, status, (readMs) => home.check(readMs), { output: home, disk });
     logUndoOfFlushes(link, dispatcher, (mayCut) => home.markRestorePoint(mayCut));
     this.#follow(home, served);
     const keys = served.node.store.databases.reduce((sum, { size }) => sum + size, 0);
@@ -143,6 +147,15 @@ export class HomeTerm implements BucketHooks {
     this.#home!.makeSynchronous();
   }
 
+  get loss(): Loss | undefined {
+    return this.#home?.loss;
+  }
+
+  /** Resolves when any missing objects have been replaced. The node must have begun. */
+  repair(): Promise<boolean> {
+    return this.#home!.check(0);
+  }
+
   get ended(): Promise<WriterEnd> {
     return this.#opened.then((home) => home.ended);
   }
@@ -155,17 +168,28 @@ export class HomeTerm implements BucketHooks {
     const home = await this.#write(() => archiveOfLoaded(this.#loaded, nodeRuntime));
     const giveUp = () => home.close();
     const timers = [nodeRuntime.after(timeoutMs, giveUp)];
+    const giveUpUnlessRepairing = () => {
+      const isReachable = this.#link.bucket.counters.failuresInARow === 0 && home.hasLease;
+      const isBusy = home.loss === "damaged" || (home.isChecking && isReachable);
+      if (isBusy) idleSince = nodeRuntime.monotonic();
+      else if (nodeRuntime.monotonic() - idleSince >= BARE_RELEASE_MS) giveUp();
+    };
+    let idleSince = 0;
     let isStored = false;
+    let hasEnded = false;
     if (this.#loaded.traps.failure !== undefined) giveUp();
     else {
       void home.whenStored().then((is) => {
+        if (hasEnded) return;
         isStored = is;
-        if (is) timers.push(nodeRuntime.after(BARE_RELEASE_MS, giveUp));
+        idleSince = nodeRuntime.monotonic();
+        if (is) timers.push(nodeRuntime.every(CHECK_MS, giveUpUnlessRepairing));
       });
     }
-    const end = await home.release(hasSuccessor);
+    const end = await home.release(hasSuccessor, timeoutMs * READ_SHARE);
+    hasEnded = true;
     for (const timer of timers) timer.cancel();
-    return isStored || end === "released" || end === "handed over";
+    return !home.loss && (isStored || end === "released" || end === "handed over");
   }
 
   /** Starts the writer, unless it is running. */

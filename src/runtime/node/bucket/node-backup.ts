@@ -49,6 +49,9 @@ export class NodeBackup {
     return this.#backup?.markRestorePoint(mayCut);
   }
 
+  /** See Backup.check(). */
+  readonly check = async (readMs: number): Promise<boolean> => this.#backup?.check(readMs) ?? false;
+
   /** Starts the backup in the background. It keeps trying, whatever the bucket does. */
   start(rules: BackupRules): void {
     const { bucket, log, writer, retentionMs } = this.#link;

@@ -13,9 +13,10 @@ import type { LastingStatsParts } from "../net/lasting-stats.ts";
 export function attachBucket(
   { dispatcher, metrics }: ServedNode,
   status: () => BucketStatus,
+  check: NodeBucket["check"],
   home?: NodeBucket["home"],
 ): void {
-  dispatcher.state.bucket = { home, info: () => bucketInfo(status()) };
+  dispatcher.state.bucket = { home, check, info: () => bucketInfo(status()) };
   addBucketMetrics(metrics, status);
 }
 

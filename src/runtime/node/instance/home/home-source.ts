@@ -249,16 +249,24 @@ class HomeSource implements Source {
   async #handOver(stepMs: number): Promise<boolean> {
     const node = this.#serving;
     if (node === undefined) return false;
-    const hasSuccessor = await this.#standbys.handOver(Math.min(SUCCESSOR_MS, stepMs));
-    let hasMoved = false;
-    const moved = () => {
-      hasMoved = true;
+    const loadMs = Math.min(SUCCESSOR_MS, stepMs);
+    const endsAt = performance.now() + loadMs;
+    // A successor would not notice that the last records are missing.
+    if (this.#standbys.count > 0) await this.#waitFor(this.#keeper!.term!.repair(), loadMs / 2);
+    const hasSuccessor = await this.#standbys.handOver(Math.max(0, endsAt - performance.now()));
+    // The keeper reports a failure of the node.
+    await this.#waitFor(node.clients.moveAway(), stepMs);
+    return hasSuccessor;
+  }
+
+  async #waitFor(work: Promise<unknown>, timeoutMs: number): Promise<void> {
+    let isSettled = false;
+    const settled = () => {
+      isSettled = true;
       this.#conditions.check();
     };
-    // The keeper reports a failure of the node.
-    node.clients.moveAway().then(moved, moved);
-    await this.#conditions.until(() => hasMoved, stepMs);
-    return hasSuccessor;
+    work.then(settled, settled);
+    await this.#conditions.until(() => isSettled, timeoutMs);
   }
 
   /** Finds this instance's address, and then alternates between the roles until the instance stops. */
@@ -324,9 +332,10 @@ class HomeSource implements Source {
     const node = await startHostingNode(options, { routeChanged() {}, failed() {} });
     node.clients.expectSubscribers(this.#standby!.subscribers);
     const { state } = node.served.dispatcher;
-    const { home, info } = state.bucket!;
+    const { home, check, info } = state.bucket!;
     state.bucket = {
       home,
+      check,
       info: () => [...info(), ["bucket_owner", address], ["bucket_standbys", this.#standbys.count]],
     };
     return node;

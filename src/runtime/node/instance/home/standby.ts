@@ -10,9 +10,9 @@ import { type InstanceLinks, sendMessage } from "../../../../autopilot/instance-
 import { hasCode, messageOf } from "../../../../base/errors.ts";
 import { type HostPort, parseHostPort } from "../../../../base/host-port.ts";
 import type { Logger } from "../../../../base/logger.ts";
+import { readRepairedHead } from "../../../../bucket/ask-for-repair.ts";
 import { stopped } from "../../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../../bucket/format.ts";
-import { readHead } from "../../../../bucket/head.ts";
 import { FAILURES_TO_WARN } from "../../../../bucket/session.ts";
 import type { TakeoverWait } from "../../../../bucket/takeover.ts";
 import { parseObject } from "../../../../link/host-frame.ts";
@@ -278,7 +278,8 @@ export class Standby implements KeeperStandby {
   /** Looks for the owner once. Resolves to the pause before the next search, if one is needed. */
   async #search(): Promise<number | undefined> {
     const followed = this.#attempt?.wait && this.#attempt.head;
-    const head = followed ?? (await readHead(this.#parts.link.bucket, this.#closing.signal));
+    const head =
+      followed ?? (await readRepairedHead(this.#parts.link.bucket, this.#closing.signal));
     if (!this.#needsOwner) return undefined;
     const isNewWriter =
       (this.head !== undefined || this.#mustLoad) && head?.term !== this.head?.term;
