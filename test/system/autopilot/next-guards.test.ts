@@ -1,15 +1,17 @@
-// joinCluster() with the variables that Next.js sets. frameworks.breadth.test.ts runs Next.js itself.
+// The entry points with the variables that Next.js sets. frameworks.breadth.test.ts runs Next.js itself.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
+import { built, TEXT } from "../bucket/nodes.ts";
 import { runRinglet } from "../harness.ts";
 import { newFolder, pairOptions, startReady } from "./stopping-app.ts";
 
 const SERVER = { NEXT_RUNTIME: "nodejs", NODE_ENV: "production" };
 
-/** Runs a module that has `joinCluster` and `options`. */
+/** Runs a module that has the entry points and `options`. */
 function run(code: string, options: object, env: Record<string, string>) {
-  const main = `import { joinCluster } from "ringlet/node";
+  const main = `import { createNode, joinCluster, sharedNode } from "ringlet/node";
     const options = ${JSON.stringify(options)};
     ${code}`;
   return runRinglet([], { nodeFlags: ["--input-type=module", "--eval"], main, env });
@@ -42,11 +44,10 @@ it("a reload gets the same instance, which warns once without NEXT_MANUAL_SIG_HA
   expect(stderr.match(/Set NEXT_MANUAL_SIG_HANDLE=true/g)).toHaveLength(1);
 });
 
-it("with NEXT_MANUAL_SIG_HANDLE, an open request finishes before the instance closes", async () => {
-  const code = `import { createServer } from "node:http";
+const MANUAL = { ...SERVER, NEXT_MANUAL_SIG_HANDLE: "true" };
+/** Gets SIGTERM during a request, which then writes to `node`. */
+const STOPPED_REQUEST = `import { createServer } from "node:http";
     import { setTimeout as sleep } from "node:timers/promises";
-    const node = await joinCluster(options);
-    node.handleSignals(undefined, { timeoutMs: 60000, shutdownTimeoutMs: 40000 });
     const server = createServer(async (_, response) => {
       process.kill(process.pid, "SIGTERM");
       while (server.listening) await sleep(10);
@@ -55,7 +56,40 @@ it("with NEXT_MANUAL_SIG_HANDLE, an open request finishes before the instance cl
       response.end();
     });
     server.listen(0, "127.0.0.1", () => fetch("http://127.0.0.1:" + server.address().port));`;
-  const env = { ...SERVER, NEXT_MANUAL_SIG_HANDLE: "true" };
-  const ending = await run(code, { data: newFolder() }, env);
+
+it("with NEXT_MANUAL_SIG_HANDLE, an open request finishes before the instance closes", async () => {
+  const code = `const node = await joinCluster(options);
+    node.handleSignals(undefined, { timeoutMs: 60000, shutdownTimeoutMs: 40000 });
+    ${STOPPED_REQUEST}`;
+  const ending = await run(code, { data: newFolder() }, MANUAL);
   expect(ending).toMatchObject({ code: 0, stdout: "1\n", stderr: "" });
+});
+
+const withBucket = () =>
+  ({ listen: false, logLevel: "error", bucket: pathToFileURL(newFolder()).href }) as const;
+
+it("with NEXT_MANUAL_SIG_HANDLE, a standalone home stores the write of an open request", async () => {
+  const options = withBucket();
+  const code = `const node = await createNode(options); ${STOPPED_REQUEST}`;
+  expect(await run(code, options, MANUAL)).toMatchObject({ stdout: "1\n", stderr: "" });
+  const next = await built.createNode(options);
+  expect(await next.get("visits", TEXT).finally(next.close)).toBe("1");
+});
+
+it("a home and a backup each warn once without NEXT_MANUAL_SIG_HANDLE", async () => {
+  const code = `const { home, backup } = options;
+    const nodes = await Promise.all([createNode(home), createNode(home), sharedNode(backup)]);
+    for (const node of nodes) await node.close();`;
+  const options = { home: withBucket(), backup: { ...withBucket(), data: newFolder() } };
+  const { stderr } = await run(code, options, SERVER);
+  expect(stderr.match(/Set NEXT_MANUAL_SIG_HANDLE=true/g)).toHaveLength(2);
+});
+
+it("only a production server needs the bucket of createNode()", async () => {
+  const code = `for (const env of [{}, { NODE_ENV: "development" }, { NODE_ENV: "production", NEXT_PHASE: "phase-production-build" }]) {
+      Object.assign(process.env, env);
+      await createNode(options).then((node) => node.close()).then(() => "started", ({ code }) => code).then(console.log);
+    }`;
+  const { stdout } = await run(code, { listen: false, bucketSync: "always" }, SERVER);
+  expect(stdout).toBe("BAD_SETTING\nstarted\nstarted\n");
 });

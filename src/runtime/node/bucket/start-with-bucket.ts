@@ -5,44 +5,59 @@ import { type NodeOptions, readNodeOptions } from "../node-options.ts";
 import { startOnce } from "../start-once.ts";
 import { startWithBackup } from "./backed-up-node.ts";
 import { linkBucket } from "./bucket-link.ts";
+import { parseBucketUrl } from "./bucket-options.ts";
 import { readBucketSettings } from "./bucket-settings.ts";
 import { startHome } from "./home-node.ts";
 
+type StartNode = (options: NodeOptions) => Promise<Node>;
+
 /** Rejects like createNode(). */
-export function startWithBucket(
-  given: NodeOptions,
-  startNode: (options: NodeOptions) => Promise<Node>,
-): Promise<Node> {
+export function startWithBucket(given: NodeOptions, startNode: StartNode): Promise<Node> {
+  return isNext() && !given.isCommand ? startInNext(given, startNode) : start(given, startNode);
+}
+
+function startInNext(given: NodeOptions, startNode: StartNode): Promise<Node> {
+  const { settings, listeners, cluster } = given;
+  const startStandIn = () =>
+    startNode(readNodeOptions(standInOptions(settings, listeners.ports.length > 0)));
+  // A build may have production's variables, and must neither wait for its writer nor replace it.
+  if (isNextHelper()) return startStandIn();
+  const isLocal = process.env.NODE_ENV === "development";
+  // Next.js evaluates a module again for each change and for each bundle.
+  return startOnce({
+    kind: "nextBuckets",
+    name: settings.bucket ? parseBucketUrl(settings.bucket).url : "",
+    options: settings,
+    whenChanged:
+      "the node of this bucket is already running with a different value: restart Next.js to apply the change",
+    async start() {
+      // In development, the variable that names the bucket is usually not set.
+      if (isLocal && !(settings.bucket || settings.dataFolder || cluster)) return startStandIn();
+      const { prepareNextStop } = await import("../instance/next-signals.ts");
+      prepareNextStop(isLocal ? undefined : EXITS_AT_ONCE);
+      return start(given, startNode);
+    },
+  });
+}
+
+const EXITS_AT_ONCE =
+  "Next.js will exit on SIGTERM without waiting for the last upload, so the bucket can lack the last writes, and is not released. Set NEXT_MANUAL_SIG_HANDLE=true in the environment of the process (not in a .env file): see docs/cluster/frameworks.md.";
+
+async function start(given: NodeOptions, startNode: StartNode): Promise<Node> {
   const { bucket, settings } = readBucketSettings(given.settings, {
     isMember: given.cluster !== undefined,
     hasBackend: given.backend !== undefined,
   });
-  const start = async () => {
-    given.signal?.throwIfAborted();
-    const link = await linkBucket(bucket, given.log);
-    try {
-      let startInRole = bucket.role === "home" ? startHome : startWithBackup;
-      if (settings.strictDatabases !== undefined) {
-        startInRole = (await import("./strict-node.ts")).startStrictWithBackup;
-      }
-      return await startInRole(link, { ...given, settings }, startNode);
-    } catch (error) {
-      link.close();
-      throw error;
+  given.signal?.throwIfAborted();
+  const link = await linkBucket(bucket, given.log);
+  try {
+    let startInRole = bucket.role === "home" ? startHome : startWithBackup;
+    if (settings.strictDatabases !== undefined) {
+      startInRole = (await import("./strict-node.ts")).startStrictWithBackup;
     }
-  };
-  if (given.isCommand || !isNext()) return start();
-  // A build has production's variables, and must neither wait for its writer nor replace it.
-  if (isNextHelper()) {
-    return startNode(readNodeOptions(standInOptions(settings, given.listeners.ports.length > 0)));
+    return await startInRole(link, { ...given, settings }, startNode);
+  } catch (error) {
+    link.close();
+    throw error;
   }
-  // Next.js evaluates a module again for each change and for each bundle.
-  return startOnce({
-    kind: "nextBuckets",
-    name: bucket.url,
-    options: given.settings,
-    whenChanged:
-      "the node of this bucket is already running with a different value: restart Next.js to apply the change",
-    start,
-  });
 }

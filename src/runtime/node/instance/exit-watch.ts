@@ -10,6 +10,16 @@ const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 type Signal = (typeof SIGNALS)[number];
 type Finish = () => Promise<unknown>;
 
+/** The time for open requests, in ms. It is half of the grace period of Docker and Cloud Run. */
+const DRAIN_MS = 5000;
+
+interface FrameworkServers {
+  /** Finishes the requests of a framework that hides its servers. It is the first step of a stop. */
+  drain?: (timeoutMs: number) => Promise<void>;
+}
+
+export const frameworkServers = (): FrameworkServers => processWide("frameworkServers", () => ({}));
+
 /**
  * Calls `listener` synchronously when the process exits, also through a SIGINT or SIGTERM that the
  * application does not handle. Such a signal first waits for `finish`, unless it is repeated.
@@ -82,6 +92,7 @@ class ExitWatch {
     // The application expects to be gone by now, and may not catch the errors of a closed node.
     const ignore = () => {};
     process.on("uncaughtException", ignore).on("unhandledRejection", ignore);
+    await frameworkServers().drain?.(DRAIN_MS);
     await Promise.allSettled(tasks.map((finish) => finish()));
     this.#die(signal);
     // The first process of a container survives the signal.

@@ -10,6 +10,7 @@ import { readNumber, readOptions } from "../../../client/call-options.ts";
 import { processWide } from "../process-wide.ts";
 import { performance, sleep } from "../real-time.ts";
 import { StopRequest } from "../stop-request.ts";
+import { frameworkServers } from "./exit-watch.ts";
 import type { HandleSignalsOptions } from "./instance-api.ts";
 
 /** The exit codes, which say what has happened to the data. */
@@ -37,8 +38,6 @@ const FLUSH_MS = 50;
 export const signalStop = (): SignalStop => processWide("signalStop", () => new SignalStop());
 
 class SignalStop {
-  /** Finishes the requests of a framework that hides its server. It runs before the shutdown. */
-  drain: ((timeoutMs: number) => Promise<void>) | undefined;
   readonly #instances = new Set<Stoppable>();
   readonly #shutdowns = new Set<() => unknown>();
   #options: HandleSignalsOptions = {};
@@ -112,7 +111,7 @@ class SignalStop {
 
   async #shutDown(timeoutMs: number): Promise<void> {
     // A response that never ends, such as an event stream, must leave time for the shutdown.
-    await this.drain?.(timeoutMs / 2);
+    await frameworkServers().drain?.(timeoutMs / 2);
     await Promise.all(
       [...this.#shutdowns].map(async (shutdown) => {
         try {
