@@ -1,8 +1,10 @@
 // Runs the code blocks of the guides for BullMQ, sessions, buckets and bundlers against the real packages.
 import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { expect, it, type TestContext } from "vitest";
+import { breadth } from "../breadth.ts";
 import { blocksOf, PageShell } from "../system/page-shell.ts";
 import { requirePackages, requireProgram } from "../system/programs.ts";
 import { until } from "../system/until.ts";
@@ -65,18 +67,51 @@ it("docs/features/sessions.md: sessions and rate limits are stored in the node",
     process.stdout.write(await (await fetch(url, { headers: { cookie } })).text());
     process.stdout.write(await (await fetch(url)).text());
     console.log((await client.keys("sess:*")).length, "sessions");
+    await client.configSet("maxmemory", "1");
+    console.log((await fetch(url)).status, "if the session is not saved");
+    await client.configSet("maxmemory", "0");
     server.close();
     server.closeAllConnections();
     await client.close();`;
   expect(await shell.program(block("Sessions with express-session"), "", visit)).toBe(
-    "Visit 1\nVisit 2\nVisit 1\n2 sessions\n",
+    "Visit 1\nVisit 2\nVisit 1\n2 sessions\n503 if the session is not saved\n",
   );
 
   await expectDocumentedOutput(shell, block("Rate limits with rate-limiter-flexible"));
   await expectDocumentedOutput(shell, block("Rate limits over HTTP with @upstash/ratelimit"));
 });
 
-it("docs/operations/bucket.md: sessions and jobs continue when the owner stops", async (context) => {
+/** A user of the bucket guide's application. Requests may get 503, but acknowledged visits must count. */
+class User {
+  visits = 0;
+  readonly jobs: string[] = [];
+  readonly #url: string;
+  #cookie = "";
+
+  constructor(url: string) {
+    this.#url = url;
+  }
+
+  async browse(): Promise<void> {
+    const visit = await this.#request("GET");
+    if (visit !== undefined) {
+      expect(Number(visit)).toBeGreaterThan(this.visits);
+      this.visits = Number(visit);
+    }
+    const job = await this.#request("POST");
+    if (job !== undefined) this.jobs.push(job);
+  }
+
+  /** Resolves to the number or ID in the reply, or to undefined after a 503. */
+  async #request(method: string): Promise<string | undefined> {
+    const response = await fetch(this.#url, { method, headers: { cookie: this.#cookie } });
+    expect([200, 503]).toContain(response.status);
+    this.#cookie = response.headers.getSetCookie()[0]?.split(";")[0] ?? this.#cookie;
+    return (await response.text()).trim().split(" ")[1];
+  }
+}
+
+it("docs/operations/bucket.md: sessions and jobs continue when the owner stops or dies", async (context) => {
   const shell = projectWith(context, "packages");
   const [application] = blocksOf("docs/operations/bucket.md", "Several instances");
   writeFileSync(join(shell.folder, "app.mjs"), application!.text);
@@ -108,6 +143,35 @@ it("docs/operations/bucket.md: sessions and jobs continue when the owner stops",
   const queued = await (await fetch(standby.url, { method: "POST" })).text();
   expect(queued).toMatch(/^Queued /);
   await until(() => standby.output().includes(queued.replace("Queued", "sent")), standby.output);
+
+  const survivor = await start(3003);
+  const users = [1, 2, 3, 4].map(() => new User(survivor.url));
+  await Promise.all(users.map((user) => user.browse()));
+  let isCrashing = true;
+  const traffic = users.map(async (user) => {
+    while (isCrashing) await user.browse();
+  });
+  await until(() => users.every(({ visits }) => visits > 2), survivor.output);
+  // A frozen owner dies with commands in flight, including the save of a new session.
+  await shell.run("kill -STOP $(cat 3002.pid)");
+  const newcomer = new User(survivor.url);
+  traffic.push(newcomer.browse());
+  await sleep(1000);
+  await shell.run("kill -KILL $(cat 3002.pid)");
+  isCrashing = false;
+  await Promise.all(traffic);
+  for (const user of [...users, newcomer]) {
+    const { visits } = user;
+    await until(() => user.browse().then(() => user.visits > visits), survivor.output);
+  }
+  const isUnsent = (id: string) => !(standby.output() + survivor.output()).includes(`sent ${id}`);
+  const jobs = users.flatMap(({ jobs }) => jobs);
+  // BullMQ needs up to a minute to retry the one job that each worker may have been fetching.
+  const stalled = breadth(2, 0);
+  await expect
+    .poll(() => jobs.filter(isUnsent).length, { timeout: 100_000 })
+    .toBeLessThanOrEqual(stalled);
+  expect(survivor.output()).not.toContain("exit code");
 });
 
 it("docs/library/bundlers.md: esbuild bundles an application with an embedded node", async (context) => {

@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
@@ -112,6 +113,22 @@ describe.runIf(process.platform === "linux")("the commands in deploy/", () => {
     await Promise.all(members.slice(-2).map((member) => member.start()));
     await until(last.isHealthy);
     expect(await last.send(SECRETS.password, "GET", "key")).toBe("value");
+  });
+
+  it("Dockerfile with an empty RINGLET_DATA keeps the data only in the bucket", async () => {
+    const bucket = mkdtempSync(join(tmpdir(), "ringlet-deploy-"));
+    onTestFinished(() => rmSync(bucket, { recursive: true }));
+    const image = dockerMembers(SECRETS)[0]!;
+    const env = { ...image.env, RINGLET_DATA: "", RINGLET_BUCKET: pathToFileURL(bucket).href };
+    for (const runs of [1, 2]) {
+      const container = (await onLoopback([{ ...image, env }]))[0]!;
+      const { process, ended } = await container.start();
+      await until(container.isHealthy);
+      expect(await container.send(SECRETS.password, "INCR", "runs")).toBe(runs);
+      process.kill("SIGTERM");
+      expect((await ended).code).toBe(0);
+      expect(readdirSync(container.volume)).toEqual([]);
+    }
   });
 });
 
