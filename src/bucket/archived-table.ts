@@ -52,5 +52,5 @@ export interface LoadedTable {
    * Applies whole frames: first all pages of a snapshot, and then the changes in order. Throws
    * OutOfMemory, or RingletError BUCKET_DAMAGED.
    */
-  take(frames: Uint8Array): void;
+  take(frames: Uint8Array): void | Promise<void>;
 }

@@ -1,4 +1,5 @@
 // Finds the end of the log and the manifests without loading any data.
+import { hasCode } from "../base/errors.ts";
 import type { Bucket } from "./bucket.ts";
 import { damaged, foreign } from "./errors.ts";
 import {
@@ -19,7 +20,7 @@ import { type Session, withSession } from "./session.ts";
 
 /**
  * Returns the header of the last record, or undefined if the bucket is empty. It names the role, the
- * dataset and the writer, who has stopped if `kind` is "release". This takes four requests.
+ * dataset and the writer, who has stopped if `kind` is "release". This takes five requests.
  *
  * Rejects with RingletError BUCKET_FOREIGN, BUCKET_DAMAGED, BUCKET_NEWER, or an error of the store
  * or the sealer.
@@ -75,9 +76,48 @@ const IGNORED = /^$|\/$|(^|\/)\.[^/]*$/;
 
 /** Returns the last slot of the log if it is greater than `slot`, and otherwise 0. */
 export async function lastSlotAfter(session: Session, slot: number): Promise<number> {
-  let last = 0;
-  for await (const record of session.listNumbered(LOG, recordName(slot))) last = record.slot;
+  let listed = slot;
+  for await (const record of session.listNumbered(LOG, recordName(slot))) {
+    listed = Math.max(listed, record.slot);
+  }
+  const last = await confirmEnd(session, listed);
+  return last > slot ? last : 0;
+}
+
+/**
+ * Returns a slot from `slot` on whose successor was missing when it was read. The steps double, so
+ * that the search overtakes a busy writer.
+ */
+export async function confirmEnd(session: Session, slot: number): Promise<number> {
+  const exists = async (each: number) => (await session.get(recordName(each))) !== undefined;
+  let last = slot;
+  let step = 1;
+  for (; await exists(last + step); step *= 2) last += step;
+  for (step /= 2; step >= 1; step /= 2) if (await exists(last + step)) last += step;
   return last;
+}
+
+/** Returns the release that a stopped writer has noted in the ask, if no record follows it. */
+export async function findRelease(session: Session): Promise<RecordHeader | undefined> {
+  const sealed = await session.get(ASK);
+  const ask = sealed && (await openAsk(session, sealed));
+  if (ask === undefined) return undefined;
+  const [header, next] = await Promise.all([
+    headerAt(session, ask.slot),
+    session.get(recordName(ask.slot + 1)),
+  ]);
+  return header?.kind === "release" && next === undefined ? header : undefined;
+}
+
+/** Returns undefined if the record is missing or has been changed. */
+export async function headerAt(session: Session, slot: number): Promise<RecordHeader | undefined> {
+  if (slot === 0) return undefined;
+  try {
+    return (await session.read(recordName(slot), decodeRecord))?.header;
+  } catch (error) {
+    if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+    return undefined;
+  }
 }
 
 /** Returns undefined for an unreadable ask. It holds no data, and the next ask replaces it. */
@@ -88,7 +128,7 @@ export const openAsk = (session: Session, sealed: Uint8Array): Promise<Ask | und
 export async function listManifests(session: Session): Promise<number[]> {
   const slots: number[] = [];
   for await (const { slot } of session.listNumbered(MANIFESTS)) slots.push(slot);
-  return slots;
+  return slots.sort((one, other) => one - other);
 }
 
 export const readManifest = (session: Session, slot: number): Promise<Manifest | undefined> =>

@@ -11,7 +11,7 @@ import {
   type RecordHeader,
   recordName,
 } from "./format.ts";
-import { listManifests, newestManifestAt, readManifest } from "./head.ts";
+import { confirmEnd, listManifests, newestManifestAt, readManifest } from "./head.ts";
 import type { ListedObject } from "./object-store.ts";
 import type { Session } from "./session.ts";
 import { SnapshotSchedule } from "./snapshot.ts";
@@ -77,7 +77,7 @@ export class LogReader implements Follower {
       if (record === undefined) return;
       const { header } = record;
       if (header.previous !== this.#position.id || header.gap === header.slot) break;
-      this.#apply(record);
+      await this.#apply(record);
     }
     await this.catchUp();
   }
@@ -131,7 +131,9 @@ export class LogReader implements Follower {
   async #load(manifest: Manifest): Promise<void> {
     const parts = manifest.parts.map((bytes, i) => ({ name: partName(manifest.folder, i), bytes }));
     this.#table.reset();
-    for await (const pages of this.#readAll(parts, (contents) => contents)) this.#table.take(pages);
+    for await (const pages of this.#readAll(parts, (contents) => contents)) {
+      await this.#table.take(pages);
+    }
     this.#manifest = manifest;
     this.schedule = new SnapshotSchedule(this.#session.bucket.sizes, manifest);
     this.#position = { slot: manifest.from, id: manifest.previous };
@@ -152,7 +154,7 @@ export class LogReader implements Follower {
         }
         if (manifest.folder !== this.#manifest?.folder) await this.#load(manifest);
       }
-      this.#apply(record);
+      await this.#apply(record);
       this.hasPassedLimit = header.time > limit;
       // A start record can be the work of a paused process, in a slot that had been collected. Only
       // the record after it proves that it belongs to the log.
@@ -162,11 +164,11 @@ export class LogReader implements Follower {
     if (slot < (this.#manifest?.until ?? 0)) throw new Broken(recordName(slot + 1), "is missing");
   }
 
-  #apply(record: LogRecord): void {
+  async #apply(record: LogRecord): Promise<void> {
     const { header } = record;
     for (const { time, frames } of record.changes) {
       if (time > this.#limit) break;
-      for (const bytes of frames) this.#table.take(bytes);
+      for (const bytes of frames) await this.#table.take(bytes);
       this.time = time;
     }
     if (header.time <= this.#limit) this.time = header.time;
@@ -175,14 +177,17 @@ export class LogReader implements Follower {
     this.last = header;
   }
 
-  /** Yields every slot up to the last listed one. A listing can omit a record that is just new. */
+  /** Yields every slot up to the last one. A listing can omit records, or be out of order. */
   async *#laterRecords(): AsyncGenerator<ListedObject> {
     let next = this.#position!.slot + 1;
     for await (const listed of this.#session.listNumbered(LOG, recordName(next - 1))) {
+      if (listed.slot < next) continue;
       for (; next < listed.slot; next++) yield { name: recordName(next), bytes: 0 };
       yield listed;
       next++;
     }
+    const end = await confirmEnd(this.#session, next - 1);
+    for (; next <= end; next++) yield { name: recordName(next), bytes: 0 };
   }
 
   #readAll<T>(

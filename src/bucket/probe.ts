@@ -1,8 +1,8 @@
 // Tests that a store enforces conditional writes, on which the rule of one writer depends. Some
-// stores accept the condition and ignore it.
+// stores accept the condition and ignore it. A second probe tests the features that a recovery needs.
 
 import { realNowOf } from "../base/application-time.ts";
-import { hasCode, RingletError } from "../base/errors.ts";
+import { hasCode, messageOf, RingletError } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import { listOf } from "../base/list-of.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
@@ -34,6 +34,28 @@ export async function probeStore(
   await probe.cleanUp(leftovers);
 }
 
+/**
+ * Tests the features that only a recovery needs: replacing an object, and sorted listings that begin
+ * after a name. Resolves to a description of a missing feature, and rejects with the store's errors.
+ */
+export async function probeRecovery(
+  store: ObjectStore,
+  runtime: ProbeRuntime,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const probe = new Probe(store, runtime, signal);
+  const problems = await Promise.all([probe.checkListing(), probe.checkReplacement()]);
+  await probe.cleanUp([]);
+  const problem = problems.find((each) => each !== undefined);
+  return problem && `The store of ${store.url} ${problem}`;
+}
+
+/** The error for a new prefix whose store has failed probeRecovery(). */
+export const unrecoverable = (problem: string): RingletError =>
+  new RingletError("BUCKET_UNSUPPORTED", `${problem} No data was written.`);
+
+/** A store that lists in a random order passes once in 40,320 probes. */
+const LISTED_OBJECTS = 7;
 const RACERS = 8;
 /**
  * How long to wait for the other racers once one has won and one has lost. SeaweedFS makes losers
@@ -72,8 +94,7 @@ class Probe {
   async race(): Promise<void> {
     const store = this.#store;
     const options = this.#options;
-    const id = toHex(this.#runtime.randomBytes(8));
-    const name = `${PROBE_PREFIX}${Math.floor(realNowOf(this.#runtime))}-${id}`;
+    const name = this.#newName();
     this.#names.push(name);
     const { answers, errors } = await this.#createAtOnce(name);
     for (const error of errors) if (!isTemporary(error)) throw error;
@@ -90,6 +111,35 @@ class Probe {
     if (!answers.includes(false) && (await this.retrying(createAgain))) {
       throw await this.#refuse(IGNORES);
     }
+  }
+
+  async checkListing(): Promise<string | undefined> {
+    const store = this.#store;
+    const stem = this.#newName().slice(0, -1);
+    // Like a collected slot, the name after which the listing begins has no object.
+    const options = { ...this.#options, after: `${stem}1` };
+    const later = listOf(LISTED_OBJECTS - 1, (index) => `${stem}${index + 2}`);
+    await Promise.all([`${stem}0`, ...later].reverse().map((name) => this.#create(name)));
+    const objects = await this.retrying(() => store.list(PROBE_PREFIX, options));
+    const listed = objects.map(({ name }) => name).filter((name) => name.startsWith(stem));
+    if (listed.join() === later.join()) return undefined;
+    return "does not list new objects in the order of their names, or ignores start-after, so a recovery could miss data. Use a store or a type of bucket that has sorted, consistent listings.";
+  }
+
+  async checkReplacement(): Promise<string | undefined> {
+    const store = this.#store;
+    const name = this.#newName();
+    const problem =
+      "does not let an object be replaced, so no node could take over after a crash. Allow writes without If-None-Match to the object `ask` and to `probe/` under the prefix.";
+    await this.#create(name);
+    try {
+      await this.retrying(() => store.put(name, Uint8Array.of(1), this.#options));
+    } catch (error) {
+      if (isTemporary(error)) throw error;
+      return `${problem} ${messageOf(error)}`;
+    }
+    const stored = await this.retrying(() => store.get(name, this.#options));
+    return stored?.[0] === 1 ? undefined : problem;
   }
 
   /** Deletes the objects. A later probe deletes those that an unavailable store keeps. */
@@ -119,6 +169,16 @@ class Probe {
       }
     }
     return attempt();
+  }
+
+  #newName(): string {
+    const id = toHex(this.#runtime.randomBytes(8));
+    return `${PROBE_PREFIX}${Math.floor(realNowOf(this.#runtime))}-${id}`;
+  }
+
+  #create(name: string): Promise<boolean> {
+    this.#names.push(name);
+    return this.retrying(() => this.#store.create(name, Uint8Array.of(0), this.#options));
   }
 
   /** Returns each racer's answer, which is undefined if it has failed or was abandoned. */

@@ -294,7 +294,7 @@ describe("takeover", () => {
     await owner.store(1);
     const { bucket } = site.machine();
     expect(await site.result(readHead(bucket))).toMatchObject({ role: "home", writer });
-    expect(bucket.counters.requests).toBe(4);
+    expect(bucket.counters.requests).toBe(5);
     const ask = site.objects.get("ask");
     let mayAsk = false;
     const standby = site.candidate({ mayAsk: () => mayAsk });
