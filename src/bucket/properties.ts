@@ -14,6 +14,7 @@ import type { Session } from "./session.ts";
 export interface NamedProperties {
   /** Undefined keeps the bucket's retention. */
   readonly retentionMs: number | undefined;
+  /** Undefined in a backup. */
   readonly isSynchronous?: boolean | undefined;
 }
 
@@ -70,7 +71,7 @@ export function logProperties(
     if (properties.retentionMs > before.retentionMs) log.info(`${change}.`);
     else log.warn(`${change}, as set by ${RETENTION_OPTION}. Older history is deleted.`);
   }
-  if (before?.isSynchronous && !properties.isSynchronous) log.warn(WEAKER_SYNC);
+  if (before?.isSynchronous && properties.isSynchronous === false) log.warn(WEAKER_SYNC);
 }
 
 export const WEAKER_SYNC =

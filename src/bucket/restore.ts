@@ -160,7 +160,7 @@ async function findUnfinished(session: Session): Promise<RecordHeader | undefine
   return head;
 }
 
-export interface RestoreOptions {
+export interface RestoreOptions extends Pick<RecordHeader, "properties"> {
   readonly writer: WriterInfo;
   readonly signal?: AbortSignal | undefined;
   /** True for a starting home's import, which replaces only an unfinished import. */
@@ -180,7 +180,7 @@ export function writeRestored(
   pages: AsyncIterable<Uint8Array>,
   options: RestoreOptions,
 ): Promise<RecordHeader> {
-  const { writer, signal } = options;
+  const { writer, signal, properties } = options;
   return withSession(bucket, signal, async (session) => {
     const { store, runtime } = bucket;
     const append = async (header: RecordHeader) => {
@@ -197,7 +197,13 @@ export function writeRestored(
     await session.request((request) => probeStore(store, runtime, request.signal));
     const dataset = (options.isImport ? IMPORT_DATASET : "") + session.randomId();
     const start = await append(
-      startHeader(session, unfinished, { role: "restore", dataset, writer, refusesHandover: true }),
+      startHeader(session, unfinished, {
+        role: "restore",
+        dataset,
+        writer,
+        refusesHandover: true,
+        properties,
+      }),
     );
     if (unfinished !== undefined) await discardBefore(session, start.slot);
     const parts = await new SnapshotUpload(session, start.slot).upload(pages);

@@ -65,7 +65,8 @@ export const DATA_SETTINGS = {
     max: 3650,
     flag: "bucket-retention-days",
     atRunTime: false,
-    description: "Number of past days to which --bucket can be restored.",
+    description:
+      "Number of past days to which --bucket can be restored. The bucket stores it, and a start without this option keeps the stored value.",
   },
   bucketTakeover: {
     type: "boolean",

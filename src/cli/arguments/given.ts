@@ -49,6 +49,11 @@ export class GivenFlags {
     return this.last(flag) ?? { from: `--${flag.name}`, value: flag.default };
   }
 
+  /** Returns true if the variable of a flag exists, but is empty. */
+  hasEmptyVariable(flag: string): boolean {
+    return this.#environment[variableOf(flag)] === "";
+  }
+
   /** Returns the value of an environment variable, or undefined if it is unset or empty. */
   variable(name: string): Given | undefined {
     const value = this.#environment[name];

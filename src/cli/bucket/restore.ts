@@ -7,6 +7,7 @@ import { join, resolve } from "node:path";
 import { hasCode } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
 import { partialRestore, timeText } from "../../bucket/errors.ts";
+import type { Properties } from "../../bucket/format.ts";
 import { readHead } from "../../bucket/head.ts";
 import { type LoadResult, loadAt, requireUnused, writeRestored } from "../../bucket/restore.ts";
 import { functionsIn } from "../../bucket/table/server-values.ts";
@@ -91,7 +92,7 @@ async function fromFile(options: RestoreOptions, target: Place, job: Job): Promi
   }
   try {
     const { url } = target.location;
-    const { summary } = await upload(target, job, async () => {
+    const { summary } = await upload(target, undefined, job, async () => {
       const read = await readRdb(source, url, job).catch((cause: unknown) => {
         if (!(cause instanceof RdbError && cause.code === "RDB_BROKE_OFF")) {
           throw withAdvice(cause, source.path);
@@ -115,12 +116,13 @@ async function fromFile(options: RestoreOptions, target: Place, job: Job): Promi
 
 async function toPrefix(source: Place, at: number | undefined, target: Place, job: Job) {
   // A wrong URL or key leaves the target untouched. Damage may concern only later times.
-  await withBucket(source, "must exist", job, (bucket) => readHead(bucket, job.signal)).catch(
-    (error) => {
-      if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
-    },
-  );
-  const loaded = await upload(target, job, async () => {
+  const head = await withBucket(source, "must exist", job, (bucket) =>
+    readHead(bucket, job.signal),
+  ).catch((error) => {
+    if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+    return undefined;
+  });
+  const loaded = await upload(target, head?.properties, job, async () => {
     const result = await load(source, at, job);
     const now = Date.now();
     deleteExpired(result.data.store, now);
@@ -143,6 +145,7 @@ async function checkEarly(target: Place, job: Job): Promise<void> {
  */
 async function upload<Result extends { readonly data: LoadedData }>(
   target: Place,
+  properties: Properties | undefined,
   job: Job,
   read: () => Promise<Result>,
 ): Promise<Result> {
@@ -162,7 +165,7 @@ async function upload<Result extends { readonly data: LoadedData }>(
   }
   const writer = { description: `${hostname()} (pid ${process.pid})` };
   await withBucket(target, "is created", job, (bucket) =>
-    writeRestored(bucket, pages(), { writer, signal: job.signal }),
+    writeRestored(bucket, pages(), { writer, properties, signal: job.signal }),
   );
   return result;
 }

@@ -8,6 +8,7 @@ import { damaged, timeText } from "../../bucket/errors.ts";
 import type { RecordHeader } from "../../bucket/format.ts";
 import { type BucketReport, inspectBucket, type Period } from "../../bucket/inspect.ts";
 import { probeStore } from "../../bucket/probe.ts";
+import { retentionText } from "../../bucket/properties.ts";
 import { isUnfinishedRestore } from "../../bucket/restore.ts";
 import { type UnrestorablePeriod, verifyBucket, verifyLatest } from "../../bucket/verify.ts";
 import { newLoader, withProgress } from "../../migration/staged-data.ts";
@@ -150,6 +151,7 @@ function rowsOf({
       row("Writer", writerText(head)),
       row("Last record", `${timeText(head.time)}, ${agoText(head.time)}`),
       row("Encryption", isEncrypted ? "AES-256-GCM" : "none"),
+      row("Retention", head.properties ? retentionText(head.properties) : "not stored"),
       row("Snapshots", `${snapshots} (${bytesText(report.snapshotBytes)})${newest}`),
       row("Log", `${count(records, "record")} (${bytesText(report.recordBytes)})`),
       ...periodRows(report, failures ?? []),

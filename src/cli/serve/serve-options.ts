@@ -112,6 +112,8 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   // The key has no flag, because other users can read the arguments of a process.
   const bucketKey = given.variable(KEY_VARIABLE)?.value;
   const settings = {
+    // The node warns of an empty URL.
+    ...(given.hasEmptyVariable("bucket") && { bucket: "" }),
     ...loaded.settings,
     ...(bucketKey !== undefined && { bucketKey }),
     ...readSettings(given, open),

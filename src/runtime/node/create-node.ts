@@ -25,6 +25,7 @@ import type { Forwarding } from "../../server/shards/forwarding.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
+import { warnOfEmptyBucket } from "./empty-bucket.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { withClientAddress } from "./net/client-address.ts";
@@ -75,6 +76,7 @@ export async function createNode(
       "only `ringlet serve --members` can run several members, because each is a process",
     );
   }
+  warnOfEmptyBucket(options, given);
   if (!usesBucket(given.settings)) return startInCluster(given, supervised);
   return (await import("./bucket/start-with-bucket.ts")).startWithBucket(given, startInCluster);
 }

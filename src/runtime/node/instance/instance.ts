@@ -10,6 +10,7 @@ import { refuseClient } from "../../../doors/open-connections.ts";
 import { withFinding } from "../../../ring/report/health.ts";
 import { certificateProblem } from "../../../server/certificate-status.ts";
 import type { ByteStream, Listener, RefusedStream } from "../../../transport/stream.ts";
+import { warnOfEmptyBucket } from "../empty-bucket.ts";
 import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
 import { listenUnix } from "../net/unix-socket.ts";
@@ -53,6 +54,7 @@ export async function startInstance(
   isCommand = false,
 ): Promise<ClusterInstance> {
   const options = readInstanceOptions(given);
+  warnOfEmptyBucket(given, options.node);
   return start({ ...options, node: { ...options.node, isCommand } });
 }
 
