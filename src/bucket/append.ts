@@ -54,7 +54,7 @@ export function startHeader(
   },
 ): RecordHeader {
   const slot = (last?.slot ?? 0) + 1;
-  const { description, address, proof } = own.writer;
+  const { description, address, proof, firstTerm } = own.writer;
   return {
     slot,
     kind: "start",
@@ -63,7 +63,7 @@ export function startHeader(
     time: Math.max(Math.floor(session.bucket.runtime.now()), (last?.time ?? 0) + 1),
     role: own.role,
     dataset: own.dataset,
-    writer: { description: description.slice(0, 100), address, proof },
+    writer: { description: description.slice(0, 100), address, proof, firstTerm },
     term: slot,
     // Only a home has loaded its table from the log.
     gap: own.role === "home" ? (last?.gap ?? 0) : slot,

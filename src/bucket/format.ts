@@ -21,6 +21,8 @@ export interface WriterInfo {
   readonly address?: string | undefined;
   /** Any text of up to 200 characters, with which a successor can compare its secret. */
   readonly proof?: string | undefined;
+  /** The first term of a process that has been the writer of this home before. */
+  readonly firstTerm?: number | undefined;
 }
 
 /** The settings that belong to the data, and outlast a writer. */

@@ -41,6 +41,10 @@ export interface HomeOptions {
    * before, or two processes could take turns for ever.
    */
   readonly wantsHandover?: boolean | undefined;
+  /** Returns true if a former writer asks the writer of `head` to hand over. See Precedence. */
+  readonly reclaims?: ((head: RecordHeader) => boolean) | undefined;
+  /** While this returns false, the process only follows the log, even after a release. */
+  readonly mayTakeOver?: ((head: RecordHeader) => boolean) | undefined;
   /** While this returns true, the writer ignores requests for a handover. */
   readonly refusesHandover?: (() => boolean) | undefined;
   /**
@@ -70,7 +74,7 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
       if (head.role === "backup") throw notAHome(url, head);
       if (head.role === "restore" && head.kind !== "release") throw unfinishedRestore(url, head);
       options.check?.(head);
-      return true;
+      return options.mayTakeOver?.(head) ?? true;
     };
     const takeover = new Takeover(session, {
       named: options,
@@ -84,6 +88,7 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
       mayAsk: options.mayAsk,
       rank: options.rank,
       wantsHandover: options.wantsHandover,
+      reclaims: options.reclaims,
       onWait: options.onWait,
     });
     const reader = new LogReader(session, options.loaded);

@@ -29,6 +29,7 @@ export interface TakeoverRules {
   /** While this returns false, the process continues only after a release. */
   readonly mayAsk?: (() => boolean) | undefined;
   readonly wantsHandover?: boolean | undefined;
+  readonly reclaims?: ((head: RecordHeader) => boolean) | undefined;
   readonly rank?: (() => Rank) | undefined;
   /** How long the first ask must stay unanswered, in ms. Only a backup may shorten it. */
   readonly firstWaitMs?: number | undefined;
@@ -116,6 +117,10 @@ export class Takeover {
     return this.#rules.mayAsk?.() ?? true;
   }
 
+  #wantsHandover(head: RecordHeader): boolean {
+    return this.#rules.wantsHandover === true || this.#rules.reclaims?.(head) === true;
+  }
+
   /** Notes whether the log has grown. Returns false if this process must not continue it yet. */
   #observe(head: RecordHeader): boolean {
     const before = this.#seen?.head;
@@ -138,7 +143,7 @@ export class Takeover {
     if (!this.#observe(head)) return false;
     const rank = this.#rules.rank?.();
     if (head.kind === "release") {
-      if (!head.isHandover || this.#rules.wantsHandover || rank === "successor") return true;
+      if (!head.isHandover || this.#wantsHandover(head) || rank === "successor") return true;
       return this.#now - this.#seen!.at >= HANDOVER_RESERVED_MS;
     }
     const defers = rank === "outsider" && this.#isAlive && head.refusesHandover;
@@ -154,7 +159,7 @@ export class Takeover {
     if (!this.#mayAsk) this.#stillMs = 0;
     if (!mayContinue || head.kind === "release") return false;
     if (!this.#mayAsk) return this.#rules.rank?.() === "successor";
-    if (this.#rules.wantsHandover && !head.refusesHandover) {
+    if (this.#wantsHandover(head) && !head.refusesHandover) {
       if (this.#now - this.#handoverAskedAt >= HANDOVER_REPEAT_MS) await this.#ask(head, true);
       return true;
     }

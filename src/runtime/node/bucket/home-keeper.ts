@@ -15,6 +15,7 @@ import type { RecordHeader } from "../../../bucket/format.ts";
 import type { HomeOptions } from "../../../bucket/home.ts";
 import { TAKEOVER_MS } from "../../../bucket/lease.ts";
 import type { WriterEnd } from "../../../bucket/log-writer.ts";
+import { Precedence } from "../../../bucket/precedence.ts";
 import type { BucketStatus, WriterStatus } from "../../../bucket/status.ts";
 import type { TakeoverWait } from "../../../bucket/takeover.ts";
 import type { Node } from "../node-api.ts";
@@ -40,7 +41,7 @@ export interface HomeKeeperParts<Started extends KeptNode> {
 
 export type TermRules = Pick<
   HomeOptions,
-  "writer" | "signal" | "mayAsk" | "rank" | "refusesHandover" | "check" | "onWait"
+  "writer" | "signal" | "mayAsk" | "mayTakeOver" | "rank" | "refusesHandover" | "check" | "onWait"
 >;
 
 /** Decides when a process loads the data and competes for the bucket. */
@@ -56,6 +57,7 @@ const RETRY_MS = 5000;
 
 export class HomeKeeper<Started extends KeptNode> {
   readonly #parts: HomeKeeperParts<Started>;
+  readonly #precedence: Precedence;
   /** Aborted when no further term may begin. */
   readonly #finishing = new AbortController();
   #current: { readonly term: HomeTerm; node?: Started } | undefined;
@@ -76,6 +78,7 @@ export class HomeKeeper<Started extends KeptNode> {
 
   constructor(parts: HomeKeeperParts<Started>) {
     this.#parts = parts;
+    this.#precedence = new Precedence(parts.link.wantsHandover);
     this.#values = parts.settings;
     this.#settings = new Settings(parts.settings);
     this.closed = this.#run().finally(() => {
@@ -146,7 +149,7 @@ export class HomeKeeper<Started extends KeptNode> {
     return this.#hasServed || this.#parts.standby?.hasServed === true;
   }
 
-  /** If a former writer asked for a handover, two processes could take turns for ever. */
+  /** Only a new process asks any writer for a handover. For a former writer, see Precedence. */
   get #wantsHandover(): boolean {
     return this.#parts.link.wantsHandover && !this.#isInService;
   }
@@ -159,7 +162,9 @@ export class HomeKeeper<Started extends KeptNode> {
       settings: this.#settings,
       log,
       signal: rules.signal ? AbortSignal.any([signal, rules.signal]) : signal,
+      writer: this.#precedence.identify(rules.writer),
       wantsHandover: this.#wantsHandover,
+      reclaims: (head) => this.#precedence.reclaims(head),
     });
   }
 
@@ -170,6 +175,7 @@ export class HomeKeeper<Started extends KeptNode> {
       writer: link.writer,
       rank: () => "outsider",
       check: (head) => (last = head),
+      mayTakeOver: (head) => !this.#yields(head),
       onWait: (wait) => this.#wait(wait),
     });
     if (last?.writer.proof !== undefined) link.log.warn(WAS_SHARED);
@@ -215,6 +221,7 @@ export class HomeKeeper<Started extends KeptNode> {
     const trap = await node.closed;
     if (trap !== undefined) return trap;
     const end = await term.ended;
+    this.#precedence.noteEnd(term.head!.term, end);
     const { loss } = term;
     if (signal.aborted && loss !== undefined) return unrepaired(link.url, loss);
     if (signal.aborted) return isStored ? undefined : this.#unsaved(end);
@@ -230,8 +237,20 @@ export class HomeKeeper<Started extends KeptNode> {
     return this.#values;
   }
 
+  /** Returns true, and reports the reason, if this standalone node leaves the home to instances. */
+  #yields(head: RecordHeader): boolean {
+    const owner = this.#precedence.yieldsTo(head);
+    if (owner === undefined) return false;
+    const { log, url } = this.#parts.link;
+    const detail = `${url} is in use by ${owner.description}, an instance with a secret. This node has no secret, so it does not take over, even when that instance stops. ${HOW_TO_JOIN} To replace them, stop all instances, and then restart this node.`;
+    if (detail !== this.#idle.detail) log.warn(detail);
+    this.#idle = { state: "refused", detail };
+    return true;
+  }
+
   #wait({ head, isAlive }: TakeoverWait): void {
-    const wantsHandover = this.#wantsHandover;
+    if (this.#yields(head)) return;
+    const wantsHandover = this.#wantsHandover || this.#precedence.reclaims(head);
     const { log, writer, url } = this.#parts.link;
     const other = head.writer.description;
     this.#idle = { state: "waiting", detail: other };
@@ -245,9 +264,7 @@ export class HomeKeeper<Started extends KeptNode> {
           ? " That is this process: if it reloads its modules, use sharedNode()."
           : isFormer || wantsHandover
             ? ""
-            : head.writer.proof === undefined
-              ? " If this process is meant to replace it, set bucketTakeover (--bucket-takeover yes)."
-              : ` ${HOW_TO_JOIN}`;
+            : " If this process is meant to replace it, set bucketTakeover (--bucket-takeover yes).";
       log[isFormer ? "info" : "warn"](
         `${url} is in use by ${other}. This node waits, and takes over when that writer stops.${advice}`,
       );
@@ -262,7 +279,7 @@ export class HomeKeeper<Started extends KeptNode> {
     const { log } = this.#parts.link;
     const next = this.#parts.standby
       ? "The instance has closed its connections, and looks for the new owner"
-      : "The node has closed its connections, and serves again when the bucket has no other writer";
+      : "The node has closed its connections, and serves again if it gets the bucket back";
     if (end === "handed over") log.warn(`Another process has asked for the bucket. ${next}.`);
     else {
       const what =
