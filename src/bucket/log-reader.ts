@@ -15,6 +15,7 @@ import { confirmEnd, listManifests, newestManifestAt, readManifest } from "./hea
 import type { ListedObject } from "./object-store.ts";
 import type { Session } from "./session.ts";
 import { SnapshotSchedule } from "./snapshot.ts";
+import { replaceIncomplete } from "./thinning.ts";
 import { workAhead } from "./work-ahead.ts";
 
 /** Follows the log while a process waits to become the writer. */
@@ -62,6 +63,8 @@ export class LogReader implements Follower {
   /** True if the log continues after the limit. */
   hasPassedLimit = false;
   schedule: SnapshotSchedule;
+  /** Set it to begin at an earlier snapshot if a part is missing, instead of reporting damage. */
+  mayUseEarlierSnapshot = false;
 
   /** The reader applies no changes that are later than `limit`. */
   constructor(session: Session, table: LoadedTable, limit = Number.POSITIVE_INFINITY) {
@@ -90,7 +93,7 @@ export class LogReader implements Follower {
     for (let failedAt: string | undefined; ; ) {
       const isNewLoad = this.#position === undefined;
       try {
-        if (isNewLoad) await this.#begin();
+        if (isNewLoad) await this.#begin(failedAt !== undefined);
         await this.#replay();
         return;
       } catch (error) {
@@ -107,7 +110,7 @@ export class LogReader implements Follower {
   }
 
   /** Loads the newest snapshot that was whole at the limit. */
-  async #begin(): Promise<void> {
+  async #begin(hasFailed: boolean): Promise<void> {
     const session = this.#session;
     this.last = this.time = this.gap = this.#manifest = undefined;
     this.hasPassedLimit = false;
@@ -119,6 +122,9 @@ export class LogReader implements Follower {
     else if (newest !== undefined) {
       manifest = await readManifest(session, newest);
       if (manifest === undefined) throw new Broken(manifestName(newest), "is missing");
+    }
+    if (manifest !== undefined && hasFailed && this.mayUseEarlierSnapshot) {
+      manifest = await replaceIncomplete(session, slots, manifest);
     }
     this.#isBeforeSnapshots = manifest === undefined && newest !== undefined;
     if (manifest !== undefined) return this.#load(manifest);

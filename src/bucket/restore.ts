@@ -80,6 +80,7 @@ async function loadUpTo(session: Session, table: LoadedTable, at: number): Promi
     throw notRestorable(session, await inspect(session), at);
   }
   const reader = new LogReader(session, table, at);
+  reader.mayUseEarlierSnapshot = true;
   try {
     await reader.catchUp();
   } catch (error) {

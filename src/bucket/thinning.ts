@@ -57,6 +57,23 @@ export class Thinning {
 }
 
 /**
+ * Returns an earlier snapshot that can replace `manifest` if that lacks a part, or else `manifest`.
+ * A late request can bring back the manifest of a snapshot that has been thinned.
+ */
+export async function replaceIncomplete(
+  session: Session,
+  slots: readonly number[],
+  manifest: Manifest,
+): Promise<Manifest> {
+  for (const slot of slots.filter((each) => each <= manifest.until).reverse()) {
+    const base = await unlessDamaged(readManifest(session, slot));
+    if (base === undefined || (await findMissingPart(session, base)) !== undefined) continue;
+    return (await leadsTo(session, base, base.from, manifest.until)) ? base : manifest;
+  }
+  return manifest;
+}
+
+/**
  * Returns true if a load from `base` can reach the record `until`. A snapshot that follows a gap or
  * a deleted object is the only source of its times.
  */

@@ -89,6 +89,17 @@ describe("thinning", () => {
     expect(await restoreAll()).toEqual(restored);
   });
 
+  it("copes with manifests that late requests have stored again", async () => {
+    const { site, times, pass, thin, restoreAll } = await usedHome(24);
+    const before = new Map(site.objects);
+    const names = site.names("manifests/");
+    await pass(2 * INTERVAL_MS);
+    expect(await thin()).toHaveLength(2);
+    for (const name of names) site.objects.set(name, before.get(name)!);
+    expect(await restoreAll()).toEqual(times.map((_, at) => at + 1));
+    expect(await thin()).toHaveLength(2);
+  });
+
   it("does not hide earlier snapshots from a reader that has already listed the manifests", async () => {
     const { site, session, times, slots } = await usedHome(24);
     const listed = await slots();
