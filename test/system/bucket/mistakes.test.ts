@@ -3,7 +3,7 @@ import { cpSync, readdirSync } from "node:fs";
 import { describe, it } from "vitest";
 import type { CreateNodeOptions, Node } from "../../../src/runtime/node/exports.ts";
 import { until } from "../until.ts";
-import { healthOf, Site, TEXT } from "./nodes.ts";
+import { FREE, healthOf, Site, TEXT } from "./nodes.ts";
 
 const untilHealth = (node: Node, pattern: RegExp) =>
   until(async () => pattern.test(await healthOf(node)));
@@ -27,6 +27,35 @@ describe.concurrent("a start", () => {
     const shorter = await logOf({ bucketRetentionDays: 7 });
     expect(shorter).toContain("retention changes from 90 days to 7 days");
     expect(shorter).not.toContain("bucketSync");
+  });
+
+  it("as a standby warns of a weaker bucketSync than the owner's", async (context) => {
+    const [site, lines] = [new Site(context), [] as string[]];
+    await (await site.instance({ bucketSync: "always" })).ready();
+    await (await site.instance({}, lines)).ready();
+    await until(() => lines.join().includes("last written with bucketSync always"));
+  });
+
+  it("on a restored prefix keeps the retention of the source", async (context) => {
+    const site = new Site(context);
+    const bucket = site.urlOf("restored");
+    await (await site.node({ bucketRetentionDays: 90 })).close();
+    await site.spawn(["bucket", "restore", site.url, "--to", bucket]).ended;
+    await (await site.node({ bucket })).close();
+    const { stdout } = await site.spawn(["bucket", "status", bucket]).ended;
+    context.expect(stdout).toMatch(/^Retention +90 days$/m);
+  });
+
+  it("with an empty URL warns that it has no bucket", async (context) => {
+    const [site, lines] = [new Site(context), [] as string[]];
+    for (const bucket of ["", undefined, site.url]) await site.node({ bucket }, lines);
+    const shared = { data: site.path("data"), secret: undefined, dynListen: undefined };
+    await site.instance({ ...shared, bucket: "" }, lines);
+    const effects = lines.join().match(/(?<=no bucket is used, and the data is )[^.]*/g);
+    context.expect(effects).toEqual(["only in memory", "only in memory", "not backed up"]);
+    const server = site.spawn(["serve", "--listen", FREE], { env: { RINGLET_BUCKET: "" } });
+    await server.find(/no bucket is used/);
+    await server.find(/ready on/);
   });
 });
 

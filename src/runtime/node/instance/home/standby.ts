@@ -13,6 +13,7 @@ import type { Logger } from "../../../../base/logger.ts";
 import { readRepairedHead } from "../../../../bucket/ask-for-repair.ts";
 import { stopped } from "../../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../../bucket/format.ts";
+import { WEAKER_SYNC } from "../../../../bucket/properties.ts";
 import { FAILURES_TO_WARN } from "../../../../bucket/session.ts";
 import type { TakeoverWait } from "../../../../bucket/takeover.ts";
 import { parseObject } from "../../../../link/host-frame.ts";
@@ -89,6 +90,7 @@ export class Standby implements KeeperStandby {
   /** A planned change of the owner, during which the instance stays ready. */
   #handover: { readonly term: number; readonly endsAt: number } | undefined;
   /** Until then, the latest writer may still be starting its node. */
+  #hasWarnedOfSync = false;
   #writerStartsUntil = 0;
   /** Why the instance must not or cannot use the bucket, and why its last load has failed. */
   #refusal: string | undefined;
@@ -296,11 +298,20 @@ export class Standby implements KeeperStandby {
     }
     const obstacle = this.#owner === undefined ? await this.#connect(head) : OBSTACLES.noLease;
     if (this.#isWriter) this.#dropOwner();
+    else if (this.#owner !== undefined) this.#checkSync(head);
     if (!this.#needsOwner) return undefined;
     const hasAnswered = obstacle === OBSTACLES.notOwner || obstacle === OBSTACLES.otherCluster;
     if (hasAnswered && performance.now() < this.#writerStartsUntil) return PAUSE_MS.expecting;
     this.#compete({ head, obstacle });
     return PAUSE_MS.waiting;
+  }
+
+  /** Warns early, because the takeover that lowers the durability may come days after the start. */
+  #checkSync({ properties }: RecordHeader): void {
+    const { isSynchronous, log } = this.#parts.link;
+    if (isSynchronous || !properties?.isSynchronous || this.#hasWarnedOfSync) return;
+    this.#hasWarnedOfSync = true;
+    log.warn(WEAKER_SYNC);
   }
 
   /**
