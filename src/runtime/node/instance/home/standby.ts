@@ -90,8 +90,8 @@ export class Standby implements KeeperStandby {
   /** A planned change of the owner, during which the instance stays ready. */
   #handover: { readonly term: number; readonly endsAt: number } | undefined;
   /** Until then, the latest writer may still be starting its node. */
-  #hasWarnedOfSync = false;
   #writerStartsUntil = 0;
+  #hasWarnedOfSync = false;
   /** Why the instance must not or cannot use the bucket, and why its last load has failed. */
   #refusal: string | undefined;
   #loadFailure: string | undefined;
