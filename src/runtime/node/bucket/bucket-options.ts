@@ -20,6 +20,11 @@ export interface S3Location {
   readonly style?: "path" | "virtual";
   /** Present if the AWS SDK provides the credentials. */
   readonly credentials?: "aws";
+  /** "env", "none", or the origin of an HTTP proxy. */
+  readonly proxy?: string;
+  /** The kind of server-side encryption that each upload requests. */
+  readonly sse?: string;
+  readonly "sse-kms-key-id"?: string;
 }
 
 export interface DirectoryLocation {
@@ -115,7 +120,16 @@ export const unwrapped = (text: string): string =>
 const AZURE = "Azure Blob Storage";
 const S3_FORMS =
   "s3://name/prefix?region=eu-west-1 for AWS, or s3://name/prefix?endpoint=https://host for another store.";
-const PARAMETERS = ["endpoint", "region", "style", "credentials"] as const;
+const PARAMETERS = [
+  "endpoint",
+  "region",
+  "style",
+  "credentials",
+  "proxy",
+  "sse",
+  "sse-kms-key-id",
+] as const;
+const ENCRYPTIONS = ["AES256", "aws:kms", "aws:kms:dsse"];
 /** S3 allows 1,024 bytes for the prefix and an object's name together. */
 const MAX_PREFIX_BYTES = 900;
 
@@ -177,6 +191,21 @@ function parseParameters(query: string): S3Parameters {
         throw badSetting(`${source} must be aws, which selects a cloud role. ${USE_VARIABLES}`);
       }
       found.credentials = "aws";
+    } else if (name === "proxy") found.proxy = parseProxy(value, source);
+    else if (name === "sse") {
+      const kind = ENCRYPTIONS.find((each) => each.toLowerCase() === value.toLowerCase());
+      if (kind === undefined)
+        throw badSetting(`${source} must be one of ${ENCRYPTIONS.join(", ")}.`);
+      found.sse = kind;
+    } else if (name === "sse-kms-key-id") {
+      if (!/^[\w:/.-]{1,2048}$/.test(value)) {
+        throw badSetting(`${source} must be the ID, the alias or the ARN of a KMS key.`);
+      }
+      found[name] = value;
+    } else if (/^sse|kms|encryption/.test(name)) {
+      throw badUrl(
+        "has an unknown parameter. For server-side encryption, use sse and sse-kms-key-id.",
+      );
     } else if (/key|secret|token|pass|signature|x-amz/.test(name)) {
       throw hasCredentials("The bucket URL");
     } else {
@@ -186,7 +215,19 @@ function parseParameters(query: string): S3Parameters {
       );
     }
   }
+  if (found["sse-kms-key-id"] !== undefined) {
+    found.sse ??= "aws:kms";
+    if (found.sse === "AES256") throw badUrl("has sse-kms-key-id, which needs sse=aws:kms.");
+  }
   return found;
+}
+
+function parseProxy(text: string, source: string): string {
+  if (/^(env|none)$/i.test(text)) return text.toLowerCase();
+  if (/^https?:\/\/[^@/?#]+\/?$/i.test(text) && URL.canParse(text)) return new URL(text).origin;
+  throw badSetting(
+    `${source} must be env, none or http://host:port. The URL is logged, so put a proxy with a password in HTTPS_PROXY or HTTP_PROXY, and write proxy=env.`,
+  );
 }
 
 function parseDirectory(rest: string, isWindows: boolean): DirectoryLocation {

@@ -23,11 +23,13 @@ import { bytesText } from "../../../base/quantity-texts.ts";
 import { sameBytes } from "../../../base/same-bytes.ts";
 import type { Sealer } from "../../../bucket/sealer.ts";
 import { view } from "../../../link/frame.ts";
-import { eachSlice, joined, plain } from "./objects.ts";
+import { eachSlice, joined, plain, within } from "./objects.ts";
 
 export class EnvelopeSealer implements Sealer {
   readonly #url: string;
   readonly #key: string | undefined;
+  /** True while a compression is overdue, so that no more of them queue in the thread pool. */
+  #isPoolBusy = false;
 
   /** `url` names the bucket in errors. `key` is a result of parseBucketKey(). */
   constructor(url: string, key: string | undefined) {
@@ -39,11 +41,7 @@ export class EnvelopeSealer implements Sealer {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     this.#checkLength(name, length);
     const contents = parts.length === 1 ? parts[0]! : await joined(parts);
-    const options = { level: 1, chunkSize: length + SPARE_BYTES };
-    const packed =
-      length <= MAX_INLINE_BYTES
-        ? zlib.gzipSync(contents, options)
-        : await promisify(zlib.gzip)(contents, options);
+    const packed = await this.#compress(contents);
     return packed.length < length
       ? this.#wrap(name, packed, GZIP, length)
       : this.#wrap(name, contents, 0, length);
@@ -87,6 +85,29 @@ export class EnvelopeSealer implements Sealer {
     const contents = flags & GZIP ? await unpack(body, length) : body;
     if (contents?.length !== length) throw this.#damaged(name, "has invalid contents");
     return plain(contents);
+  }
+
+  /**
+   * A home's lease must not wait for the application's work in the thread pool. While the pool is
+   * busy, contents are compressed on this thread, or returned unchanged if they are long.
+   */
+  async #compress(contents: Uint8Array): Promise<Uint8Array> {
+    const { length } = contents;
+    const options = { level: 1, chunkSize: length + SPARE_BYTES };
+    if (length > MAX_INLINE_BYTES && !this.#isPoolBusy) {
+      const work = promisify(zlib.gzip)(contents, options).finally(() => {
+        this.#isPoolBusy = false;
+      });
+      const overdue = new Error("The thread pool is busy.");
+      const timeoutMs = POOL_WAIT_MS + length / MIN_GZIP_BYTES_PER_MS;
+      try {
+        return await within(timeoutMs, work, () => overdue, undefined);
+      } catch (error) {
+        if (error !== overdue) throw error;
+        this.#isPoolBusy = true;
+      }
+    }
+    return length <= MAX_BLOCKING_BYTES ? zlib.gzipSync(contents, options) : contents;
   }
 
   async #wrap(name: string, body: Uint8Array, flags: number, length: number): Promise<Uint8Array> {
@@ -188,6 +209,10 @@ const KEY_SETTING = "bucketKey or RINGLET_BUCKET_KEY";
 const MAX_CONTENTS_BYTES = 2000 * 1024 * 1024;
 /** Up to this size, zlib needs under a millisecond, and a worker thread would only add work. */
 const MAX_INLINE_BYTES = 32 * 1024;
+/** Compressing this much blocks the event loop for some tens of milliseconds. */
+const MAX_BLOCKING_BYTES = 1024 * 1024;
+const POOL_WAIT_MS = 1000;
+const MIN_GZIP_BYTES_PER_MS = 4096;
 /** Makes zlib's output fit into one buffer, so that the main thread does not have to join many. */
 const SPARE_BYTES = 1024;
 /** The highest ratio that the deflate format allows. */

@@ -2,9 +2,9 @@
 // never retries or follows a redirect. It uses node:http, because fetch() takes about four times
 // the processor time per request.
 
-import * as http from "node:http";
-import * as https from "node:https";
-import { clearTimeout, type RealTimer, setTimeout } from "../real-time.ts";
+import type * as http from "node:http";
+import { clearTimeout, performance, type RealTimer, setTimeout } from "../real-time.ts";
+import { CONNECT_MS, HttpRoute, withCode } from "./http-route.ts";
 import { joined } from "./objects.ts";
 
 export interface HttpRequest {
@@ -14,33 +14,44 @@ export interface HttpRequest {
   readonly body: Uint8Array | undefined;
   /** The limit for the body of a reply with status 200. */
   readonly maxBytes: number;
+  /** The request fails unless it finishes, or transfers another step, within this time. */
+  readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
 export interface HttpReply {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
+  /** The time from the last step of the request to the reply's headers. */
+  readonly waitedMs: number;
   /** Undefined if the body exceeds its limit. */
   readonly body: Uint8Array | undefined;
 }
 
 export class HttpClient {
-  readonly #protocol: typeof http | typeof https;
-  readonly #agent: http.Agent;
+  readonly #route: HttpRoute;
 
-  constructor(isSecure: boolean) {
-    this.#protocol = isSecure ? https : http;
-    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: MAX_IDLE_MS });
+  constructor(server: URL, proxy: URL | undefined) {
+    this.#route = new HttpRoute(server, proxy);
   }
 
   /** Rejects with the socket's error, with the code ETIMEDOUT, or with the signal's reason. */
-  send({ method, url, headers, body, maxBytes, signal }: HttpRequest): Promise<HttpReply> {
+  send({
+    method,
+    url,
+    headers,
+    body,
+    maxBytes,
+    timeoutMs,
+    signal,
+  }: HttpRequest): Promise<HttpReply> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const request = this.#protocol.request(url, { method, headers, agent: this.#agent });
+      const request = this.#route.request(method, url, headers);
       const bytes = body?.length ?? 0;
-      const stepMs = STEP_MS + Math.min(bytes, MAX_BUFFERED_BYTES) / MIN_UPLOAD_BYTES_PER_MS;
+      const stepMs = timeoutMs + Math.min(bytes, MAX_BUFFERED_BYTES) / MIN_UPLOAD_BYTES_PER_MS;
       let timer: RealTimer | undefined;
+      let steppedAt = 0;
       let isSent = false;
       let isSettled = false;
 
@@ -61,6 +72,7 @@ export class HttpClient {
       const abort = (): void => fail(signal!.reason);
       const allow = (ms: number): void => {
         clearTimeout(timer);
+        steppedAt = performance.now();
         if (!isSettled) timer = setTimeout(() => fail(withCode("ETIMEDOUT")), ms);
       };
       const sendFrom = (at: number): void => {
@@ -78,12 +90,13 @@ export class HttpClient {
       };
       const receive = (response: http.IncomingMessage): void => {
         const status = response.statusCode!;
+        const waitedMs = performance.now() - steppedAt;
         const limit = status === 200 ? maxBytes : MAX_ERROR_BYTES;
         const finish = (chunks: Uint8Array[] | undefined): void => {
           // A server may reply before it has read the whole request, and then close the connection.
           const wasRead = isSent && (bytes === 0 || status < 300);
           if (!settle(wasRead && chunks !== undefined)) return;
-          const reply = { status, headers: response.headers };
+          const reply = { status, headers: response.headers, waitedMs };
           resolve(
             chunks === undefined
               ? { ...reply, body: undefined }
@@ -105,7 +118,7 @@ export class HttpClient {
           chunks.push(chunk);
           if (received < nextStep) return;
           nextStep = received + DOWNLOAD_STEP_BYTES;
-          allow(STEP_MS);
+          allow(timeoutMs);
         });
         response.on("end", () => {
           if (received < length && status !== 204) fail(withCode("ECONNRESET"));
@@ -116,32 +129,22 @@ export class HttpClient {
       signal?.addEventListener("abort", abort);
       request.on("error", fail).on("response", receive);
       request.on("socket", (socket) => {
-        if (!socket.connecting) return;
-        allow(CONNECT_MS);
-        socket.once("connect", () => allow(stepMs));
+        allow(socket.connecting ? CONNECT_MS : stepMs);
+        if (socket.connecting) socket.once("connect", () => allow(stepMs));
       });
-      allow(stepMs);
+      allow(Math.max(CONNECT_MS, stepMs));
       sendFrom(0);
     });
   }
 
-  /** Closes all connections. Idle connections never keep the process alive. */
   close(): void {
-    this.#agent.destroy();
+    this.#route.close();
   }
 }
 
-/** Includes the DNS lookup, which a dead name server delays by 5 s. */
-const CONNECT_MS = 12_000;
-/** A request fails unless it finishes, or transfers another step, within this time. */
-const STEP_MS = 5000;
 const DOWNLOAD_STEP_BYTES = 64 * 1024;
 const UPLOAD_STEP_BYTES = 256 * 1024;
 /** Socket buffers hide this much of an upload's progress, so an upload gets time to drain them. */
 const MAX_BUFFERED_BYTES = 4 * 1024 * 1024;
 const MIN_UPLOAD_BYTES_PER_MS = 128;
-/** Many servers close an idle connection after 5 s, which could coincide with a request. */
-const MAX_IDLE_MS = 4000;
 const MAX_ERROR_BYTES = 64 * 1024;
-
-const withCode = (code: string): Error => Object.assign(new Error(code), { code });

@@ -1,5 +1,6 @@
 // Derives the address and the credentials of an S3 bucket from its URL and the environment.
 import { RingletError } from "../../../base/errors.ts";
+import { awsEndpoint } from "./aws-endpoint.ts";
 import { parseEndpoint, parseRegion, type S3Location, unwrapped } from "./bucket-options.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -29,14 +30,7 @@ export function addressOf(location: S3Location, environment: Environment): S3Add
   const named =
     location.region ?? first(parseRegion, "AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1";
   const region = isAws ? named.toLowerCase() : named;
-  if (isAws && !/^[a-z]+(-[a-z]+)+-\d+$/.test(region)) {
-    throw new RingletError(
-      "BAD_SETTING",
-      `AWS has no region ${region}. Add a region such as region=eu-west-1 to the bucket URL, or endpoint=https://host for another store.`,
-    );
-  }
-  const aws = `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  const { protocol, host, pathname } = new URL(endpoint ?? aws);
+  const { protocol, host, pathname } = new URL(endpoint ?? awsEndpoint(bucket, region));
   // Some consoles show the endpoint with the bucket's name as its path.
   const path = pathname === "/" || pathname === `/${bucket}` ? "" : pathname;
   // The certificates of AWS do not cover a name with dots.
@@ -69,6 +63,15 @@ export async function credentialsOf(
   environment: Environment,
 ): Promise<CredentialSource> {
   if (location.credentials === "aws") return roleCredentials(location.url);
+  let credentials = keysIn(environment, location);
+  return async (isExpired) => {
+    // The application may have renewed a session token in process.env.
+    if (isExpired) credentials = keysIn(environment, location);
+    return credentials;
+  };
+}
+
+function keysIn(environment: Environment, location: S3Location): Credentials {
   const required = (name: string): string => {
     const value = variable(environment, name);
     if (value !== undefined) return value;
@@ -86,7 +89,7 @@ export async function credentialsOf(
       "AWS_ACCESS_KEY_ID or AWS_SESSION_TOKEN contains a space, a line break or a character outside ASCII. Copy the value again.",
     );
   }
-  return async () => credentials;
+  return credentials;
 }
 
 const PROVIDER = "@aws-sdk/credential-provider-node";
@@ -134,6 +137,15 @@ const isUsable = ({ accessKeyId, secretAccessKey, sessionToken }: Credentials): 
 
 const variable = (environment: Environment, name: string): string | undefined =>
   unwrapped(environment[name] ?? "") || undefined;
+
+/** Reads a variable, which counts as unset if Deno's --allow-env does not include it. */
+export function optionalVariable(environment: Environment, name: string): string | undefined {
+  try {
+    return variable(environment, name);
+  } catch {
+    return undefined;
+  }
+}
 
 const badCredentials = (message: string, options?: ErrorOptions): RingletError =>
   new RingletError("BUCKET_CREDENTIALS", message, options);

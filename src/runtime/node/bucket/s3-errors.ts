@@ -4,6 +4,8 @@ import { RingletError } from "../../../base/errors.ts";
 import { realNow } from "../real-time.ts";
 import { isRegion, type S3Location } from "./bucket-options.ts";
 import type { HttpReply } from "./http-client.ts";
+import { TunnelRefusal } from "./http-route.ts";
+import type { ProxyChoice } from "./proxy-choice.ts";
 import type { Credentials, S3Address } from "./s3-access.ts";
 import { readError } from "./s3-xml.ts";
 
@@ -14,6 +16,7 @@ export interface Attempt {
   readonly address: S3Address;
   readonly credentials: Credentials;
   readonly action: Action;
+  readonly proxy: ProxyChoice;
 }
 
 /** Returns true if a reply says that the credentials were valid, but have expired. */
@@ -26,11 +29,28 @@ export function replyError(attempt: Attempt, reply: HttpReply): RingletError {
   const { status, headers } = reply;
   const error = readError(reply.body);
   const code = error?.code ?? "";
-  const detail = `HTTP ${status}${code && ` ${shown(code, credentials)}`}`;
+  const reason = shown(error === undefined ? pageText(reply) : (error.message ?? ""), credentials);
+  const detail = `HTTP ${status}${code && ` ${shown(code, credentials)}`}${reason && `: ${reason}`}`;
   const store = storeOf(attempt);
   const bucket = `the bucket ${location.url}`;
   const fail = (kind: string, message: string) => new RingletError(`BUCKET_${kind}`, message);
 
+  if (status === 407) return proxyRefusal(attempt, status, `HTTP ${status}`);
+  const isRace = status === 409 && RACE_CODES.test(code);
+  const isTemporary = isRace || TEMPORARY_STATUSES.has(status) || TEMPORARY_CODES.has(code);
+  const isUpload = action === "create" || action === "write";
+  if (
+    location.sse &&
+    isUpload &&
+    (status === 400 || status === 501) &&
+    /encrypt|kms/i.test(detail) &&
+    !isTemporary
+  ) {
+    return fail(
+      "REFUSED",
+      `${store} refuses server-side encryption in ${bucket} (${detail}). Check the parameters sse and sse-kms-key-id, and the store's key service.`,
+    );
+  }
   if (error !== undefined && (status === 501 || code === "NotImplemented")) {
     const feature = action === "create" ? "conditional writes (If-None-Match)" : "a request";
     return fail(
@@ -39,7 +59,6 @@ export function replyError(attempt: Attempt, reply: HttpReply): RingletError {
     );
   }
   const isRenewable = location.credentials === "aws" && hasExpired(reply);
-  const isTemporary = TEMPORARY_STATUSES.has(status) || TEMPORARY_CODES.has(code);
   if ((status >= 500 && status !== 501) || isTemporary || isRenewable) {
     return fail(
       "UNAVAILABLE",
@@ -90,10 +109,16 @@ export function replyError(attempt: Attempt, reply: HttpReply): RingletError {
       `${store} has no bucket named ${location.bucket} (${detail}). Check the name in ${location.url}, or create the bucket: Ringlet does not create it.`,
     );
   }
+  if (code === "InvalidObjectState") {
+    return fail(
+      "DENIED",
+      `${store} has archived objects of ${bucket} (${detail}). Restore them to a storage class that can be read at once, and remove the lifecycle rule that moved them.`,
+    );
+  }
   if (status === 403) {
     return fail(
       "DENIED",
-      `The credentials may not ${action} objects in ${bucket} (${detail}). Allow s3:ListBucket on the bucket, and s3:GetObject, s3:PutObject and s3:DeleteObject on the objects under the prefix.`,
+      `The credentials may not ${action} objects in ${bucket} (${detail}). ${permissionRemedy(reason)}`,
     );
   }
   if (code === "NoSuchKey" && action === "list") {
@@ -102,18 +127,21 @@ export function replyError(attempt: Attempt, reply: HttpReply): RingletError {
       `${store} took the name of ${bucket} for an object (${detail}). Remove the bucket's name from the endpoint.`,
     );
   }
-  const reason = error.message ? `: ${shown(error.message, credentials)}` : "";
   return fail(
     "REFUSED",
-    `${store} refuses to ${action} objects in ${bucket} (${detail}${reason}). Check the URL and the bucket's settings.`,
+    `${store} refuses to ${action} objects in ${bucket} (${detail}). Check the URL and the bucket's settings.`,
   );
 }
 
 /** Explains a request that got no whole reply. */
 export function networkError(attempt: Attempt, error: unknown): RingletError {
+  if (error instanceof TunnelRefusal) {
+    return proxyRefusal(attempt, error.status, shown(error.message, attempt.credentials));
+  }
   const { code: given, name, message } = error as NodeJS.ErrnoException;
   const code = String(given ?? name);
-  const start = `${storeOf(attempt)} is unreachable for the bucket ${attempt.location.url} (${code}).`;
+  const problem = code === "ETIMEDOUT" ? "is unreachable or too slow" : "is unreachable";
+  const start = `${storeOf(attempt)} ${problem} for the bucket ${attempt.location.url} (${code}).`;
   if (/CERT|SELF_SIGNED|UNABLE_TO_VERIFY/.test(code)) {
     return new RingletError(
       "BUCKET_ENDPOINT",
@@ -130,13 +158,42 @@ export function networkError(attempt: Attempt, error: unknown): RingletError {
     code === "NotCapable"
       ? "Run Deno with --allow-net."
       : "Check the endpoint, the network, and that the store is running.";
-  return new RingletError("BUCKET_UNAVAILABLE", `${start} ${remedy}`);
+  const { advice = "" } = attempt.proxy;
+  return new RingletError("BUCKET_UNAVAILABLE", `${start} ${remedy} ${advice}`.trim());
 }
 
-/** S3 replies 409 to racing conditional writes, and R2 429 to frequent writes of one object. */
-const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 409, 429, 499]);
+function proxyRefusal(attempt: Attempt, status: number, detail: string): RingletError {
+  const remedy =
+    status === 407
+      ? "Set HTTPS_PROXY or HTTP_PROXY to http://user:password@host:port, and use proxy=env in the bucket URL."
+      : "Check that the proxy allows and reaches the store's host and port.";
+  return new RingletError(
+    status >= 500 || TEMPORARY_STATUSES.has(status) ? "BUCKET_UNAVAILABLE" : "BUCKET_ENDPOINT",
+    `${storeOf(attempt)} is unreachable for the bucket ${attempt.location.url}, because the proxy refuses the request (${detail}). ${remedy}`,
+  );
+}
+
+function permissionRemedy(reason: string): string {
+  if (/\bkms:/i.test(reason)) return "Allow kms:GenerateDataKey and kms:Decrypt on the KMS key.";
+  const check = /explicit deny/i.test(reason)
+    ? "Check the conditions of the policy that denies the request."
+    : "Allow s3:ListBucket on the bucket, and s3:GetObject, s3:PutObject and s3:DeleteObject on the objects under the prefix.";
+  return `${check} If a policy demands server-side encryption, set sse=AES256 or sse=aws:kms in the bucket URL.`;
+}
+
+/** Returns the text of a refusal that is not in the S3 format, such as a gateway's page. */
+const pageText = ({ status, body }: HttpReply): string =>
+  status < 400
+    ? ""
+    : new TextDecoder().decode(body).replace(/<(style|script)[^<]*|<[^<>]*>/gi, " ");
+
+/** Racing writes get status 409 with such a code, or with none. A locked object has another code. */
+const RACE_CODES = /^$|Conflict|Concurrent|OperationAborted/;
+/** R2 replies 429 to frequent writes of one object. */
+const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 429, 499]);
 /** The last two mean that the body was damaged on its way. */
 const TEMPORARY_CODES: ReadonlySet<string> = new Set([
+  ...["ThrottlingException", "KMS.ThrottlingException"],
   ...["InternalError", "SlowDown", "RequestTimeout", "BadDigest", "IncompleteBody"],
 ]);
 const REGION_CODES: ReadonlySet<string> = new Set([
@@ -147,16 +204,21 @@ const CREDENTIAL_CODES: ReadonlySet<string> = new Set([
   ...["InvalidToken", "InvalidTokenId", "InvalidSecurity"],
 ]);
 
-const MAX_SHOWN_CHARACTERS = 200;
+/** AWS names the policy that denies a request last, after two ARNs. */
+const MAX_SHOWN_CHARACTERS = 800;
 
-const storeOf = ({ address }: Attempt): string => `The store at ${new URL(address.base).origin}`;
+const storeOf = ({ address, proxy }: Attempt): string =>
+  `The store at ${new URL(address.base).origin}${proxy.url ? ` (through the proxy ${proxy.url.origin})` : ""}`;
 
 /** Makes text from a reply safe for a message. */
 function shown(text: string, { accessKeyId, secretAccessKey, sessionToken }: Credentials): string {
-  let safe = text.replace(/Signature=\w+/gi, "[hidden]");
+  let safe = text.replace(/Signature=\w+|Authorization: Basic \S+/gi, "[hidden]");
   for (const secret of [sessionToken, secretAccessKey, accessKeyId]) {
     if (!secret) continue;
     safe = safe.replaceAll(secret, "[hidden]").replaceAll(encodeURIComponent(secret), "[hidden]");
   }
-  return safe.slice(0, MAX_SHOWN_CHARACTERS).replace(/[\p{C}\s]+/gu, " ");
+  return safe
+    .replace(/[\p{C}\s]+/gu, " ")
+    .trim()
+    .slice(0, MAX_SHOWN_CHARACTERS);
 }

@@ -2,7 +2,6 @@
 // result, so that a proxy's page is never taken for a stored or a missing object.
 
 import { createHash } from "node:crypto";
-import { AwsV4Signer } from "aws4fetch";
 import { RingletError } from "../../../base/errors.ts";
 import type {
   ListedObject,
@@ -23,8 +22,11 @@ import {
   tooLarge,
   within,
 } from "./objects.ts";
+import type { ProxyChoice } from "./proxy-choice.ts";
 import type { CredentialSource, Credentials, S3Address } from "./s3-access.ts";
 import { type Action, hasExpired, networkError, replyError } from "./s3-errors.ts";
+import { S3Signer } from "./s3-signer.ts";
+import { S3Timeouts } from "./s3-timeouts.ts";
 import { readError, readListing } from "./s3-xml.ts";
 
 export class S3Store implements ObjectStore {
@@ -33,16 +35,22 @@ export class S3Store implements ObjectStore {
   readonly #address: S3Address;
   readonly #source: CredentialSource;
   readonly #client: HttpClient;
-  /** The signer's keys, one for each day and secret. */
-  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  readonly #proxy: ProxyChoice;
+  readonly #timeouts = new S3Timeouts();
   #isExpired = false;
 
-  constructor(location: S3Location, address: S3Address, source: CredentialSource) {
+  constructor(
+    location: S3Location,
+    address: S3Address,
+    source: CredentialSource,
+    proxy: ProxyChoice = {},
+  ) {
     this.url = location.url;
     this.#location = location;
     this.#address = address;
     this.#source = source;
-    this.#client = new HttpClient(address.base.startsWith("https:"));
+    this.#proxy = proxy;
+    this.#client = new HttpClient(new URL(address.base), proxy.url);
   }
 
   async create(name: string, body: Uint8Array, options?: RequestOptions): Promise<boolean> {
@@ -79,10 +87,12 @@ export class S3Store implements ObjectStore {
     const found: ListedObject[] = [];
     const tokens = new Set<string>();
     let from = after === "" ? "" : `&start-after=${escaped(root + after)}`;
+    let slowestMs = 0;
     while (found.length < limit) {
       const most = Math.min(limit - found.length, MAX_PAGE_OBJECTS);
       const query = `?list-type=2&max-keys=${most}&prefix=${escaped(root + prefix)}${from}`;
-      const { reply, error } = await this.#send("list", query, options);
+      const { reply, error } = await this.#send("list", query, { ...options, target: prefix });
+      slowestMs = Math.max(slowestMs, reply.waitedMs);
       const page = reply.status === 200 ? readListing(reply.body) : undefined;
       if (page === undefined) throw error();
       for (const { name: key, bytes } of page.objects) {
@@ -96,6 +106,7 @@ export class S3Store implements ObjectStore {
       tokens.add(page.next);
       from = `&continuation-token=${escaped(page.next)}`;
     }
+    this.#timeouts.noteReply("list", prefix, slowestMs);
     // SeaweedFS sorts each folder separately.
     return found.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, limit);
   }
@@ -122,23 +133,30 @@ export class S3Store implements ObjectStore {
   }
 
   /** Sends one request. Returns the reply, and a function that explains it as an error. */
-  async #send(action: Action, path: string, options?: RequestOptions, body?: Uint8Array) {
-    const signal = options?.signal;
+  async #send(action: Action, path: string, options: SendOptions = {}, body?: Uint8Array) {
+    const { signal, onReply, target = path } = options;
     const location = this.#location;
     const address = this.#address;
     const method = METHODS[action];
     const url = new URL(address.base + path);
     const credentials = await this.#credentials(signal);
-    const attempt = { location, address, credentials, action };
+    const attempt = { location, address, credentials, action, proxy: this.#proxy };
     const headers = await this.#headers(action, url, credentials, body);
     const maxBytes = action === "read" ? MAX_OBJECT_BYTES : MAX_DOCUMENT_BYTES;
+    const timeoutMs = this.#timeouts.of(action, target);
     let reply: HttpReply;
     try {
-      reply = await this.#client.send({ method, url, headers, body, maxBytes, signal });
+      reply = await this.#client.send({ method, url, headers, body, maxBytes, timeoutMs, signal });
     } catch (error) {
-      throw signal?.aborted ? abandoned(this.url) : networkError(attempt, error);
+      if (signal?.aborted) throw abandoned(this.url);
+      if ((error as NodeJS.ErrnoException).code === "ETIMEDOUT") {
+        this.#timeouts.noteTimeout(action, target, timeoutMs);
+      }
+      throw networkError(attempt, error);
     }
-    if (reply.status < 300) options?.onReply?.(metadataOf(reply));
+    // A fast page must not shorten the timeout for the rest of its listing.
+    if (action !== "list") this.#timeouts.noteReply(action, target, reply.waitedMs);
+    if (reply.status < 300) onReply?.(metadataOf(reply));
     const error = (): RingletError => {
       this.#isExpired ||= hasExpired(reply);
       return replyError(attempt, reply);
@@ -169,18 +187,19 @@ export class S3Store implements ObjectStore {
   ): Promise<Record<string, string>> {
     const headers: Record<string, string> = {};
     if (action === "create") headers["if-none-match"] = "*";
-    // Tigris is otherwise consistent only within a region. Other stores ignore the header.
+    // Asks Tigris for consistency across regions. Other stores ignore the header.
     if (!this.#address.isAws) headers["x-tigris-consistent"] = "true";
     if (body !== undefined) {
       // The signature covers the body only through this checksum.
       const md5 = createHash("md5");
       await eachSlice([body], (slice) => md5.update(slice));
       headers["content-md5"] = md5.digest("base64");
-      headers["content-length"] = String(body.length);
       headers["content-type"] = "application/octet-stream";
+      const { sse, "sse-kms-key-id": keyId } = this.#location;
+      if (sse) headers["x-amz-server-side-encryption"] = sse;
+      if (keyId) headers["x-amz-server-side-encryption-aws-kms-key-id"] = keyId;
     }
-    if (this.#signingKeys.size > MAX_SIGNING_KEYS) this.#signingKeys.clear();
-    const signed = await new AwsV4Signer({
+    const signed = await new S3Signer({
       method: METHODS[action],
       url: url.href,
       headers,
@@ -189,13 +208,22 @@ export class S3Store implements ObjectStore {
       ...(sessionToken && { sessionToken }),
       service: "s3",
       region: this.#address.region,
-      cache: this.#signingKeys,
+      allHeaders: true,
       // The store refuses a signature with the fake time of a test.
       datetime: new Date(realNow()).toISOString().replace(/[:-]|\.\d+/g, ""),
     }).sign();
-    // Proxies may change Accept-Encoding, so it is not signed.
-    return { ...Object.fromEntries(signed.headers), "accept-encoding": "identity" };
+    // Proxies may change these two headers, so they are not signed.
+    return {
+      ...Object.fromEntries(signed.headers),
+      ...(body && { "content-length": String(body.length) }),
+      "accept-encoding": "identity",
+    };
   }
+}
+
+interface SendOptions extends RequestOptions {
+  /** Requests with the same target share a timeout. The default is the path. */
+  readonly target?: string;
 }
 
 const METHODS = {
@@ -211,7 +239,6 @@ const LARGE_BODY_BYTES = 64 * 1024;
 const MAX_PAGE_OBJECTS = 1000;
 /** Enough for a full page of the longest keys, with every character escaped. */
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
-const MAX_SIGNING_KEYS = 4;
 const CREDENTIALS_MS = 15_000;
 
 function metadataOf({ headers }: HttpReply): ReplyMetadata {

@@ -84,7 +84,8 @@ export function lookupTimeout(host: string, timeoutMs: number): Error {
   return Object.assign(new Error(text), { code: "ETIMEDOUT", syscall: "getaddrinfo" });
 }
 
-const lookupFunction =
+/** Adapts `resolve` to the option `lookup` of node:net. */
+export const lookupFunction =
   (resolve: (options: LookupOptions) => Promise<LookupAddress[]>): LookupFunction =>
   (_, options, done) => {
     resolve(options).then(

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { inspect } from "node:util";
-import { expect, it, type TestContext } from "vitest";
+import { expect, it, type TestContext, vi } from "vitest";
 import { parseBucketUrl } from "../../../../../src/runtime/node/bucket/bucket-options.ts";
 import { openBucket } from "../../../../../src/runtime/node/bucket/open-bucket.ts";
 import { addressOf } from "../../../../../src/runtime/node/bucket/s3-access.ts";
@@ -39,6 +39,12 @@ const HTML = { "content-type": "text/html", etag: '"1"' };
 
 it.for([
   [409, xml("ConditionalRequestConflict"), {}, "UNAVAILABLE", "HTTP 409"],
+  [409, xml("ObjectLockedByBucketPolicy"), {}, "REFUSED", "Policy: [hidden], [hidden]"],
+  [503, xml("SlowDown"), {}, "UNAVAILABLE", "SlowDown: [hidden], [hidden]"],
+  [403, xml("AccessDenied"), {}, "DENIED", "AccessDenied: [hidden], [hidden]"],
+  [403, xml("InvalidObjectState"), {}, "DENIED", "storage class"],
+  [403, "<h1>Blocked\nHIDDENID</h1>", HTML, "ENDPOINT", "(HTTP 403: Blocked [hidden])"],
+  [407, "", {}, "ENDPOINT", "user:password"],
   [429, "", {}, "UNAVAILABLE", "HTTP 429"],
   [502, "<html>", HTML, "UNAVAILABLE", "HTTP 502"],
   [400, xml("BadDigest"), {}, "UNAVAILABLE", "BadDigest"],
@@ -86,7 +92,9 @@ it("signs the condition, the checksum and the token, and reuses the connection",
     "content-md5": createHash("md5").update("a").digest("base64"),
     "x-amz-security-token": "HIDDENTOKEN",
     "x-tigris-consistent": "true",
-    authorization: expect.stringMatching(/=HIDDENID\/.*content-md5;host;if-none-match/),
+    authorization: expect.stringMatching(
+      /=HIDDENID\/.*content-md5;content-type;host;if-none-match/,
+    ),
   });
   expect(requests[1].headers["if-none-match"]).toBeUndefined();
   expect(requests[1].socket).toBe(requests[0].socket);
@@ -175,4 +183,51 @@ it("notices an existing object if the store resets the connection of a large upl
   const body = new Uint8Array(100_000);
   expect(await store.create("log/10", body)).toBe(false);
   await expect(store.create("log/1", body)).rejects.toMatchObject({ code: "BUCKET_UNAVAILABLE" });
+});
+
+it("requests server-side encryption only in uploads, and signs it", async (context) => {
+  const { url, requests } = await scripted(context, (response) =>
+    response.writeHead(200, { etag: '"1"' }).end(),
+  );
+  const normalized = parseBucketUrl(`${url}&sse-kms-key-id=alias/shop`).url;
+  const store = await openStore(context, { url: normalized, environment });
+  await store.put("a", bytes("a"));
+  await store.get("a");
+  expect(requests[0].headers).toMatchObject({
+    "x-amz-server-side-encryption": "aws:kms",
+    "x-amz-server-side-encryption-aws-kms-key-id": "alias/shop",
+    authorization: expect.stringContaining("kms-key-id"),
+  });
+  expect(requests[1].rawHeaders.join()).not.toContain("encryption");
+});
+
+it("gives a slow listing more time in its next attempt", { timeout: 60_000 }, async (context) => {
+  const { store, requests } = await scripted(context, (response) => {
+    if (requests.length > 1) setTimeout(() => response.end(page([])), 5500);
+  });
+  await expect(store.list("log/")).rejects.toThrow("too slow");
+  expect(await store.list("log/")).toEqual([]);
+});
+
+it("mentions an unused proxy if the store is unreachable", async (context) => {
+  const { url } = await scripted(context, (response) => response.destroy());
+  const HTTP_PROXY = url.split("=")[1];
+  const store = await openStore(context, { url, environment: { ...environment, HTTP_PROXY } });
+  await expect(store.get("a")).rejects.toThrow("does not use the proxy in HTTP_PROXY");
+});
+
+it("reads an expired session token again, and reports the metadata of a reply", async (context) => {
+  const date = new Date(1000).toUTCString();
+  const expiration = `expiry-date="${new Date(2000).toUTCString()}", rule-id="a"`;
+  const { url } = await scripted(context, (response, { headers }) => {
+    if (headers["x-amz-security-token"] !== "new") response.writeHead(400).end(xml("ExpiredToken"));
+    else response.writeHead(200, { date, "x-amz-expiration": expiration }).end();
+  });
+  const changing = { ...environment };
+  const store = await openStore(context, { url, environment: changing });
+  await expect(store.get("a")).rejects.toThrow("ExpiredToken");
+  changing.AWS_SESSION_TOKEN = "new";
+  const onReply = vi.fn();
+  await store.get("a", { onReply });
+  expect(onReply).toHaveBeenCalledWith({ date: 1000, expiresAt: 2000 });
 });
