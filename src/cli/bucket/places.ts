@@ -70,6 +70,7 @@ export async function withBucket<T>(
   const mustExist = directory === "must exist";
   const opened = await openBucket({ url: location.url, key, environment, mustExist });
   const log = { ...SILENT, warn: (message: string) => progress.note(message) };
+  for (const warning of opened.warnings) log.warn(warning);
   try {
     return await work(new Bucket({ ...opened, runtime: nodeRuntime, log, retryMs: RETRY_MS }));
   } finally {

@@ -23,7 +23,7 @@ export interface BucketLink extends Omit<BucketSettings, "key"> {
 /** Logs the bucket's role, and sends no request. Rejects like openBucket(). */
 export async function linkBucket(settings: BucketSettings, given: Logger): Promise<BucketLink> {
   const { key, ...use } = settings;
-  const { store, sealer, address, close } = await openBucket({
+  const { store, sealer, address, warnings, close } = await openBucket({
     url: use.url,
     key,
     environment: process.env,
@@ -31,6 +31,7 @@ export async function linkBucket(settings: BucketSettings, given: Logger): Promi
   const log = given === SILENT ? STANDARD_ERROR : given;
   const bucket = new Bucket({ store, sealer, runtime: nodeRuntime, log });
   log.info(roleText(use), { encrypted: key !== undefined });
+  for (const warning of warnings) log.warn(warning);
   return {
     ...use,
     bucket,
