@@ -144,9 +144,12 @@ export async function newestManifestAt(
   let found: Manifest | undefined;
   for (let low = 0, high = slots.length; low < high; ) {
     const middle = (low + high) >>> 1;
-    const manifest = await readManifest(session, remaining[middle]!);
+    const manifest = await readManifest(session, remaining[middle]!).catch((error) => {
+      if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+      return undefined;
+    });
     if (manifest === undefined) {
-      // The snapshot has just been collected or thinned, so its time is unknown.
+      // The snapshot is damaged, or has just been collected or thinned, so its time is unknown.
       remaining.splice(middle, 1);
       high--;
     } else if (manifest.time > time) high = middle;
