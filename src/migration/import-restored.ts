@@ -30,7 +30,7 @@ import {
 import { progressIn } from "./progress.ts";
 import { importChecked } from "./rdb/import-checked.ts";
 import { ImportError, replyCode } from "./rdb/import-error.ts";
-import { lookThroughInTurns } from "./rdb/look-through.ts";
+import { lookThrough } from "./rdb/look-through.ts";
 import { MemoryFile } from "./rdb/memory-file.ts";
 import { NodeConnection } from "./rdb/node-connection.ts";
 import { countKeys, newLoader, withProgress, writeRdb } from "./staged-data.ts";
@@ -43,10 +43,7 @@ export interface RestoredImport {
   /** The last record of the prefix: the release of the restore, or the cluster's own adoption. */
   readonly head: RecordHeader;
   readonly signal: AbortSignal;
-  /**
-   * Keeps the converted data for this member's next attempt. The conversion can delay a leader for
-   * so long that it loses an election, and the members would otherwise take turns forever.
-   */
+  /** Keeps the converted data for this member's next attempt. */
   readonly cache: ImportCache;
   /** Lets one connection use the data, or none. */
   admit(clientId: number | undefined): void;
@@ -145,7 +142,7 @@ async function importData(parts: RestoredImport, node: NodeConnection): Promise<
   // These come first, so that every member has them long before it admits a client.
   await importValues(values, node, link);
   const now = Date.now();
-  const contents = await lookThroughInTurns(file.input(), now, node.progress);
+  const contents = await lookThrough(file.input(), now, node.progress);
   return importChecked(link.url, { file, contents, now }, node, {
     functions: "required",
     needsDefinitions: true,
@@ -162,7 +159,7 @@ async function stage({ link, head, signal }: RestoredImport, { progress }: NodeC
     throw new RingletError("BUCKET_IMPORT", `another node has begun to write to ${link.url}`);
   }
   const data = loader.finish();
-  const { withFlags } = countKeys(data.store, Date.now());
+  const { withFlags } = await countKeys(data.store, Date.now());
   if (withFlags > 0) {
     link.log.warn("A cluster imports keys without their memcached flags.", { keys: withFlags });
   }

@@ -73,7 +73,7 @@ export async function importPath(
     throw withAdvice(broken("it is neither an RDB file nor an append-only file"), path);
   }
   try {
-    return await importRdb(source, checkRdb(source, node.progress), node, {
+    return await importRdb(source, await checkRdb(source, node.progress), node, {
       codec,
       functions: "required",
       onWritten: ({ keys, expired }) => {

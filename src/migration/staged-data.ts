@@ -5,6 +5,7 @@ import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
 import type { LoadedTable } from "../bucket/archived-table.ts";
 import { type LoadedData, TableLoader } from "../bucket/table/table-loader.ts";
+import { FRAME_BYTES, frameLength } from "../link/frame.ts";
 import { TYPE } from "../rdb/value-types.ts";
 import { loadCodec } from "../runtime/node/codec.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
@@ -20,6 +21,7 @@ import type { WritableFile } from "./rdb/files.ts";
 import type { ExportTarget } from "./rdb/for-server.ts";
 import { checkRdb, importRdb } from "./rdb/import-rdb.ts";
 import type { ImportSource } from "./rdb/import-source.ts";
+import { TimeSlice } from "./time-slice.ts";
 
 interface Job {
   readonly progress: Progress;
@@ -27,6 +29,8 @@ interface Job {
 }
 
 const BEFORE_ALL_EXPIRY = 1;
+/** The size of the frames that are loaded between two checks of the time, unless one is longer. */
+const RUN_BYTES = 64 * 1024;
 
 /** Returns a loader in which nothing expires, so that the expired keys can be counted. */
 export function newLoader(): TableLoader {
@@ -34,24 +38,43 @@ export function newLoader(): TableLoader {
   return new TableLoader({ kernel: loadTypes(), runtime, log: SILENT, settings: new Settings({}) });
 }
 
-/** Reports the bytes that a table has received as the progress of `step`. */
+/** Loads a table in slices of time, and reports its bytes as the progress of `step`. */
 export function withProgress(table: LoadedTable, { progress }: Job, step: string): LoadedTable {
+  const slice = new TimeSlice();
   let bytes = 0;
   return {
     reset: () => table.reset(),
-    take(frames) {
-      table.take(frames);
+    async take(frames) {
+      for (const run of runsOf(frames)) {
+        await table.take(run);
+        if (slice.isOver) await slice.next();
+      }
       bytes += frames.length;
       progress.count(step, bytes, undefined, "bytes");
     },
   };
 }
 
+/** Splits between frames. The last run has any malformed rest, which the table refuses. */
+function* runsOf(frames: Uint8Array): Generator<Uint8Array> {
+  let from = 0;
+  for (let at = 0; at + FRAME_BYTES.header <= frames.length; ) {
+    if (at - from >= RUN_BYTES) {
+      yield frames.subarray(from, at);
+      from = at;
+    }
+    const length = frameLength(frames, at);
+    if (length < FRAME_BYTES.header) break;
+    at += length;
+  }
+  yield frames.subarray(from);
+}
+
 /** Sets the table's clock to `time`, and counts the live keys and those with memcached flags. */
-export function countKeys(store: EmbeddedStore, time: number) {
+export async function countKeys(store: EmbeddedStore, time: number) {
   const counts = { keys: 0, withFlags: 0 };
   store.setNow(time);
-  walk(store, (database, entries) => {
+  await walk(store, (database, entries) => {
     counts.keys += entries.length;
     for (const entry of entries) if (database.tag(entry) !== 0) counts.withFlags++;
   });
@@ -59,9 +82,9 @@ export function countKeys(store: EmbeddedStore, time: number) {
 }
 
 /** Deletes the keys that have expired at `time`, which a snapshot would otherwise include. */
-export function deleteExpired(store: EmbeddedStore, time: number): void {
+export async function deleteExpired(store: EmbeddedStore, time: number): Promise<void> {
   store.setNow(BEFORE_ALL_EXPIRY);
-  walk(store, (database, entries) => {
+  await walk(store, (database, entries) => {
     const expired = entries.filter((entry) => hasPassed(database.expiry(entry), time));
     for (const key of expired.map((entry) => database.key(entry))) {
       database.remove(store.place(key));
@@ -69,13 +92,18 @@ export function deleteExpired(store: EmbeddedStore, time: number): void {
   });
 }
 
-function walk(store: EmbeddedStore, visit: (database: Database, entries: Entry[]) => void): void {
+async function walk(
+  store: EmbeddedStore,
+  visit: (database: Database, entries: Entry[]) => void,
+): Promise<void> {
+  const slice = new TimeSlice();
   for (const database of store.databases) {
     let cursor = 0;
     do {
       const { entries, next } = database.walk(cursor);
       visit(database, entries);
       cursor = next;
+      if (slice.isOver) await slice.next();
     } while (cursor !== 0);
   }
 }
@@ -110,7 +138,7 @@ export async function readRdb(
   url: string,
   job: Job,
 ): Promise<{ readonly data: LoadedData; readonly summary: string; readonly omissions: string[] }> {
-  const checked = checkRdb(source, job.progress);
+  const checked = await checkRdb(source, job.progress);
   const empty = newLoader().finish();
   const node = stage(empty, job);
   node.connection.at = url;

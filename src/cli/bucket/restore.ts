@@ -70,7 +70,7 @@ interface Loaded extends LoadResult {
   readonly at: number;
   readonly data: LoadedData;
   /** The key counts at that time. */
-  readonly counts: ReturnType<typeof countKeys>;
+  readonly counts: Awaited<ReturnType<typeof countKeys>>;
 }
 
 async function load(source: Place, wanted: number | undefined, job: Job): Promise<Loaded> {
@@ -80,7 +80,7 @@ async function load(source: Place, wanted: number | undefined, job: Job): Promis
   );
   const data = loader.finish();
   const at = wanted ?? result.time;
-  const counts = countKeys(data.store, Math.min(at, Date.now()));
+  const counts = await countKeys(data.store, Math.min(at, Date.now()));
   return { ...result, url: source.location.url, at, data, counts };
 }
 
@@ -125,8 +125,8 @@ async function toPrefix(source: Place, at: number | undefined, target: Place, jo
   const loaded = await upload(target, head?.properties, job, async () => {
     const result = await load(source, at, job);
     const now = Date.now();
-    deleteExpired(result.data.store, now);
-    return { ...result, keys: countKeys(result.data.store, now).keys };
+    await deleteExpired(result.data.store, now);
+    return { ...result, keys: (await countKeys(result.data.store, now)).keys };
   });
   const others = [...definitionsOf(loaded.data), ...beyondRdb(loaded)];
   return [...summaryOf(loaded, loaded.keys, target.location.url, others), prefixLine(target)];

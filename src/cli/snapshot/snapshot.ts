@@ -127,7 +127,7 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
   }
   const { checkRdb, importRdb, withAdvice } = await import("../../migration/rdb/import-rdb.ts");
   try {
-    const checked = checkRdb(source, progress);
+    const checked = await checkRdb(source, progress);
     const isRdb = checked !== undefined && !source.hasManifest;
     if (options.prefersChannel && !isRdb)
       return await importAof(source, options, channelOf(options, progress));

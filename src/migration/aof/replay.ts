@@ -23,6 +23,7 @@ import { saveKeys } from "../rdb/export-rdb.ts";
 import type { SourcePart } from "../rdb/import-source.ts";
 import { moduleKeysRefusal } from "../rdb/look-through.ts";
 import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
+import { TimeSlice } from "../time-slice.ts";
 import { type LoggedCommand, readLoggedCommands } from "./logged-commands.ts";
 import { rewrite } from "./rewrite.ts";
 import { indexChangeOf } from "./search-commands.ts";
@@ -98,6 +99,7 @@ class Replayer {
   /** Set if there are several staging nodes. */
   readonly #crossSlot: CrossSlot | undefined;
   readonly #listener: CommandListener | undefined;
+  readonly #slice = new TimeSlice();
   readonly #totalBytes: number;
   /** The size of the files that have been replayed. */
   #doneBytes = 0;
@@ -140,6 +142,7 @@ class Replayer {
       database = part.database;
       for (const command of commandsOf(file, input, part, 0)) {
         this.#send(command, offset);
+        if (this.#slice.isOver) await this.#slice.next();
         if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle(input);
       }
     }
@@ -163,6 +166,7 @@ class Replayer {
         const running = this.#run(name, logged);
         if (running !== undefined) await running;
       }
+      if (this.#slice.isOver) await this.#slice.next();
       if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle(input);
     }
   }

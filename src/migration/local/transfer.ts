@@ -20,7 +20,7 @@ import { saveKeys } from "../rdb/export-rdb.ts";
 import { misfit } from "../rdb/fit.ts";
 import type { ExportTarget } from "../rdb/for-server.ts";
 import { hasCommands, importChecked } from "../rdb/import-checked.ts";
-import { lookThroughInTurns } from "../rdb/look-through.ts";
+import { lookThrough } from "../rdb/look-through.ts";
 import { NoAnswerError, NodeConnection } from "../rdb/node-connection.ts";
 import { BlobFile, readSource } from "./memory-files.ts";
 
@@ -100,7 +100,7 @@ async function importInto(
   const file = await readSource(source);
   const input = file.input();
   const now = Date.now();
-  const contents = await lookThroughInTurns(input, now, node.progress);
+  const contents = await lookThrough(input, now, node.progress);
   if (hasCommands(input)) {
     throw misfit("it is an append-only file. Run SAVE on the server, and import its dump.rdb");
   }

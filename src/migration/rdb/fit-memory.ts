@@ -13,6 +13,7 @@ import {
   mebibytes,
 } from "../../snapshot/free-memory.ts";
 import { type LoadKernel, Scale } from "../scale.ts";
+import { TimeSlice } from "../time-slice.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
 import type { ReadableFile } from "./files.ts";
 import { misfit } from "./fit.ts";
@@ -155,9 +156,11 @@ async function measureGrowth(
   let ring: Scale | undefined;
   const isRing = await ringDatabasesOf(node);
   const input = file.input();
+  const slice = new TimeSlice();
   let position = 0;
   for (const part of readFile(input)) {
     if (part.is !== "key") continue;
+    if (slice.isOver) await slice.next();
     node.progress.count("measuring the memory needed", input.position, file.size, "bytes");
     const { database, key } = part;
     if (isRing(database)) ring ??= new Scale(true, now, loadKernel);
@@ -166,6 +169,7 @@ async function measureGrowth(
     for (const command of commandsOf(file, input, part, now)) {
       scale.run(database, command);
       transientBytes = Math.max(transientBytes, weightOf(command));
+      if (slice.isOver) await slice.next();
     }
     const weight = { bytes: scale.finishKey(), transientBytes, isRing: scale.isRing };
     const growth = growths[placement.indexOf(position++)]!;

@@ -29,13 +29,16 @@ const STAGING_FACTOR = 4;
 const MAX_STAGING_NODES = 16;
 
 /** Checks a source that consists of one RDB file. Returns undefined if it has commands. */
-export function checkRdb({ parts }: ImportSource, progress: Progress): CheckedFile | undefined {
+export async function checkRdb(
+  { parts }: ImportSource,
+  progress: Progress,
+): Promise<CheckedFile | undefined> {
   const [first, ...others] = parts;
   const { file } = first!;
   if (!file.isRdb || others.some((part) => part.file.size > 0)) return undefined;
   const input = file.input();
   const now = Date.now();
-  const contents = lookThrough(input, now, progress);
+  const contents = await lookThrough(input, now, progress);
   return hasCommands(input) ? undefined : { file, contents, now };
 }
 
@@ -60,7 +63,7 @@ export async function importRdb(
   try {
     const { file } = replayed;
     const now = Date.now();
-    const contents = lookThrough(file.input(), now, node.progress);
+    const contents = await lookThrough(file.input(), now, node.progress);
     const line = await importChecked(source.path, { file, contents, now }, node, forChecked);
     for (const what of omissionsOf(replayed)) options.onOmission?.(what);
     return line + replayNotes(replayed);

@@ -6,8 +6,8 @@ import { readFile } from "../../rdb/read-file.ts";
 import { readStream } from "../../rdb/read-stream.ts";
 import { readElements } from "../../rdb/read-value.ts";
 import type { SearchCommand } from "../../rdb/search-commands.ts";
-import { laterTurn } from "../../runtime/web/turns.ts";
 import type { Progress } from "../progress.ts";
+import { TimeSlice } from "../time-slice.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
 import type { ReadableFile } from "./files.ts";
 
@@ -50,35 +50,17 @@ const MOST_ELEMENT_BYTES = 256;
 const MOST_BYTES_PER_BYTE = 6;
 /** The type byte, the version and the checksum around a value in a RESTORE payload. */
 const PAYLOAD_FRAME_BYTES = 11;
-const TURN_BYTES = 1024 * 1024;
 
 /**
  * Validates and summarizes the input up to the end of the RDB data. `now` is in ms since the epoch.
- * Throws RdbError.
+ * Rejects with RdbError.
  */
-export function lookThrough(input: RdbInput, now: number, progress: Progress): RdbContents {
-  const turns = turnsOf(input, now, progress);
-  for (;;) {
-    const next = turns.next();
-    if (next.done === true) return next.value;
-  }
-}
-
-/** Like lookThrough(), but lets the process serve its connections while it reads a large file. */
-export async function lookThroughInTurns(
+export async function lookThrough(
   input: RdbInput,
   now: number,
   progress: Progress,
 ): Promise<RdbContents> {
-  const turns = turnsOf(input, now, progress);
-  for (;;) {
-    const next = turns.next();
-    if (next.done === true) return next.value;
-    await laterTurn();
-  }
-}
-
-function* turnsOf(input: RdbInput, now: number, progress: Progress): Generator<void, RdbContents> {
+  const slice = new TimeSlice();
   const contents: RdbContents = {
     keys: 0,
     expired: 0,
@@ -93,14 +75,11 @@ function* turnsOf(input: RdbInput, now: number, progress: Progress): Generator<v
   };
   const parts = readFile(input);
   let next = parts.next();
-  for (let turnEnd = TURN_BYTES; next.done !== true; next = parts.next()) {
+  for (; next.done !== true; next = parts.next()) {
     const part = next.value;
-    if (input.position >= turnEnd) {
-      turnEnd = input.position + TURN_BYTES;
-      yield;
-    }
+    if (slice.isOver) await slice.next();
     progress.count("checking the file", input.position, input.position + input.left, "bytes");
-    if (part.is === "key") addKey(contents, part, sizeOfValue(input, part, now), now);
+    if (part.is === "key") addKey(contents, part, await sizeOfValue(input, part, now, slice), now);
     else if (part.is === "functions") contents.functions.push(part.code.slice());
     else if (part.is === "search") contents.searchCommands.push(part.command);
     else {
@@ -151,7 +130,12 @@ function addKey(contents: RdbContents, part: KeyPart, size: ValueSize, now: numb
 }
 
 /** Reads a value. Hash fields that have expired are not counted. */
-function sizeOfValue(input: RdbInput, part: KeyPart, now: number): ValueSize {
+async function sizeOfValue(
+  input: RdbInput,
+  part: KeyPart,
+  now: number,
+  slice: TimeSlice,
+): Promise<ValueSize> {
   const { kind, type } = part;
   const size: ValueSize = { elements: 0, bytes: 0, longest: 0, hasExpiringFields: false };
   const add = ({ length }: Uint8Array) => {
@@ -169,6 +153,7 @@ function sizeOfValue(input: RdbInput, part: KeyPart, now: number): ValueSize {
     const begin = input.position;
     for (const entries of readStream(input, type)) {
       for (const { items } of entries) items.forEach(add);
+      if (slice.isOver) await slice.next();
     }
     // The encoded size also covers the consumer groups, and a stream without entries.
     size.longest = input.position - begin + PAYLOAD_FRAME_BYTES;
@@ -176,6 +161,7 @@ function sizeOfValue(input: RdbInput, part: KeyPart, now: number): ValueSize {
     size.elements++;
   } else {
     for (const { items, expiries } of readElements(input, type)) {
+      if (slice.isOver) await slice.next();
       for (let at = 0; at < items.length; at++) {
         const expiry = expiries?.[at >> 1] ?? 0;
         if (hasPassed(expiry, now)) continue;

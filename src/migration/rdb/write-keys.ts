@@ -8,6 +8,7 @@
 import { readFile } from "../../rdb/read-file.ts";
 import { type CommandFailure, CommandRunner } from "../../snapshot/commands/command-runner.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
+import { TimeSlice } from "../time-slice.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import type { CheckedFile } from "./look-through.ts";
@@ -27,10 +28,12 @@ export async function writeKeys(
   const input = file.input();
   let [keys, position] = [0, 0];
   const report = () => first.progress.count("importing", keys, contents.keys, "keys");
-  const writers = nodes.map((node) => new BatchWriter(node, report));
+  const slice = new TimeSlice();
+  const writers = nodes.map((node) => new BatchWriter(node, report, slice));
   try {
     for (const part of readFile(input)) {
       if (part.is !== "key") continue;
+      if (slice.isOver) await slice.next();
       const writer = writers[indexOf(position++)]!;
       const start = input.position;
       const commands = commandsOf(file, input, part, now);
@@ -76,12 +79,14 @@ class BatchWriter {
   #unconfirmedKeys = 0;
   readonly #node: NodeConnection;
   readonly #report: () => void;
+  readonly #slice: TimeSlice;
   #runner: CommandRunner;
   /** All commands of the keys that were sent since the last confirmation. */
   #unconfirmed: Command[] = [];
   #waitingBytes = 0;
 
-  constructor(node: NodeConnection, report: () => void) {
+  constructor(node: NodeConnection, report: () => void, slice: TimeSlice) {
+    this.#slice = slice;
     this.#node = node;
     this.#report = report;
     this.#runner = new CommandRunner(node.client);
@@ -103,6 +108,7 @@ class BatchWriter {
     const earlier = this.#unconfirmed.length;
     let fillsBatch = false;
     for (const command of commands) {
+      if (this.#slice.isOver) await this.#slice.next();
       // After a failure, the loop only reads past the rest of the value.
       if (fillsBatch && this.#failure !== undefined) continue;
       if (!fillsBatch) this.#unconfirmed.push(command);
@@ -147,6 +153,7 @@ class BatchWriter {
     await this.#settle();
     for (const commands of [this.#unconfirmed, lastKey]) {
       for (const command of commands) {
+        if (this.#slice.isOver) await this.#slice.next();
         if (this.#failure !== undefined) return;
         if (this.#send(command)) await this.#settle();
       }

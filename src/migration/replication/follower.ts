@@ -20,10 +20,11 @@ import { commandsOf, weightOf } from "../rdb/commands-of.ts";
 import { requireFit } from "../rdb/fit.ts";
 import { requireMemory, requireMemoryWhenEmpty } from "../rdb/fit-memory.ts";
 import { loadFunctions, modulesNote, watchEvictions } from "../rdb/import-checked.ts";
-import { lookThroughInTurns, type RdbContents } from "../rdb/look-through.ts";
+import { lookThrough, type RdbContents } from "../rdb/look-through.ts";
 import { NoAnswerError, type NodeConnection } from "../rdb/node-connection.ts";
 import { clear } from "../rdb/node-data.ts";
 import type { RdbFile } from "../rdb/rdb-file.ts";
+import { TimeSlice } from "../time-slice.ts";
 import { MigrationError } from "./errors.ts";
 import { Recovery } from "./recovery.ts";
 import { HELLO_CHANNEL } from "./sentinels.ts";
@@ -223,7 +224,7 @@ export class Follower {
     if (this.#isInterrupted) return false;
     const node = this.#node;
     const { part } = this.#target;
-    const contents = await lookThroughInTurns(snapshot.input(), NOW, this.#parts.progress);
+    const contents = await lookThrough(snapshot.input(), NOW, this.#parts.progress);
     await requireFit(node, contents);
     const fit = [node, snapshot, contents, NOW, loadKernelOf] as const;
     const untilFree = part ? () => requireMemory(...fit) : await requireMemoryWhenEmpty(...fit);
@@ -251,7 +252,10 @@ export class Follower {
     let database: number | undefined;
     let keys = 0;
     let bytes = 0;
+    const slice = new TimeSlice();
     for (const part of readFile(input)) {
+      if (slice.isOver) await slice.next();
+      if (this.#isStopped) return false;
       if (part.is !== "key") continue;
       const commands = commandsOf(snapshot, input, part, NOW);
       if (own?.has(part.key) === false) {
