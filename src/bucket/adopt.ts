@@ -19,7 +19,7 @@ export function adoptRestored(
   signal: AbortSignal,
 ): Promise<void> {
   return withSession(bucket, signal, async (session) => {
-    const time = Math.max(Math.floor(bucket.runtime.now()), restored.time + 1);
+    const time = Math.max(Math.floor(bucket.clock.now()), restored.time + 1);
     const header = nextHeader(session, restored, { ...own, role: "backup", kind: "release", time });
     if (await appendRecord(session, { header, changes: [] })) return;
     const head = (await findHead(session)) ?? restored;

@@ -60,7 +60,7 @@ export function startHeader(
     kind: "start",
     id: session.randomId(),
     previous: last?.id ?? "",
-    time: Math.max(Math.floor(session.bucket.runtime.now()), (last?.time ?? 0) + 1),
+    time: Math.max(Math.floor(session.bucket.clock.now()), (last?.time ?? 0) + 1),
     role: own.role,
     dataset: own.dataset,
     writer: { description: description.slice(0, 100), address, proof, firstTerm },
@@ -71,6 +71,7 @@ export function startHeader(
     raftIndex: own.raftIndex ?? last?.raftIndex ?? 0,
     refusesHandover: own.refusesHandover,
     isHandover: false,
+    late: last?.late,
     properties: own.properties,
     mark: own.mark,
   };

@@ -8,9 +8,11 @@
  * - verifyBucket() in verify.ts loads everything that those periods need.
  * - loadAt() and writeRestored() in restore.ts restore to a time and into a new prefix.
  */
+
 import { messageOf } from "../base/errors.ts";
 import { type Logger, SILENT } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { BucketClock } from "./clock.ts";
 import type { ObjectStore } from "./object-store.ts";
 import type { Sealer } from "./sealer.ts";
 
@@ -55,6 +57,7 @@ export class Bucket {
   readonly sealer: Sealer;
   readonly runtime: Runtime;
   readonly log: Logger;
+  readonly clock: BucketClock;
   readonly retryMs: number;
   readonly sizes: typeof BUCKET_SIZES;
   readonly counters = {
@@ -78,6 +81,7 @@ export class Bucket {
     this.sealer = parts.sealer;
     this.runtime = parts.runtime;
     this.log = parts.log ?? SILENT;
+    this.clock = new BucketClock(this.runtime, this.log);
     this.retryMs = parts.retryMs ?? Number.POSITIVE_INFINITY;
     this.sizes = { ...BUCKET_SIZES, ...parts.sizes };
   }

@@ -36,6 +36,14 @@ export interface Properties {
 /** A state of a standalone node's data directory. See directory-marks.ts. */
 export type Mark = readonly [run: string, count: number];
 
+/** The times between `from` and `to`, without both. See late-periods.ts. */
+export interface LatePeriod {
+  readonly from: number;
+  readonly to: number;
+  /** The slot of a record that has the period before this one. */
+  readonly previous?: number;
+}
+
 export interface RecordHeader {
   readonly slot: number;
   readonly kind: "start" | "changes" | "release";
@@ -58,6 +66,8 @@ export interface RecordHeader {
   readonly refusesHandover: boolean;
   /** True for a release that another process has requested. */
   readonly isHandover: boolean;
+  /** The latest late period. */
+  readonly late?: LatePeriod | undefined;
   /** Both are missing in the terms of release 0.5.0. */
   readonly properties?: Properties | undefined;
   readonly mark?: Mark | undefined;

@@ -28,9 +28,12 @@ import { type Session, withSession } from "./session.ts";
 export const readHead = (bucket: Bucket, signal?: AbortSignal): Promise<RecordHeader | undefined> =>
   withSession(bucket, signal, findHead);
 
-export async function findHead(session: Session): Promise<RecordHeader | undefined> {
+export async function findHead(
+  session: Session,
+  proofs?: Proofs,
+): Promise<RecordHeader | undefined> {
   for (let missing = 0; ; ) {
-    const { slot, isCutShort } = await findEnd(session);
+    const { slot, isCutShort } = await findEnd(session, proofs);
     if (isCutShort) throw damaged(session.url, recordName(slot + 1), "is missing");
     if (slot === 0) return undefined;
     const record = await session.read(recordName(slot), decodeRecord);
@@ -48,11 +51,17 @@ export interface LogEnd {
   readonly isCutShort: boolean;
 }
 
-export async function findEnd(session: Session): Promise<LogEnd> {
-  // The proofs are read before the log, which may be growing.
+type Proofs = Awaited<ReturnType<typeof readProofs>>;
+
+/** Reads the objects that name a slot. They must be read before the log, which may be growing. */
+async function readProofs(session: Session) {
   const [ask, manifests] = await Promise.all([session.get(ASK), listManifests(session)]);
   const asked = ask === undefined ? 0 : ((await openAsk(session, ask))?.slot ?? 1);
-  const proven = Math.max(asked, manifests.at(-1) ?? 0);
+  return { asked, manifests, proven: Math.max(asked, manifests.at(-1) ?? 0) };
+}
+
+export async function findEnd(session: Session, proofs?: Proofs): Promise<LogEnd> {
+  const { asked, manifests, proven } = proofs ?? (await readProofs(session));
   const slot = proven === 0 ? 0 : await lastSlotAfter(session, proven - 1);
   if (slot !== 0) return { slot, isCutShort: false };
   const earlier = await lastSlotAfter(session, 0);
@@ -76,11 +85,16 @@ const IGNORED = /^$|\/$|(^|\/)\.[^/]*$/;
 
 /** Returns the last slot of the log if it is greater than `slot`, and otherwise 0. */
 export async function lastSlotAfter(session: Session, slot: number): Promise<number> {
-  let listed = slot;
+  const last = await confirmEnd(session, Math.max(slot, await lastListedAfter(session, slot)));
+  return last > slot ? last : 0;
+}
+
+/** Like lastSlotAfter(), by a listing alone. Only a listing can see past collected slots. */
+export async function lastListedAfter(session: Session, slot: number): Promise<number> {
+  let last = 0;
   for await (const record of session.listNumbered(LOG, recordName(slot))) {
-    listed = Math.max(listed, record.slot);
+    last = Math.max(last, record.slot);
   }
-  const last = await confirmEnd(session, listed);
   return last > slot ? last : 0;
 }
 
@@ -97,16 +111,18 @@ export async function confirmEnd(session: Session, slot: number): Promise<number
   return last;
 }
 
-/** Returns the release that a stopped writer has noted in the ask, if no record follows it. */
-export async function findRelease(session: Session): Promise<RecordHeader | undefined> {
-  const sealed = await session.get(ASK);
-  const ask = sealed && (await openAsk(session, sealed));
-  if (ask === undefined) return undefined;
+/**
+ * Like findHead(), for a caller that lists the log afterwards. It needs no listing of the log if the
+ * ask names the last record, as it does after a clean stop.
+ */
+export async function findLikelyHead(session: Session): Promise<RecordHeader | undefined> {
+  const proofs = await readProofs(session);
+  const { proven } = proofs;
   const [header, next] = await Promise.all([
-    headerAt(session, ask.slot),
-    session.get(recordName(ask.slot + 1)),
+    headerAt(session, proven),
+    session.get(recordName(proven + 1)),
   ]);
-  return header?.kind === "release" && next === undefined ? header : undefined;
+  return header?.kind === "release" && next === undefined ? header : findHead(session, proofs);
 }
 
 /** Returns undefined if the record is missing or has been changed. */

@@ -10,7 +10,7 @@ import { withRepair } from "./ask-for-repair.ts";
 import type { Bucket } from "./bucket.ts";
 import { damaged, notAHome, unfinishedRestore } from "./errors.ts";
 import { manifestName, type RecordHeader, type WriterInfo } from "./format.ts";
-import { findHead } from "./head.ts";
+import { findHead, findLikelyHead } from "./head.ts";
 import type { Loss } from "./log-guard.ts";
 import { type Follower, LogReader } from "./log-reader.ts";
 import {
@@ -106,7 +106,7 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
       poll: () => withRepair(session, () => reader.poll().then(refuseGap)),
       catchUp: () => withRepair(session, () => reader.catchUp().then(refuseGap)),
     };
-    await takeover.askEarly(await withRepair(session, () => findHead(session)));
+    await takeover.askEarly(await withRepair(session, () => findLikelyHead(session)));
     const term = await takeover.run(follower);
     const table = await options.archive();
     return new Home(bucket, term, { ...options, table, schedule: reader.schedule });

@@ -1,4 +1,5 @@
 // Describes a bucket from its listings, and from a few objects for each gap.
+
 import { hasCode } from "../base/errors.ts";
 import { startRecordBytes } from "./append.ts";
 import type { Bucket } from "./bucket.ts";
@@ -16,6 +17,7 @@ import {
   slotOf,
 } from "./format.ts";
 import { findEnd, listManifests, readManifest } from "./head.ts";
+import { findLatePeriods } from "./late-periods.ts";
 import { type Session, withSession } from "./session.ts";
 
 /** Times in ms since the Unix epoch. */
@@ -29,6 +31,8 @@ export interface BucketReport {
   readonly head: RecordHeader | undefined;
   /** The times that can be restored, including both ends, oldest first. Gaps lie between them. */
   readonly periods: readonly Period[];
+  /** The times at which a restore could lack acknowledged writes, including both ends. */
+  readonly latePeriods: readonly Period[];
   /** True if the last period reaches the head. Later times then restore the head's state. */
   readonly isCurrent: boolean;
   /** The time of the newest snapshot. */
@@ -113,9 +117,12 @@ class Inspection {
       const first = runs.at(-1)!.first;
       if (!lacksManifest && head.gap < first) this.#damaged.add(recordName(first - 1));
     }
+    const late =
+      head === undefined ? [] : await findLatePeriods(session, head, periods[0]?.from ?? 0);
     return {
       head,
       periods,
+      latePeriods: late.map(({ from, to }) => ({ from: from + 1, to: to - 1 })),
       isCurrent: isCurrent && !end.isCutShort,
       snapshotTime: snapshot?.time,
       snapshots: this.#manifests.length,

@@ -4,6 +4,7 @@
  *
  * Every event leads to #step(), which decides what is due. An idle writer has one timer.
  */
+
 import { messageOf } from "../base/errors.ts";
 import type { Timer } from "../base/runtime.ts";
 import { appendRecord, nextHeader, putAsk } from "./append.ts";
@@ -12,9 +13,10 @@ import type { Bucket } from "./bucket.ts";
 import { collect } from "./collect.ts";
 import type { Mark, RecordHeader } from "./format.ts";
 import { listManifests } from "./head.ts";
+import { type Dating, lateAfter, MAX_SKEW_MS, RESOLUTION_MS } from "./late-periods.ts";
 import { type ChangedAsk, Lease, RENEWAL_MS } from "./lease.ts";
 import { LogGuard, type Loss } from "./log-guard.ts";
-import { type Batch, PendingChanges } from "./pending-changes.ts";
+import { type Batch, type ChangeSource, PendingChanges } from "./pending-changes.ts";
 import { Session } from "./session.ts";
 import { manifestOf, SnapshotSchedule, SnapshotUpload, storeManifest } from "./snapshot.ts";
 import type { Term } from "./takeover.ts";
@@ -27,12 +29,9 @@ import { Thinning } from "./thinning.ts";
  */
 export type WriterEnd = "released" | "handed over" | "fenced" | "closed" | "failed";
 
-export interface WriterOptions {
-  readonly table: ArchivedTable;
+export interface WriterOptions extends ChangeSource {
   readonly schedule: SnapshotSchedule;
   readonly retentionMs: number;
-  /** Uploads changes at once, instead of once a second. */
-  readonly isSynchronous: boolean;
   refusesHandover(): boolean;
   /** See DirectoryMarks.next(). */
   readonly nextMark?: ((hasChanges: boolean) => Promise<Mark | undefined>) | undefined;
@@ -58,8 +57,6 @@ const CHECK_MS = 100;
 const FIRST_SNAPSHOT_RETRY_MS = 500;
 const MAX_SNAPSHOT_RETRY_MS = 60_000;
 const MAX_COLLECTION_INTERVAL_MS = 3_600_000;
-/** A log that is further ahead of the clock causes a warning, in ms. */
-const MAX_LEAD_MS = 60_000;
 /** How long a stopping process waits for the ask that records its release, in ms. */
 const LAST_ASK_MS = 1000;
 /** How long a stopping writer reads its objects to find changed ones, in ms. */
@@ -113,7 +110,7 @@ export class LogWriter {
     this.#options = options;
     this.#table = table;
     this.#isHome = start.role === "home";
-    this.#pending = new PendingChanges(table, runtime, start.time);
+    this.#pending = new PendingChanges(options, bucket, start.time);
     this.#lease = new Lease(bucket, answered, sent, (ask) => this.#onAsk(ask));
     this.#guard = new LogGuard(bucket, {
       start,
@@ -139,9 +136,9 @@ export class LogWriter {
       this.#gap = "open";
       this.#gapSince = runtime.monotonic();
     }
-    if (this.#pending.leadMs > MAX_LEAD_MS) {
+    if (this.#pending.leadMs > MAX_SKEW_MS) {
       bucket.log.warn(
-        "The times in the bucket are ahead of this machine's clock. Until the clock has caught up, changes are stored with a later time than they were made. Check the clocks of this and the previous writer.",
+        "The times in the bucket are ahead of this machine's clock. Until the clock has caught up, changes are stored with a later time than they were made, and a restore to those times fails. Check the clocks of this and the previous writer.",
         { seconds: Math.round(this.#pending.leadMs / 1000) },
       );
     }
@@ -288,6 +285,7 @@ export class LogWriter {
     this.#guard.step();
     this.#checkGap();
     if (this.#table.pendingBytes > 0) pending.noteChange();
+    else pending.noteComplete();
 
     const isUrgent = this.isReleasing || pending.bytes >= sizes.recordBytes;
     const waitMs = isUrgent ? 0 : this.#sentAt + interval - now;
@@ -339,10 +337,12 @@ export class LogWriter {
     const last = this.#last;
     const batches = this.#pending.forRecord(this.#bucket.sizes.recordBytes);
     const batch = batches.at(-1);
+    const dating = batch ?? this.#pending.nextDating();
     const isLast = batch !== undefined && batch === this.#releaseBatch;
     let header = nextHeader(this.#session, last, {
       kind: isLast ? "release" : "changes",
-      time: batch?.time ?? this.#pending.nextTime(),
+      time: dating.time,
+      late: lateAfter(last, [...batches, this.#withSkew(dating)]),
       gap: batch?.isAfterGap ? last.slot + 1 : last.gap,
       snapshot: this.#snapshotSlot,
       raftIndex: batches.reduce((most, each) => Math.max(most, each.raftIndex), last.raftIndex),
@@ -371,6 +371,12 @@ export class LogWriter {
       if (isLast) this.#finish(this.#release!);
     } else this.#finish("fenced");
     this.#step();
+  }
+
+  /** A clock that has been set back may have been ahead for the whole term. */
+  #withSkew({ time, earliest }: Dating): Dating {
+    if (this.#pending.leadMs <= MAX_SKEW_MS) return { time, earliest };
+    return { time, earliest: Math.min(earliest, this.#began.previousTime - RESOLUTION_MS) };
   }
 
   // ---- Gaps ----
@@ -413,7 +419,7 @@ export class LogWriter {
     if (this.#gap !== "none") return this.#gap === "closing" || !this.#pending.hasBatches;
     if (this.isReleasing) return this.#needsSnapshot && this.loss === "damaged";
     const { retentionMs } = this.#options;
-    return this.#needsSnapshot || this.#schedule.isDue(this.#bucket.runtime.now(), retentionMs);
+    return this.#needsSnapshot || this.#schedule.isDue(this.#bucket.clock.now(), retentionMs);
   }
 
   async #takeSnapshot(): Promise<void> {
@@ -531,7 +537,7 @@ export class LogWriter {
     const { time, previousTime, at } = this.#began;
     const termMs = runtime.monotonic() - at;
     const now = (termMs < retentionMs ? previousTime : time) + termMs;
-    return Math.min(runtime.now(), now) - retentionMs;
+    return Math.min(this.#bucket.clock.now(), now) - retentionMs;
   }
 
   // ---- The end of the term ----

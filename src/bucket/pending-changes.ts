@@ -1,10 +1,13 @@
 // The changes of a table that the bucket does not have yet, as a queue of numbered batches.
 import type { Runtime } from "../base/runtime.ts";
 import type { ArchivedTable } from "./archived-table.ts";
+import type { Bucket } from "./bucket.ts";
+import type { BucketClock } from "./clock.ts";
 import { frameBytes, type RecordHeader, type SnapshotParts, type TimedChanges } from "./format.ts";
+import type { Dating } from "./late-periods.ts";
 
 /** The changes between two cuts. Several batches can share a record, each with its own time. */
-export interface Batch extends TimedChanges {
+export interface Batch extends TimedChanges, Dating {
   readonly number: number;
   readonly bytes: number;
   /** When the first change was made, on the monotonic clock. */
@@ -19,16 +22,29 @@ export interface Batch extends TimedChanges {
   readonly settle: (record: RecordHeader | undefined) => void;
 }
 
+/** Says when the changes of a table are acknowledged. */
+export interface ChangeSource {
+  readonly table: ArchivedTable;
+  /** Uploads changes at once, before they are acknowledged, instead of once a second. */
+  readonly isSynchronous: boolean;
+  /** Returns the longest time by which a member's table may be behind its cluster, in ms. */
+  readonly staleMs?: (() => number) | undefined;
+}
+
 /** The overhead of a batch in bytes, which counts towards the limits on pending changes. */
 const BATCH_BYTES = 64;
 
 export class PendingChanges {
   readonly #table: ArchivedTable;
   readonly #runtime: Runtime;
+  readonly #source: ChangeSource;
+  readonly #clock: BucketClock;
   #batches: Batch[] = [];
   #batchBytes = 0;
   #lastNumber = 0;
   #lastTime: number;
+  /** The batches have all writes that were acknowledged before this time. */
+  #completeTime: number;
   /** True if somebody waits for the next batch, which is then needed even if it is empty. */
   #isAwaited = false;
   /** When the first change after the last cut was made, on the monotonic clock. */
@@ -36,8 +52,11 @@ export class PendingChanges {
   /** The number of the last batch that the bucket has. */
   storedNumber = 0;
 
-  constructor(table: ArchivedTable, runtime: Runtime, lastTime: number) {
-    this.#table = table;
+  constructor(source: ChangeSource, { runtime, clock }: Bucket, lastTime: number) {
+    this.#table = source.table;
+    this.#source = source;
+    this.#clock = clock;
+    this.#completeTime = clock.now();
     this.#runtime = runtime;
     this.#lastTime = lastTime;
   }
@@ -61,10 +80,19 @@ export class PendingChanges {
 
   /** How far the times of the log are ahead of the wall clock, in ms. */
   get leadMs(): number {
-    return this.#lastTime - this.#runtime.now();
+    return this.#lastTime - this.#clock.now();
+  }
+
+  /** Call this regularly while the table has no changes that a cut could return. */
+  noteComplete(): void {
+    if (this.uncutSince !== undefined) return;
+    const staleMs = this.#source.staleMs?.() ?? 0;
+    if (Number.isFinite(staleMs)) this.#completeTime = this.#clock.now() - staleMs;
   }
 
   noteChange(): void {
+    // Only in a cluster can a change have been acknowledged before the table has it.
+    if (this.#source.staleMs === undefined) this.noteComplete();
     this.uncutSince ??= this.#runtime.monotonic();
   }
 
@@ -77,9 +105,11 @@ export class PendingChanges {
   }
 
   /** Returns a time for the log. It is later than all earlier ones, whatever the clock does. */
-  nextTime(): number {
-    this.#lastTime = Math.max(Math.floor(this.#runtime.now()), this.#lastTime + 1);
-    return this.#lastTime;
+  nextDating(): Dating {
+    this.#lastTime = Math.max(Math.floor(this.#clock.now()), this.#lastTime + 1);
+    const now = this.#clock.now();
+    const earliest = this.#source.isSynchronous ? now : Math.min(now, this.#completeTime);
+    return { time: this.#lastTime, earliest };
   }
 
   /**
@@ -95,6 +125,7 @@ export class PendingChanges {
     const batch = isWanted ? this.add(frames, raftIndex) : undefined;
     this.#isAwaited = false;
     this.uncutSince = hasRest ? this.#runtime.monotonic() : undefined;
+    this.noteComplete();
     return batch;
   }
 
@@ -109,7 +140,7 @@ export class PendingChanges {
     const stored: Batch["stored"] = new Promise((resolve) => (settle = resolve));
     const batch = {
       number: ++this.#lastNumber,
-      time: this.nextTime(),
+      ...this.nextDating(),
       frames,
       bytes: frameBytes(frames) + BATCH_BYTES,
       since: this.uncutSince ?? this.#runtime.monotonic(),

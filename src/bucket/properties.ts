@@ -98,7 +98,7 @@ async function inferRetention(session: Session, last: RecordHeader, expectedMs: 
   // A home's history begins before its first snapshot, until those records are collected.
   const record = await oldestRecord(session, first.from);
   const [oldest, replacement] = record === undefined ? [first, second] : [record, first];
-  const now = Math.max(session.bucket.runtime.now(), last.time);
+  const now = Math.max(session.bucket.clock.now(), last.time);
   if (now - (replacement?.time ?? now) <= expectedMs + COLLECTION_SLACK_MS) return expectedMs;
   return Math.min(MAX_RETENTION_MS, Math.ceil((now - oldest.time) / DAY_MS) * DAY_MS);
 }

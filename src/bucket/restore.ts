@@ -1,4 +1,5 @@
 // Loads the data of a bucket as it was at a time, and writes a table into a new prefix.
+
 import { hasCode, RingletError } from "../base/errors.ts";
 import { appendRecord, nextHeader, startHeader } from "./append.ts";
 import type { LoadedTable } from "./archived-table.ts";
@@ -23,7 +24,8 @@ import {
 import { findHead, lastSlotAfter } from "./head.ts";
 import { type BucketReport, inspect, type Period } from "./inspect.ts";
 import { LogReader } from "./log-reader.ts";
-import { probeStore } from "./probe.ts";
+import { probeRecovery, probeStore, unrecoverable } from "./probe.ts";
+import { headCovering, requireComplete } from "./restore-time.ts";
 import { type Session, withSession } from "./session.ts";
 import { manifestOf, SnapshotUpload, storeManifest } from "./snapshot.ts";
 
@@ -34,9 +36,16 @@ export interface LoadResult {
   readonly record: RecordHeader;
 }
 
+export interface LoadOptions {
+  readonly at?: number | undefined;
+  /** Accepts a state that may lack writes which were acknowledged before `at`. */
+  readonly allowsOlder?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 /**
- * Loads the state at the time `at`, or the latest state. It writes nothing, and does not disturb a
- * writer.
+ * Loads the state at the time `at`, or the latest state. It changes no data, but may ask an idle
+ * writer to confirm `at`. Rejects with RingletError BUCKET_TIME if earlier writes may be missing.
  *
  * Without `at`, rejects with RingletError BUCKET_GAP if the log ends in a gap that no snapshot has
  * closed. The table then has the state before the gap.
@@ -48,13 +57,10 @@ export interface LoadResult {
 export function loadAt(
   bucket: Bucket,
   table: LoadedTable,
-  {
-    at,
-    signal,
-  }: { readonly at?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+  { at, allowsOlder = false, signal }: LoadOptions = {},
 ): Promise<LoadResult> {
   return withSession(bucket, signal, (session) =>
-    at === undefined ? loadLatest(session, table) : loadUpTo(session, table, at),
+    at === undefined ? loadLatest(session, table) : loadUpTo(session, table, at, allowsOlder),
   );
 }
 
@@ -74,9 +80,15 @@ async function loadLatest(session: Session, table: LoadedTable): Promise<LoadRes
   return { time, record: last };
 }
 
-async function loadUpTo(session: Session, table: LoadedTable, at: number): Promise<LoadResult> {
+async function loadUpTo(
+  session: Session,
+  table: LoadedTable,
+  at: number,
+  allowsOlder: boolean,
+): Promise<LoadResult> {
+  const head = allowsOlder ? undefined : await headCovering(session, at);
   // The writer's clock may be ahead of this one.
-  if (at > session.bucket.runtime.now() && at > ((await findHead(session))?.time ?? 0)) {
+  if (at > session.bucket.clock.now() && at > ((head ?? (await findHead(session)))?.time ?? 0)) {
     throw notRestorable(session, await inspect(session), at);
   }
   const reader = new LogReader(session, table, at);
@@ -96,6 +108,8 @@ async function loadUpTo(session: Session, table: LoadedTable, at: number): Promi
   }
   // This throws if the log ends early because its last records have been deleted.
   if (time < at && !reader.hasPassedLimit) requireFinished(session, await findHead(session));
+  // A time from the log itself, such as the one before a flush, names an exact state.
+  if (time < at && !allowsOlder) await requireComplete(session, at, last, head);
   return { time, record: last };
 }
 
@@ -125,8 +139,7 @@ function notRestorable(session: Session, report: BucketReport, at?: number): Rin
   let reason = "lies in a gap, for which the bucket lacks changes";
   if (at === undefined) reason = "has changed during the restore";
   else if (at < first.from) reason = "lies before the oldest data in the bucket";
-  else if (at > Math.max(session.bucket.runtime.now(), head?.time ?? 0))
-    reason = "is in the future";
+  else if (at > Math.max(session.bucket.clock.now(), head?.time ?? 0)) reason = "is in the future";
   const subject = at === undefined ? "The log" : `The time ${timeText(at)}`;
   const damage =
     missing === undefined ? "" : ` The object ${missing} is missing or has been changed.`;
@@ -196,6 +209,10 @@ export function writeRestored(
       throw unfinishedRestore(store.url, unfinished);
     }
     await session.request((request) => probeStore(store, runtime, request.signal));
+    const problem = await session.request((request) =>
+      probeRecovery(store, runtime, request.signal),
+    );
+    if (problem !== undefined) throw unrecoverable(problem);
     const dataset = (options.isImport ? IMPORT_DATASET : "") + session.randomId();
     const start = await append(
       startHeader(session, unfinished, {

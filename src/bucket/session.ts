@@ -5,7 +5,7 @@ import type { Timer } from "../base/runtime.ts";
 import type { Bucket } from "./bucket.ts";
 import { damaged, stopped } from "./errors.ts";
 import { slotOf } from "./format.ts";
-import type { ListedObject, RequestOptions } from "./object-store.ts";
+import type { ListedObject, ReplyMetadata, RequestOptions } from "./object-store.ts";
 
 /** A record, manifest or snapshot part in a listing. */
 export interface NumberedObject extends ListedObject {
@@ -108,10 +108,14 @@ export class Session {
   async attempt<T>(request: (options: RequestOptions) => Promise<T>): Promise<T> {
     this.throwIfCancelled();
     const controller = new AbortController();
+    const sentAt = this.bucket.runtime.monotonic();
+    const onReply = ({ date }: ReplyMetadata) => {
+      if (date !== undefined) this.bucket.clock.noteDate(date, sentAt);
+    };
     this.bucket.counters.requests++;
     try {
       const result = await this.wait(
-        () => request({ signal: controller.signal }),
+        () => request({ signal: controller.signal, onReply }),
         () => controller.abort(),
       );
       this.bucket.counters.failuresInARow = 0;
@@ -174,8 +178,8 @@ export class Session {
   async *list(prefix: string, first?: string): AsyncGenerator<ListedObject> {
     let after = first;
     for (let limit = FIRST_PAGE_OBJECTS; ; limit = Math.min(MAX_PAGE_OBJECTS, 4 * limit)) {
-      const page = await this.request(({ signal }) =>
-        this.bucket.store.list(prefix, { after, limit, signal }),
+      const page = await this.request((options) =>
+        this.bucket.store.list(prefix, { ...options, after, limit }),
       );
       yield* page;
       if (page.length < limit) return;

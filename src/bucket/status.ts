@@ -58,7 +58,7 @@ export interface BucketStatus extends BucketUse, WriterStatistics {
 const MUCH_LAG_MS = 5000;
 
 export function bucketStatus(bucket: Bucket, use: BucketUse, writer: WriterStatus): BucketStatus {
-  const { counters, store, runtime } = bucket;
+  const { counters, store, clock } = bucket;
   const { role, isSynchronous } = use;
   const { state, lagMs = 0, pendingBytes = 0, snapshotTime } = writer;
   const isFailing = counters.failuresInARow >= FAILURES_TO_WARN && state !== "refused";
@@ -72,7 +72,7 @@ export function bucketStatus(bucket: Bucket, use: BucketUse, writer: WriterStatu
     lagMs,
     pendingBytes,
     snapshotTime,
-    snapshotAgeMs: snapshotTime && Math.max(0, runtime.now() - snapshotTime),
+    snapshotAgeMs: snapshotTime && Math.max(0, clock.now() - snapshotTime),
     counters,
     verdict,
     problem: (cause === undefined ? clause : `${clause} (${cause})`).replace(/\p{Cc}+/gu, " "),

@@ -1,11 +1,13 @@
 // Makes a process the writer of a log, once the previous writer has released it or has gone silent.
+
 import { hasCode } from "../base/errors.ts";
 import { appendRecord, createAsk, putAsk, startHeader } from "./append.ts";
 import { ASK, type RecordHeader } from "./format.ts";
-import { lastSlotAfter } from "./head.ts";
+import { lastListedAfter } from "./head.ts";
+import { lateUpTo } from "./late-periods.ts";
 import { type Instant, instantOf, TAKEOVER_MS } from "./lease.ts";
 import type { Follower } from "./log-reader.ts";
-import { probeStore } from "./probe.ts";
+import { probeRecovery, probeStore, unrecoverable } from "./probe.ts";
 import { chooseProperties, logProperties, type NamedProperties } from "./properties.ts";
 import type { Session } from "./session.ts";
 
@@ -65,6 +67,8 @@ const STANDBYS_FIRST_MS = 10_000;
  */
 const FIRST_STILL_MS = 2000;
 const MAX_STILL_MS = 15_000;
+/** A start relies on a listing of this age if the log has not grown since. */
+const LISTING_MS = 15_000;
 
 export class Takeover {
   readonly #session: Session;
@@ -76,6 +80,8 @@ export class Takeover {
   /** When the first ask after that record was stored. */
   #askedAt: number | undefined;
   #handoverAskedAt = Number.NEGATIVE_INFINITY;
+  /** The last record of the first listing, and when the follower had read it. */
+  #listed: { readonly id: string | undefined; readonly at: number } | undefined;
   #stillMs = 0;
   #isAlive = false;
   #reported = "";
@@ -94,6 +100,7 @@ export class Takeover {
 
   async run(follower: Follower): Promise<Term> {
     await follower.catchUp();
+    this.#listed = { id: follower.last?.id, at: this.#now };
     // A log that is refused is not even probed.
     if (follower.last !== undefined) this.#observe(follower.last);
     await this.#probe();
@@ -193,29 +200,51 @@ export class Takeover {
 
   async #probe(): Promise<void> {
     if (this.#isProbed) return;
-    const { store, runtime } = this.#session.bucket;
+    const { store, runtime, log } = this.#session.bucket;
     await this.#session.request(({ signal }) => probeStore(store, runtime, signal));
+    const head = this.#seen?.head;
+    // A writer that has stored properties has run the second probe.
+    if (head?.properties === undefined) {
+      const problem = await this.#session.request(({ signal }) =>
+        probeRecovery(store, runtime, signal),
+      );
+      if (problem !== undefined && head === undefined) throw unrecoverable(problem);
+      if (problem !== undefined)
+        log.warn(`${problem} The node continues, because the bucket already has data.`);
+    }
     this.#isProbed = true;
   }
 
   async #start(follower: Follower): Promise<Term | undefined> {
     const session = this.#session;
-    let [answered] = await Promise.all([session.get(ASK), follower.catchUp()]);
+    const { id, at } = this.#listed!;
+    const isListed = id === follower.last?.id && this.#now - at < LISTING_MS;
+    let [answered] = await Promise.all([
+      session.get(ASK),
+      isListed ? follower.poll() : follower.catchUp(),
+    ]);
     const { last } = follower;
     // If somebody has deleted the ask, the writer may never have seen it.
     if (answered === undefined) this.#askedAt = undefined;
     if (!this.#isFree(last)) return undefined;
     const chosen = await chooseProperties(session, last, this.#rules.named);
     const { properties } = chosen;
-    const start = startHeader(session, last, { ...this.#rules.identity(last), properties });
+    const continued = last && { ...last, late: await lateUpTo(session, last) };
+    const start = startHeader(session, continued, { ...this.#rules.identity(last), properties });
     // The release may look like the end only because a later writer's records have been deleted.
     if (last?.kind === "release") {
-      answered = await session.repeat(() => putAsk(session, { slot: last.slot }));
+      answered = await session
+        .repeat(() => putAsk(session, { slot: last.slot }))
+        .catch((error) => {
+          // A store that refuses to replace objects still allows a start after a release.
+          if (hasCode(error, "BUCKET_UNAVAILABLE")) throw error;
+          return session.get(ASK);
+        });
     }
     const sent = instantOf(session.bucket.runtime);
     const isStored = await appendRecord(session, { header: start, changes: [] });
     // After a long pause, the slot may have been free only because it had been collected.
-    if (isStored && (await lastSlotAfter(session, start.slot)) === 0) {
+    if (isStored && (await lastListedAfter(session, start.slot)) === 0) {
       logProperties(session.bucket.log, this.#rules.named, chosen);
       const { retentionMs } = properties;
       return {

@@ -20,8 +20,8 @@ export class Thinning {
   async run(session: Session, slots: readonly number[]): Promise<readonly number[]> {
     // The oldest and the newest snapshot always stay.
     if (slots.length <= 2) return slots;
-    const { runtime, sizes } = session.bucket;
-    const recentFrom = runtime.now() - RECENT_INTERVALS * sizes.thinningMs;
+    const { clock, sizes } = session.bucket;
+    const recentFrom = clock.now() - RECENT_INTERVALS * sizes.thinningMs;
     const intervalOf = ({ time }: Manifest) => Math.floor(time / sizes.thinningMs);
     const kept = new Map<number, Manifest>();
     const deleted = new Set<number>();

@@ -64,7 +64,7 @@ const CONTROLS: Record<string, Control> = {
   },
   "a new writer does not list the later slots": {
     file: "bucket/takeover.ts",
-    from: "isStored && (await lastSlotAfter(session, start.slot)) === 0",
+    from: "isStored && (await lastListedAfter(session, start.slot)) === 0",
     to: "isStored",
     checker: "durable",
     seed: 7,
@@ -183,8 +183,8 @@ const CONTROLS: Record<string, Control> = {
   },
   "times in the log follow a clock that is set back": {
     file: "bucket/pending-changes.ts",
-    from: "Math.max(Math.floor(this.#runtime.now()), this.#lastTime + 1)",
-    to: "this.#runtime.now()",
+    from: "Math.max(Math.floor(this.#clock.now()), this.#lastTime + 1)",
+    to: "this.#clock.now()",
     checker: "point in time",
     seed: 1,
   },

@@ -57,6 +57,15 @@ export const BUCKET_FLAGS = [
     alsoCalled: ["force", "overwrite"],
   },
   {
+    name: "allow-older",
+    value: "",
+    isSwitch: true,
+    description:
+      "For restore with --at: accept data that may lack writes from before that time, because the writer was down or paused, or a clock was wrong. Otherwise the command fails with BUCKET_TIME.",
+    default: "off",
+    flagOnly: true,
+  },
+  {
     name: "allow-partial",
     value: "",
     isSwitch: true,

@@ -18,6 +18,7 @@ export interface RestoreOptions {
   readonly to: string;
   readonly at: string | undefined;
   readonly replaces: boolean;
+  readonly allowsOlder: boolean;
   readonly allowsPartial: boolean;
   readonly server: ExportTarget;
 }
@@ -29,7 +30,8 @@ export const isUrl = (text: string): boolean => /^[\s"'“‘]*[a-z][a-z\d+]+:/i
 
 /** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readBucket(action: string, given: GivenFlags): BucketOptions {
-  const [bucket, verify, verifyLatest, at, to, replace, allowPartial, target] = BUCKET_FLAGS;
+  const [bucket, verify, verifyLatest, at, to, replace, allowOlder, allowPartial, target] =
+    BUCKET_FLAGS;
   const has = (flag: Flag) => given.last(flag) !== undefined;
   const refuse = (flags: readonly Flag[], purpose: string) => {
     const flag = flags.find(has);
@@ -45,7 +47,7 @@ export function readBucket(action: string, given: GivenFlags): BucketOptions {
     throw new UsageError("give one bucket to read. The target of a restore follows --to");
   }
   if (action === "status") {
-    refuse([at, to, replace, allowPartial, target], "ringlet bucket restore");
+    refuse([at, to, replace, allowOlder, allowPartial, target], "ringlet bucket restore");
     if (has(verify)) {
       refuse([verifyLatest], "a quicker check than --verify, which includes the latest state");
       return { action, source, verifies: "all" };
@@ -60,6 +62,7 @@ export function readBucket(action: string, given: GivenFlags): BucketOptions {
     );
   }
   if (isUrl(destination)) refuse([replace, target], "a restore into an RDB file");
+  if (!has(at)) refuse([allowOlder], "a restore with --at");
   if (!isUrl(source)) refuse([at], "a restore from the URL of a bucket");
   return {
     action: "restore",
@@ -67,6 +70,7 @@ export function readBucket(action: string, given: GivenFlags): BucketOptions {
     to: destination,
     at: given.last(at)?.value,
     replaces: has(replace),
+    allowsOlder: has(allowOlder),
     allowsPartial: has(allowPartial),
     server: readChoice(given.lastOrDefault(target), ["redis", "valkey"]),
   };

@@ -9,7 +9,13 @@ import { bytesText } from "../../base/quantity-texts.ts";
 import { partialRestore, timeText } from "../../bucket/errors.ts";
 import type { Properties } from "../../bucket/format.ts";
 import { readHead } from "../../bucket/head.ts";
-import { type LoadResult, loadAt, requireUnused, writeRestored } from "../../bucket/restore.ts";
+import {
+  type LoadOptions,
+  type LoadResult,
+  loadAt,
+  requireUnused,
+  writeRestored,
+} from "../../bucket/restore.ts";
 import { functionsIn } from "../../bucket/table/server-values.ts";
 import { archiveOfLoaded, type LoadedData } from "../../bucket/table/table-loader.ts";
 import { ExportFile } from "../../migration/rdb/export-file.ts";
@@ -52,9 +58,10 @@ export async function restore(options: RestoreOptions, job: Job): Promise<string
     // For the path of a bucket's directory, this throws an error that has the URL.
     const source = readSource(options.source, environment);
     const at = options.at === undefined ? undefined : parseTime(options.at, Date.now());
+    const wanted = { at, allowsOlder: options.allowsOlder };
     lines = isUrl(to)
-      ? await toPrefix(source, at, readTarget(to, environment, source), job)
-      : await explainingFile(to, () => toFile(source, at, options, job));
+      ? await toPrefix(source, wanted, readTarget(to, environment, source), job)
+      : await explainingFile(to, () => toFile(source, wanted, options, job));
   } else {
     const target = readTarget(to, environment);
     lines = await explainingFile(options.source, () => fromFile(options, target, job));
@@ -73,13 +80,13 @@ interface Loaded extends LoadResult {
   readonly counts: Awaited<ReturnType<typeof countKeys>>;
 }
 
-async function load(source: Place, wanted: number | undefined, job: Job): Promise<Loaded> {
+async function load(source: Place, wanted: LoadOptions, job: Job): Promise<Loaded> {
   const loader = newLoader();
   const result = await withBucket(source, "must exist", job, (bucket) =>
-    loadAt(bucket, withProgress(loader, job, "loading"), { at: wanted, signal: job.signal }),
+    loadAt(bucket, withProgress(loader, job, "loading"), { ...wanted, signal: job.signal }),
   );
   const data = loader.finish();
-  const at = wanted ?? result.time;
+  const at = wanted.at ?? result.time;
   const counts = await countKeys(data.store, Math.min(at, Date.now()));
   return { ...result, url: source.location.url, at, data, counts };
 }
@@ -114,7 +121,7 @@ async function fromFile(options: RestoreOptions, target: Place, job: Job): Promi
 
 // ---- A new prefix ----
 
-async function toPrefix(source: Place, at: number | undefined, target: Place, job: Job) {
+async function toPrefix(source: Place, wanted: LoadOptions, target: Place, job: Job) {
   // A wrong URL or key leaves the target untouched. Damage may concern only later times.
   const head = await withBucket(source, "must exist", job, (bucket) =>
     readHead(bucket, job.signal),
@@ -123,7 +130,7 @@ async function toPrefix(source: Place, at: number | undefined, target: Place, jo
     return undefined;
   });
   const loaded = await upload(target, head?.properties, job, async () => {
-    const result = await load(source, at, job);
+    const result = await load(source, wanted, job);
     const now = Date.now();
     await deleteExpired(result.data.store, now);
     return { ...result, keys: (await countKeys(result.data.store, now)).keys };
@@ -178,7 +185,7 @@ const prefixLine = ({ location, key }: Place): string =>
 /** A later version means that the file has expiring hash fields, in the format of one server. */
 const SHARED_VERSION = versionOf(TYPE.stream3);
 
-async function toFile(source: Place, at: number | undefined, options: RestoreOptions, job: Job) {
+async function toFile(source: Place, wanted: LoadOptions, options: RestoreOptions, job: Job) {
   const { to: path, replaces, allowsPartial, server } = options;
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats?.isFile() === false || /[/\\]$/.test(path)) {
@@ -194,7 +201,7 @@ async function toFile(source: Place, at: number | undefined, options: RestoreOpt
   // The file is created first, so that an unusable path is reported before the data is loaded.
   const file = new ExportFile(`${path}.${process.pid}`);
   try {
-    const loaded = await load(source, at, job);
+    const loaded = await load(source, wanted, job);
     const definitions = definitionsOf(loaded.data);
     const lacking = beyondRdb(loaded);
     const problem = `An RDB file cannot hold ${listText(lacking)}.`;

@@ -7,7 +7,7 @@ import type { Bucket } from "../../bucket/bucket.ts";
 import { damaged, timeText } from "../../bucket/errors.ts";
 import type { RecordHeader } from "../../bucket/format.ts";
 import { type BucketReport, inspectBucket, type Period } from "../../bucket/inspect.ts";
-import { probeStore } from "../../bucket/probe.ts";
+import { probeRecovery, probeStore } from "../../bucket/probe.ts";
 import { retentionText } from "../../bucket/properties.ts";
 import { isUnfinishedRestore } from "../../bucket/restore.ts";
 import { type UnrestorablePeriod, verifyBucket, verifyLatest } from "../../bucket/verify.ts";
@@ -23,7 +23,9 @@ interface Findings {
   readonly isEncrypted: boolean;
   readonly report: BucketReport;
   /** Why the probe has failed. */
-  readonly probeError: RingletError | undefined;
+  readonly probeError?: RingletError;
+  /** A feature that a recovery needs, and that the store lacks. */
+  readonly storeWarning?: string | undefined;
   readonly isLatestOnly: boolean;
   /** Undefined if the data was not loaded. */
   readonly failures: readonly UnrestorablePeriod[] | undefined;
@@ -49,7 +51,7 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
   const findings = await withBucket(source, "must exist", job, async (bucket) => {
     // The probe writes, so it comes after the check that the prefix is Ringlet's.
     const report = await inspectBucket(bucket, job.signal);
-    const probeError = await probe(bucket, job.signal);
+    const probed = await probe(bucket, job.signal);
     const isLatestOnly = options.verifies === "latest";
     const verify = isLatestOnly ? verifyLatest : verifyBucket;
     const failures =
@@ -57,7 +59,7 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
         ? undefined
         : await verify(bucket, report, withProgress(newLoader(), job, "verifying"), job.signal);
     const isEncrypted = source.key !== undefined;
-    return { url: bucket.store.url, isEncrypted, report, probeError, isLatestOnly, failures };
+    return { url: bucket.store.url, isEncrypted, report, ...probed, isLatestOnly, failures };
   });
   const [name, explanation, errorCode] = verdictOf(findings);
   const rows = rowsOf(findings);
@@ -71,11 +73,12 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
 
 async function probe({ store, runtime }: Bucket, signal: AbortSignal) {
   try {
-    await probeStore(store, runtime, AbortSignal.any([signal, AbortSignal.timeout(PROBE_MS)]));
-    return undefined;
+    const limited = AbortSignal.any([signal, AbortSignal.timeout(PROBE_MS)]);
+    await probeStore(store, runtime, limited);
+    return { storeWarning: await probeRecovery(store, runtime, limited) };
   } catch (error) {
     if (signal.aborted || !(error instanceof RingletError)) throw error;
-    return error;
+    return { probeError: error };
   }
 }
 
@@ -139,11 +142,13 @@ function rowsOf({
   isEncrypted,
   report,
   probeError,
+  storeWarning,
   isLatestOnly,
   failures,
 }: Findings): string[] {
   const { head, snapshotTime, snapshots, records, damagedObjects } = report;
   const rows = [row("Bucket", url), row("Store", probeText(probeError))];
+  if (storeWarning !== undefined) rows.push(row("Warning", storeWarning));
   if (head !== undefined) {
     const newest = snapshotTime === undefined ? "" : `, the newest ${agoText(snapshotTime)}`;
     rows.push(
@@ -178,8 +183,11 @@ function periodRows(report: BucketReport, failures: readonly Period[]): string[]
   const labelled = (label: string, parts: readonly Period[]) =>
     parts.map((part) => ({ ...part, label }));
   const intact = (parts: readonly Period[]) => parts.flatMap((part) => without(part, failures));
+  const complete = intact(periods).flatMap((part) => without(part, report.latePeriods));
+  const late = intact(periods).flatMap((part) => without(part, complete));
   const rows = [
-    ...labelled("Restorable", intact(periods)),
+    ...labelled("Restorable", complete),
+    ...labelled("Dated late", late),
     ...labelled("Gap", intact(gaps)),
     ...labelled("Damaged", failures),
   ]

@@ -225,7 +225,8 @@ export class Scene {
     const table = new SimTable(this.#auditor);
     const since = this.world.nowMs;
     try {
-      await loadAt(this.#auditor.bucket, table, { at });
+      // A restore point must be accepted even in a late period.
+      await loadAt(this.#auditor.bucket, table, { at, allowsOlder: exactly === undefined });
     } catch (error) {
       this.#noteWalls();
       const mayBeCollected = at < this.#highestWall - RETENTION_MS;

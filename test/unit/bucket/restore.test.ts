@@ -21,7 +21,7 @@ describe("a restore to a time", () => {
     machine.process.clock.jump(site.world.nowMs, -3_600_000);
     times.push(await store(3), await store(4));
     for (const [i, time] of times.entries()) {
-      expect([await site.restore(time - 1), await site.restore(time)]).toEqual([i, i + 1]);
+      expect([await site.restore(time - 1, true), await site.restore(time)]).toEqual([i, i + 1]);
     }
   });
 

@@ -93,10 +93,10 @@ export class Site {
   }
 
   /** Returns the restored value of key 0. */
-  async restore(at?: number): Promise<number> {
+  async restore(at?: number, allowsOlder = false): Promise<number> {
     const machine = this.machine();
     const table = new SimTable(machine);
-    await this.result(loadAt(machine.bucket, table, { at }));
+    await this.result(loadAt(machine.bucket, table, { at, allowsOlder }));
     return table.values[0]!;
   }
 

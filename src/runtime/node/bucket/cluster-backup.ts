@@ -287,6 +287,7 @@ export class ClusterBackup {
       writer: member === null ? writer : { description: `${member} on ${writer.description}` },
       raftIndex: () => machine.index,
       hasLost: (head) => this.#hasLost(head),
+      staleMs: member === null ? undefined : () => this.#staleMs,
       isSoleWriter: member === null,
     });
   }
