@@ -173,7 +173,10 @@ describe.concurrent("a home", () => {
       expect(stderr).toMatch(/^Ringlet: .* is the home of the data.*\n$/);
       const lines: string[] = [];
       expect(await (await site.node({}, lines)).get("last", TEXT)).toBe("write");
-      expect(lines).toHaveLength(1);
+      expect(lines).toEqual([
+        expect.stringContaining("is the home"),
+        expect.stringMatching(/^Loaded/),
+      ]);
     },
   );
 

@@ -11,7 +11,11 @@ it("continues with all data after close(), and never reveals its key", async (co
   const site = new Site(context);
   const lines: string[] = [];
   const first = await site.node({ bucketKey: KEY }, lines);
-  expect(lines).toEqual([expect.stringContaining(`${site.url} is the home of the data`)]);
+  expect(lines).toEqual([
+    expect.stringContaining(`${site.url} is the home of the data`),
+    expect.stringContaining("default of 7 days"),
+    expect.stringContaining("Created a new home"),
+  ]);
   await first.set("greeting", "plain text");
   await first.execute(["FUNCTION", "LOAD", LIBRARY]);
   await first.execute(["ACL", "SETUSER", "ada", "on"]);
@@ -69,7 +73,11 @@ it("is stopped by SHUTDOWN without losing a write", async (context) => {
 it("reports its role without a logger", async (context) => {
   const printed = vi.spyOn(console, "error").mockImplementation(() => {});
   await new Site(context).node({ log: undefined });
-  expect(printed.mock.calls).toEqual([[expect.stringMatching(/^Ringlet: .* is the home/)]]);
+  expect(printed.mock.calls).toEqual([
+    [expect.stringMatching(/^Ringlet: .* is the home/)],
+    [expect.stringMatching(/^Ringlet: .* default of 7 days/)],
+    [expect.stringMatching(/^Ringlet: Created a new home/)],
+  ]);
 });
 
 it("releases the bucket if the start fails, and leaves foreign files alone", async (context) => {
