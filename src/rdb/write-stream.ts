@@ -28,10 +28,17 @@ interface Entry {
   readonly items: readonly Uint8Array[];
 }
 
-/** Writes an open stream, without its type byte. `type` is TYPE.stream2 or a later encoding. */
-export function writeStream(output: RdbOutput, type: number, stream: StreamValue): void {
+/**
+ * Writes an open stream, without its type byte. `type` is TYPE.stream2 or a later encoding. A caller
+ * that must pause can collect `packs` itself.
+ */
+export function writeStream(
+  output: RdbOutput,
+  type: number,
+  stream: StreamValue,
+  packs = [...packsOf(stream)],
+): void {
   const { facts, length, size } = stream;
-  const packs = [...packsOf(stream)];
   output.length(packs.length);
   for (const { id, pack } of packs) output.length(id.length).raw(fromLatin1(id)).string(pack);
   writeRest(output, type, {
@@ -58,7 +65,7 @@ export function writeRest(output: RdbOutput, type: number, rest: StreamRest): vo
   output.length(PRODUCER_SECONDS).length(PRODUCER_IDS).length(0).length(0).length(0);
 }
 
-function* packsOf(stream: StreamValue): Generator<{ id: StreamId; pack: Uint8Array }> {
+export function* packsOf(stream: StreamValue): Generator<{ id: StreamId; pack: Uint8Array }> {
   let entries: Entry[] = [];
   let bytes = 0;
   for (let rank = stream.rank(FIRST_ID); rank < stream.size; rank += AT_ONCE) {

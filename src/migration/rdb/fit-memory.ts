@@ -17,6 +17,7 @@ import { TimeSlice } from "../time-slice.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
 import type { ReadableFile } from "./files.ts";
 import { misfit } from "./fit.ts";
+import { strictCommandsOf } from "./long-stream.ts";
 import type { RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { holdersIn, readOwners } from "./owners.ts";
@@ -155,6 +156,7 @@ async function measureGrowth(
   const full = new Scale(false, now, loadKernel);
   let ring: Scale | undefined;
   const isRing = await ringDatabasesOf(node);
+  const isStrict = await strictDatabasesOf(node);
   const input = file.input();
   const slice = new TimeSlice();
   let position = 0;
@@ -166,7 +168,8 @@ async function measureGrowth(
     if (isRing(database)) ring ??= new Scale(true, now, loadKernel);
     const scale = isRing(database) ? ring! : full;
     let transientBytes = 0;
-    for (const command of commandsOf(file, input, part, now)) {
+    const read = isStrict(database) ? strictCommandsOf : commandsOf;
+    for (const command of read(file, input, part, now)) {
       scale.run(database, command);
       transientBytes = Math.max(transientBytes, weightOf(command));
       if (slice.isOver) await slice.next();
@@ -185,10 +188,17 @@ export async function ringDatabasesOf(
 ): Promise<(database: number) => boolean> {
   const isMember = (await node.info("ring")).get("ring_enabled") === "1";
   const hasBackend = (await node.info("memory")).get("mem_allocator") !== "ringlet";
+  const isStrict = await strictDatabasesOf(node);
+  return (database) => isMember && !hasBackend && !isStrict(database);
+}
+
+export async function strictDatabasesOf(
+  node: NodeConnection,
+): Promise<(database: number) => boolean> {
   const strict = (await node.setting("strict")).toLowerCase();
-  if (!isMember || hasBackend || strict.includes("all")) return () => false;
+  if (strict.includes("all")) return () => true;
   const numbers = strict.match(/\d+/g)?.map(Number) ?? [];
-  return (database) => !numbers.includes(database);
+  return (database) => numbers.includes(database);
 }
 
 interface NodeMemory extends MemoryState {

@@ -10,7 +10,9 @@ import { type CommandFailure, CommandRunner } from "../../snapshot/commands/comm
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
+import { strictDatabasesOf } from "./fit-memory.ts";
 import { ImportError, replyCode } from "./import-error.ts";
+import { strictCommandsOf } from "./long-stream.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { UNAVAILABLE } from "./outage.ts";
@@ -25,6 +27,7 @@ export async function writeKeys(
   first: NodeConnection,
   { nodes, indexOf } = onOneNode(first),
 ): Promise<void> {
+  const isStrict = contents.streamTypes.size > 0 ? await strictDatabasesOf(first) : () => false;
   const input = file.input();
   let [keys, position] = [0, 0];
   const report = () => first.progress.count("importing", keys, contents.keys, "keys");
@@ -36,14 +39,15 @@ export async function writeKeys(
       if (slice.isOver) await slice.next();
       const writer = writers[indexOf(position++)]!;
       const start = input.position;
-      const commands = commandsOf(file, input, part, now);
+      const read = isStrict(part.database) ? strictCommandsOf : commandsOf;
+      const commands = read(file, input, part, now);
       // A database that is not listed has only expired keys, and the node may not have it.
       if (!contents.databases.has(part.database)) {
         while (commands.next().done !== true);
         continue;
       }
       if (part.database !== writer.database) await writer.select(part.database);
-      const reread = () => commandsOf(file, file.input(start), part, now);
+      const reread = () => read(file, file.input(start), part, now);
       if (await writer.write(commands, reread)) keys++;
     }
     for (const writer of writers) await writer.confirm();

@@ -191,6 +191,34 @@ describe.concurrent("a strict cluster", () => {
     await until(async () => /^Healthy/.test(await healthOf(node)));
   });
 
+  it("imports a long stream in pieces, with its groups and counters", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const first = await site.node({});
+    const fill = "for i = 1, 2500 do redis.call('XADD', KEYS[1], i .. '-1', 'f' .. i % 3, i) end";
+    await first.execute(["EVAL", fill, 1, "s"]);
+    for (const command of [
+      "XGROUP CREATE s g 0",
+      "XREADGROUP GROUP g c COUNT 300 STREAMS s >",
+      "XACK s g 2-1 250-1",
+      "XDEL s 1-1 200-1 2500-1",
+      "EXPIRE s 3600",
+    ])
+      await first.execute(command.split(" "));
+    const stateOf = (node) =>
+      Promise.all(["DUMP", "PEXPIRETIME"].map((name) => node.execute([name, "s"])));
+    const before = await stateOf(first);
+    await first.close();
+    const bucket = await restore(site.url, site.urlOf("new"));
+    const node = await site.node({ strict: "all", data: site.path("data"), bucket });
+    await node.ready();
+    expect(await stateOf(node)).toEqual(before);
+    expect(await node.execute(["INFO", "commandstats"], TEXT)).toContain("cmdstat_xadd");
+    const read = "XREADGROUP GROUP g c COUNT 1 STREAMS s >".split(" ");
+    await node.execute(read);
+    expect(await node.execute(["XPENDING", "s", "g"], TEXT)).toContain("301-1");
+  });
+
   it("without the bucket option refuses clients beside an unfinished import", async (context) => {
     const { expect } = context;
     const site = new Site(context);
