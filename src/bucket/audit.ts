@@ -1,6 +1,7 @@
 // Compares a bucket with what its writer has stored. Nothing here writes.
-import { hasCode, messageOf } from "../base/errors.ts";
+import { hasCode } from "../base/errors.ts";
 import { findMissingObject } from "./collect.ts";
+import { damageOf } from "./errors.ts";
 import { decodeRecord, type RecordHeader, recordName } from "./format.ts";
 import { lastSlotAfter } from "./head.ts";
 import { LogReader } from "./log-reader.ts";
@@ -60,7 +61,8 @@ export async function findRival(
   if (isForeign(ownStart, start)) return last.id === start.id ? "successor" : "stranger";
   const endSlot = later || (await lastSlotAfter(session, 0));
   const end = endSlot === last.slot || endSlot === 0 ? ownLast : await readHeader(session, endSlot);
-  if (endSlot > last.slot && isForeign(end, start)) return "successor";
+  const isSameData = typeof end !== "string" && end.dataset === start.dataset;
+  if (endSlot > last.slot && isSameData && isForeign(end, start)) return "successor";
   if (isForeign(ownLast, start) || isForeign(end, start)) return "stranger";
   return first === "sealed" && !isSame(ownStart, start) && !isSame(ownLast, last)
     ? "stranger"
@@ -86,8 +88,7 @@ export async function findDamage(
     return `The object ${missing} in ${session.url} is missing`;
   } catch (error) {
     if (!hasCode(error, "BUCKET_DAMAGED") && !isSealed(error)) throw error;
-    // The rest of the message is advice for a process that does not have the data.
-    return messageOf(error).split(". ")[0];
+    return damageOf(error);
   }
 }
 

@@ -13,6 +13,7 @@ import { messageOf } from "../base/errors.ts";
 import { type Logger, SILENT } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { BucketClock } from "./clock.ts";
+import { timeText } from "./errors.ts";
 import type { ObjectStore } from "./object-store.ts";
 import type { Sealer } from "./sealer.ts";
 
@@ -51,6 +52,7 @@ export interface BucketParts {
 
 /** The minimum time between two warnings about failed requests, in ms. */
 const WARNING_MS = 60_000;
+const EXPIRY_WARNING_MS = 86_400_000;
 
 export class Bucket {
   readonly store: ObjectStore;
@@ -74,6 +76,9 @@ export class Bucket {
     snapshots: 0,
     gaps: 0,
   };
+  /** Set once the store has announced that it will delete an object. */
+  expiryWarning: string | undefined;
+  #expiryWarnedAt = Number.NEGATIVE_INFINITY;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: BucketParts) {
@@ -90,6 +95,15 @@ export class Bucket {
     this.counters.failures++;
     this.counters.failuresInARow++;
     this.counters.lastError = { message: messageOf(error), time: this.runtime.now() };
+  }
+
+  /** Logs that an object will expire at `time`, at most once a day. */
+  noteExpiry(time: number): void {
+    const now = this.runtime.monotonic();
+    if (now - this.#expiryWarnedAt < EXPIRY_WARNING_MS) return;
+    this.#expiryWarnedAt = now;
+    this.expiryWarning = `A lifecycle rule of the store will delete objects in ${this.store.url}, one of which expires at ${timeText(time)}. This can destroy the current data. Exclude the prefix from the rule, because Ringlet deletes its old objects itself.`;
+    this.log.warn(this.expiryWarning);
   }
 
   /** Logs that a request keeps failing, at most once a minute. */

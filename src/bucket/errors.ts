@@ -1,5 +1,5 @@
 // The errors of the bucket protocol. Each one says what happened to the data, and what to do.
-import { RingletError } from "../base/errors.ts";
+import { messageOf, RingletError } from "../base/errors.ts";
 import { shellWord } from "../base/shell-word.ts";
 import { isImport, LOG, type RecordHeader } from "./format.ts";
 
@@ -23,6 +23,9 @@ export function damaged(
     { cause },
   );
 }
+
+/** Returns the sentence of an error that names the damaged object, without the advice. */
+export const damageOf = (error: unknown): string => messageOf(error).split(". Nothing was")[0]!;
 
 const LOSSES = {
   damaged: "objects in it were deleted or changed, and the repair did not finish",

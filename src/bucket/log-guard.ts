@@ -37,11 +37,14 @@ export interface GuardedWriter {
 
 /** The interval at which a replaced log is checked again, in ms. */
 const REPLACED_MS = 5000;
+/** A process that has not run for this long has missed a read of the ask, in ms. */
+const PAUSE_MS = 1.5 * RENEWAL_MS;
 
 export class LogGuard {
   readonly #session: Session;
   readonly #writer: GuardedWriter;
   readonly #waiting = new Set<() => void>();
+  #steppedAt: number | undefined;
   #isConfirming = false;
   #confirmed: Instant | undefined;
   /** The check that has not begun yet, which further requests share. */
@@ -72,7 +75,10 @@ export class LogGuard {
   /** The writer calls this at each step. */
   step(): void {
     const isStuck = !this.mayWrite && this.#writer.lease.needsAnswer;
-    if (isStuck && this.loss !== "replaced") void this.#confirm(false);
+    const now = this.#session.bucket.runtime.monotonic();
+    const wasPaused = now - (this.#steppedAt ?? now) > PAUSE_MS;
+    this.#steppedAt = now;
+    if ((isStuck || wasPaused) && this.loss !== "replaced") void this.#confirm(false);
     for (const resume of this.#waiting) resume();
     this.#waiting.clear();
   }
@@ -173,7 +179,10 @@ export class LogGuard {
       const rival = await findRival(session, start, last());
       if (rival === undefined) break;
       if (rival === "successor" || start.role !== "home") fence();
-      else this.loss = "replaced";
+      else if (this.loss !== "replaced") {
+        this.loss = "replaced";
+        session.bucket.log.error(`The node ${REPLACED}.`);
+      }
       wake();
       await session.sleep(REPLACED_MS);
     }
@@ -210,6 +219,9 @@ export class LogGuard {
   }
 }
 
+/** A clause that continues "The node …". */
+export const REPLACED =
+  "sends no replies, because its objects were deleted and another process has written to its bucket since. Only its memory has its data. To store that data again, stop the other process and empty the prefix. To discard it, stop this node";
 const DAMAGED =
   "An object has been deleted from the bucket or changed, so the node uploads its data again. Keep it running, and remove any lifecycle rule that expires objects.";
 const REPAIRED =

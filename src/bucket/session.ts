@@ -109,7 +109,8 @@ export class Session {
     this.throwIfCancelled();
     const controller = new AbortController();
     const sentAt = this.bucket.runtime.monotonic();
-    const onReply = ({ date }: ReplyMetadata) => {
+    const onReply = ({ date, expiresAt }: ReplyMetadata) => {
+      if (expiresAt !== undefined) this.bucket.noteExpiry(expiresAt);
       if (date !== undefined) this.bucket.clock.noteDate(date, sentAt);
     };
     this.bucket.counters.requests++;

@@ -4,6 +4,7 @@
  */
 import { age } from "../base/ages.ts";
 import type { Bucket } from "./bucket.ts";
+import { REPLACED } from "./log-guard.ts";
 import type { WriterStatistics } from "./log-writer.ts";
 import { FAILURES_TO_WARN } from "./session.ts";
 
@@ -79,9 +80,6 @@ export function bucketStatus(bucket: Bucket, use: BucketUse, writer: WriterStatu
   };
 }
 
-const REPLACED =
-  "sends no replies, because its objects were deleted and another process has written to its bucket since. Only its memory has its data. To store that data again, stop the other process and empty the prefix. To discard it, stop this node";
-
 type Finding = readonly [verdict: BucketStatus["verdict"], clause: string];
 
 function findingOf(use: BucketUse, writer: WriterStatus, isFailing: boolean): Finding {
@@ -90,7 +88,9 @@ function findingOf(use: BucketUse, writer: WriterStatus, isFailing: boolean): Fi
   const withoutWriter = isHome ? "Unavailable" : "Degraded";
   if (writer.loss === "replaced") return ["Unavailable", REPLACED];
   if (writer.loss === "damaged" && state === "current") {
-    return ["Degraded", "is uploading its data again, because its bucket is damaged"];
+    return use.isSynchronous
+      ? ["Unavailable", "sends no replies until it has repaired its damaged bucket"]
+      : ["Degraded", "is uploading its data again, because its bucket is damaged"];
   }
   switch (state) {
     case "starting":

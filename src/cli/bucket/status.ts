@@ -4,7 +4,7 @@ import { age } from "../../base/ages.ts";
 import { RingletError } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
 import type { Bucket } from "../../bucket/bucket.ts";
-import { damaged, timeText } from "../../bucket/errors.ts";
+import { damaged, damageOf, timeText } from "../../bucket/errors.ts";
 import type { RecordHeader } from "../../bucket/format.ts";
 import { type BucketReport, inspectBucket, type Period } from "../../bucket/inspect.ts";
 import { probeRecovery, probeStore } from "../../bucket/probe.ts";
@@ -21,6 +21,7 @@ import { type Job, readSource, withBucket } from "./places.ts";
 interface Findings {
   readonly url: string;
   readonly isEncrypted: boolean;
+  readonly expiryWarning: string | undefined;
   readonly report: BucketReport;
   /** Why the probe has failed. */
   readonly probeError?: RingletError;
@@ -59,10 +60,19 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
         ? undefined
         : await verify(bucket, report, withProgress(newLoader(), job, "verifying"), job.signal);
     const isEncrypted = source.key !== undefined;
-    return { url: bucket.store.url, isEncrypted, report, ...probed, isLatestOnly, failures };
+    return {
+      url: bucket.store.url,
+      expiryWarning: bucket.expiryWarning,
+      isEncrypted,
+      report,
+      ...probed,
+      isLatestOnly,
+      failures,
+    };
   });
   const [name, explanation, errorCode] = verdictOf(findings);
   const rows = rowsOf(findings);
+  if (findings.expiryWarning !== undefined) rows.push(row("Warning", findings.expiryWarning));
   if (errorCode !== undefined) rows.push(row("Error code", errorCode));
   const verdict = paint(COLOURS[name], name) + wrap(`${name}: ${explanation}`).slice(name.length);
   return {
@@ -92,6 +102,16 @@ function verdictOf({ url, report, probeError, isLatestOnly, failures }: Findings
   const [object] = damagedObjects;
   const error =
     failures?.[0]?.error ?? (object && damaged(url, object, "is missing or has been changed"));
+  const { snapshotTime } = report;
+  const isLatestIntact =
+    isCurrent && snapshotTime !== undefined && failures?.every(({ to }) => to < snapshotTime);
+  if (error && isLatestIntact) {
+    return [
+      "Damaged",
+      `${damageOf(error)}. The latest data can be restored, but some earlier times cannot. To get those times back, put the original object back. Remove any lifecycle rule that expires objects.`,
+      error.code,
+    ];
+  }
   if (error) return ["Damaged", error.message, error.code];
   if (head === undefined) {
     return [

@@ -54,6 +54,7 @@ describe.concurrent("instances with a home", () => {
     const { Queue, Worker } = loadPackage(context, "bullmq");
     const owner = serve(site);
     await owner.find(/home in a bucket \(owner\)/);
+    const ask = readFileSync(site.path("my bucket/ask"));
     const lines: string[] = [];
     const [port] = await freePorts(1);
     const dynListen = `127.0.0.1:${port}`;
@@ -88,7 +89,7 @@ describe.concurrent("instances with a home", () => {
       }
     })();
     await until(() => jobs.length > 2);
-    expect(readdirSync(site.path("my bucket"))).not.toContain("ask");
+    expect(readFileSync(site.path("my bucket/ask"))).toEqual(ask);
     owner.process.kill("SIGTERM");
     expect((await owner.ended).code).toBe(0);
     const before = sent.length;

@@ -1,5 +1,6 @@
 // The S3 store against MinIO, also in Deno and Bun.
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -8,12 +9,32 @@ import { build } from "rolldown";
 import { expect, it } from "vitest";
 import { DATA_RIGHTS, inBun, inDeno } from "../../long/package/runtimes.ts";
 import { temporaryFolder } from "../restartable-server.ts";
+import { Site } from "./nodes.ts";
 import { testS3Contract } from "./s3-contract.ts";
-import { CREDENTIALS, sharedS3Server } from "./s3-servers.ts";
+import { CREDENTIALS, ENVIRONMENT, sharedS3Server } from "./s3-servers.ts";
 
 const serverOf = sharedS3Server("minio");
 
 testS3Contract(serverOf);
+
+it("a node and `bucket status` warn of a lifecycle rule", async (context) => {
+  const server = await serverOf(context);
+  const url = await server.freshBucket();
+  const site = new Site(context);
+  const options = { env: ENVIRONMENT };
+  const node = site.spawn(["serve", "--listen", "127.0.0.1:0", "--bucket", url], options);
+  await node.find(/ready on/);
+  expect(node.stdout + node.stderr).not.toContain("lifecycle");
+
+  const rule =
+    "<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter><Expiration><Days>30</Days></Expiration></Rule></LifecycleConfiguration>";
+  const headers = { "content-md5": createHash("md5").update(rule).digest("base64") };
+  const reply = await server.request("PUT", `/${new URL(url).host}?lifecycle`, rule, headers);
+  expect(reply).toMatchObject({ status: 200 });
+  await node.find(/A lifecycle rule of the store will delete/);
+  const { stdout } = await site.spawn(["bucket", "status", url], options).ended;
+  expect(stdout).toMatch(/Warning +A lifecycle rule of the store will delete/);
+});
 
 const PROVIDER = "@aws-sdk/credential-provider-node";
 

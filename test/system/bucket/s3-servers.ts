@@ -89,8 +89,8 @@ export class S3Server {
   }
 
   /** Sends a signed request without Ringlet's client. `path` starts with the bucket's name. */
-  async request(method: string, path: string, body?: BodyInit) {
-    const response = await this.#client.fetch(this.endpoint + path, { method, body });
+  async request(method: string, path: string, body?: BodyInit, headers?: Record<string, string>) {
+    const response = await this.#client.fetch(this.endpoint + path, { method, body, headers });
     return { status: response.status, text: await response.text() };
   }
 

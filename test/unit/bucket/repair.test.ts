@@ -84,9 +84,10 @@ describe("an emptied prefix", () => {
     site.objects.clear();
     await site.until(() => home.loss === "damaged", 3000);
     expect(home.isSettled).toBe(false);
-    const use = { role: "home", isSynchronous: true } as const;
-    const status = bucketStatus(machine.bucket, use, { ...home.statistics, state: "current" });
-    expect(status.verdict).toBe("Degraded");
+    const writer = { ...home.statistics, state: "current" } as const;
+    const verdictIf = (isSynchronous: boolean) =>
+      bucketStatus(machine.bucket, { role: "home", isSynchronous }, writer).verdict;
+    expect([verdictIf(false), verdictIf(true)]).toEqual(["Degraded", "Unavailable"]);
     await site.until(() => home.isSettled, 5000);
     expect(await site.restore()).toBe(2);
     expect([...methods].sort()).toEqual(["create", "get", "list"]);
@@ -111,6 +112,20 @@ describe("an emptied prefix", () => {
     expect(await site.world.until(() => home.isSettled, 20_000)).toBe(false);
     expect(await site.result(home.release())).toBe("fenced");
     expect(home.loss).toBe("replaced");
+    expect(site.objects).toEqual(before);
+  });
+
+  it("gets no record from a writer that was paused for less than its lease", async () => {
+    const { site, machine, table, home } = await usedHome(true);
+    machine.process.pause();
+    site.objects.clear();
+    await site.home();
+    const before = new Map(site.objects);
+    await site.world.advance(3000);
+    table.write([0], 3);
+    machine.process.resume();
+    await site.until(() => home.loss === "replaced");
+    await site.world.advance(1000);
     expect(site.objects).toEqual(before);
   });
 

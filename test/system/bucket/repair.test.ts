@@ -1,0 +1,103 @@
+// Nodes of the built package whose objects are deleted or changed.
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { describe, it } from "vitest";
+import { until } from "../until.ts";
+import { healthOf, Site, TEXT } from "./nodes.ts";
+
+const ALWAYS = { bucketSync: "always" } as const;
+
+function record(site: Site, at: number): string {
+  const names = readdirSync(site.path("my bucket/log")).sort();
+  return site.path(`my bucket/log/${names.at(at)}`);
+}
+
+const cutShort = (path: string) => writeFileSync(path, readFileSync(path).subarray(0, -1));
+const untilLogged = (lines: string[], text: string) =>
+  until(
+    () => lines.some((line) => line.includes(text)),
+    () => lines.join("\n"),
+  );
+
+describe.concurrent("a damaged bucket", () => {
+  it.for([
+    ["deleted", rmSync],
+    ["changed", cutShort],
+  ] as const)("survives a deployment with its last record %s", async ([, damage], context) => {
+    const site = new Site(context);
+    const owner = await site.instance(ALWAYS);
+    const standby = await site.instance(ALWAYS);
+    await standby.set("key", "value");
+    damage(record(site, -1));
+    await owner.close();
+    context.expect(await standby.get("key", TEXT)).toBe("value");
+  });
+
+  it("admits a new standby", async (context) => {
+    const site = new Site(context);
+    await (await site.instance(ALWAYS)).set("key", "value");
+    cutShort(record(site, -1));
+    context.expect(await (await site.instance(ALWAYS)).get("key", TEXT)).toBe("value");
+  });
+
+  it("is repaired by BGSAVE in a home, as a verification advises", async (context) => {
+    const site = new Site(context);
+    const lines: string[] = [];
+    const node = await site.node(ALWAYS, lines);
+    const verify = async () => {
+      const { stdout } = await site.spawn(["bucket", "status", site.url, "--verify"]).ended;
+      return stdout.replace(/\s+/g, " ");
+    };
+    await node.set("key", "value");
+    cutShort(record(site, -1));
+    context.expect(await verify()).toContain("send it BGSAVE");
+    await node.execute(["BGSAVE"]);
+    await untilLogged(lines, "has the current data again");
+    context.expect(await healthOf(node)).toMatch(/^Healthy/);
+    context.expect(await verify()).toContain("The latest data can be restored, but");
+  });
+
+  it("is repaired by BGSAVE in a backup", async (context) => {
+    const site = new Site(context);
+    const lines: string[] = [];
+    const node = await site.node({ data: site.path("data") }, lines);
+    await untilLogged(lines, "The backup is up to date");
+    rmSync(site.path("my bucket/manifests"), { recursive: true });
+    await node.execute(["BGSAVE"]);
+    await untilLogged(lines, "has the current data again");
+    context.expect(readdirSync(site.path("my bucket/manifests"))).toHaveLength(1);
+  });
+
+  it("is repaired before SAVE replies", async (context) => {
+    const site = new Site(context);
+    const node = await site.node(ALWAYS);
+    await node.set("key", "value");
+    rmSync(record(site, -1));
+    await node.execute(["SAVE"]);
+    context.expect(readdirSync(site.path("my bucket/manifests"))).toHaveLength(1);
+  });
+
+  it("fails the stop if another home has replaced it", async (context) => {
+    const { expect } = context;
+    const [site, other] = [new Site(context), new Site(context)];
+    const lines: string[] = [];
+    const node = await site.node(ALWAYS, lines);
+    await node.set("key", "value");
+    await (await other.node()).close();
+    const names = readdirSync(other.path("my bucket/log"));
+    for (const name of [...names.map((each) => `log/${each}`), "ask"]) {
+      writeFileSync(site.path(`my bucket/${name}`), readFileSync(other.path(`my bucket/${name}`)));
+    }
+    await untilLogged(lines, "stop the other process and empty the prefix");
+    expect(await healthOf(node)).toMatch(/^Unavailable.*Only its memory has its data/);
+    await expect(node.close()).rejects.toMatchObject({ code: "BUCKET_UNSAVED" });
+    expect(readdirSync(site.path("my bucket/log"))).toEqual(names);
+  });
+
+  it("fails the stop if it no longer exists", async (context) => {
+    const site = new Site(context);
+    const node = await site.node(ALWAYS);
+    await node.set("key", "value");
+    site.cutOff();
+    await context.expect(node.close()).rejects.toThrow("no longer exists");
+  });
+});
