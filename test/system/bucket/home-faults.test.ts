@@ -170,7 +170,9 @@ describe.concurrent("a home", () => {
       app.process.kill("SIGTERM");
       const { code, signal, stderr } = await app.ended;
       expect(signal ?? code).toBe(name === "Deno" ? 143 : "SIGTERM");
-      expect(stderr).toMatch(/^Ringlet: .* is the home of the data.*\n$/);
+      expect(stderr).toMatch(
+        /^Ringlet: .* is the home of the data.*\n.* 7 days.*\n.* new home.*\n$/,
+      );
       const lines: string[] = [];
       expect(await (await site.node({}, lines)).get("last", TEXT)).toBe("write");
       expect(lines).toEqual([
