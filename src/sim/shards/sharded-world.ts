@@ -123,7 +123,8 @@ export class ShardedWorld {
       settings,
       runtime,
       log,
-      ring: { keeper },
+      // No member reports its condition, so none counts as full.
+      ring: { keeper, topology: { members: [] } },
       agreeing: { links: node, places: () => places },
       onTick: (tick: () => void) => ticks.push(tick),
     } as unknown as RingletNode);
