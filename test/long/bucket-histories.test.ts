@@ -52,13 +52,22 @@ interface Control extends Change {
   readonly checker: string;
   /** A seed that has exposed the change. The test prints another one if it has to search. */
   readonly seed: number;
+  /** Removes a second protection that would hide the change, or makes a rare fault frequent. */
+  readonly also?: Change;
 }
+
+const IGNORES_RIVALS: Change = {
+  file: "bucket/log-guard.ts",
+  from: "if (rival === undefined) break;",
+  to: "break;",
+};
 
 const CONTROLS: Record<string, Control> = {
   "start records are collected": {
     file: "bucket/collect.ts",
     from: "if (bytes !== startBytes) yield name;",
     to: "yield name;",
+    also: IGNORES_RIVALS,
     checker: "one writer",
     seed: 3,
   },
@@ -67,12 +76,13 @@ const CONTROLS: Record<string, Control> = {
     from: "isStored && (await lastListedAfter(session, start.slot)) === 0",
     to: "isStored",
     checker: "durable",
-    seed: 7,
+    seed: 253,
   },
   "the store ignores conditions after the probe": {
     file: "sim/bucket/memory-store.ts",
     from: "if (this.#objects.has(name)) return false;",
     to: 'if (this.#objects.has(name) && name.startsWith("probe/")) return false;',
+    also: IGNORES_RIVALS,
     checker: "one writer",
     seed: 1,
   },
@@ -81,28 +91,28 @@ const CONTROLS: Record<string, Control> = {
     from: " && this.#lease.isValid",
     to: "",
     checker: "one writer",
-    seed: 1,
+    seed: 3,
   },
   "a successor waits for less than the lease": {
     file: "bucket/lease.ts",
     from: "TAKEOVER_MS = 11_000",
     to: "TAKEOVER_MS = 4000",
     checker: "one writer",
-    seed: 3,
+    seed: 30,
   },
   "the lease counts from the reply": {
     file: "bucket/lease.ts",
     from: "this.#answered)) this.#extend(sent);",
     to: "this.#answered)) this.#extend(instantOf(bucket.runtime));",
     checker: "one writer",
-    seed: 15,
+    seed: 126,
   },
   "an ask is answered without a record": {
     file: "bucket/lease.ts",
     from: "this.#latest = found;",
     to: "this.#latest = this.#answered = found;",
     checker: "one writer",
-    seed: 0,
+    seed: 3,
   },
   "a successor starts although the log has grown": {
     file: "bucket/takeover.ts",
@@ -115,6 +125,7 @@ const CONTROLS: Record<string, Control> = {
     file: "bucket/append.ts",
     from: "return areEqualBytes(found, sealed);",
     to: "return true;",
+    also: IGNORES_RIVALS,
     checker: "one writer",
     seed: 1,
   },
@@ -123,7 +134,7 @@ const CONTROLS: Record<string, Control> = {
     from: "await session.wait(() => stored);",
     to: "replacesTable ? await session.wait(() => stored) : this.#last;",
     checker: "whole",
-    seed: 1,
+    seed: 0,
   },
   "a writer serves while it releases": {
     file: "bucket/home.ts",
@@ -137,12 +148,13 @@ const CONTROLS: Record<string, Control> = {
     from: " && Math.abs(realNowOf(runtime) - wall) < LEASE_MS",
     to: "",
     checker: "one writer",
-    seed: 1,
+    seed: 33,
   },
   "a home never refuses writes": {
     file: "bucket/home.ts",
     from: "MAX_LAG_MS = 10_000",
     to: "MAX_LAG_MS = 1e9",
+    also: { file: "sim/bucket/scene.ts", from: "random.pick(kinds)", to: '"outage of writes"' },
     checker: "bounded loss",
     seed: 270,
   },
@@ -165,14 +177,14 @@ const CONTROLS: Record<string, Control> = {
     from: "pending.add([]).isAfterGap = true;",
     to: "pending.add([]);",
     checker: "whole",
-    seed: 29,
+    seed: 2,
   },
   "a lagging member takes over a backup": {
     file: "bucket/backup.ts",
     from: "raftIndex() >= head.raftIndex",
     to: "true",
     checker: "durable",
-    seed: 2,
+    seed: 14,
   },
   "a node with other data continues a backup": {
     file: "bucket/backup.ts",
@@ -194,7 +206,10 @@ const CONTROLS: Record<string, Control> = {
 const SEARCH = 1000;
 
 it.each(Object.entries(CONTROLS))("a checker notices if %s", async (name, control) => {
-  const mutant = await mutants.load(control, "sim/bucket/bucket-run.ts");
+  const mutant = await mutants.load(
+    control.also ? [control, control.also] : control,
+    "sim/bucket/bucket-run.ts",
+  );
   const run = mutant.runBucket as typeof runBucket;
   const others = new Set<string>();
   for (const seed of seedsToSearch(0, SEARCH, control.seed)) {
