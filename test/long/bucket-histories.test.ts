@@ -156,7 +156,7 @@ const CONTROLS: Record<string, Control> = {
     to: "MAX_LAG_MS = 1e9",
     also: { file: "sim/bucket/scene.ts", from: "random.pick(kinds)", to: '"outage of writes"' },
     checker: "bounded loss",
-    seed: 270,
+    seed: 54,
   },
   "a synchronous home replies before the upload": {
     file: "bucket/home.ts",
