@@ -1,5 +1,4 @@
 // The clock that dates the log: this machine's, unless the store's replies contradict it.
-import { realNowOf } from "../base/application-time.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 
@@ -28,7 +27,7 @@ export class BucketClock {
   get correctionMs(): number {
     if (this.#bounds === undefined) return 0;
     const { low, high } = this.#bounds;
-    const own = realNowOf(this.#runtime) - this.#runtime.monotonic();
+    const own = this.#runtime.now() - this.#runtime.monotonic();
     return own < low - TOLERANCE_MS || own > high + TOLERANCE_MS ? low - own : 0;
   }
 

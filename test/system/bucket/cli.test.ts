@@ -1,10 +1,12 @@
 // `ringlet bucket status` and `restore`, in the built command.
+
 import { once } from "node:events";
 import fs from "node:fs";
 import { createServer, request } from "node:http";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { Bucket } from "../../../src/bucket/bucket.ts";
 import { encodeFields, recordName } from "../../../src/bucket/format.ts";
 import { loadAt } from "../../../src/bucket/restore.ts";
 import { encodeSearchCommand, SEARCH_FIELD } from "../../../src/rdb/search-commands.ts";
@@ -335,6 +337,17 @@ it("gives one message for a wrong source or target, and writes nothing", async (
 
 describe("with MinIO", () => {
   const serverOf = sharedS3Server("minio");
+
+  it("restores by the store's time after a writer whose clock was ahead", async (context) => {
+    const url = await (await serverOf(context)).freshBucket();
+    const runtime = { ...nodeRuntime, now: () => Date.now() + 600_000 };
+    const { home, client } = await homeIn(new Bucket({ ...(await bucketAt(url)), runtime }));
+    await client.set("key", "value");
+    await home.release();
+    await expectRun(["restore", url, "--at", "0s ago", "--to", places().path("dump.rdb")], 0, [
+      "Restored 1 key ",
+    ]);
+  });
 
   /** Starts a proxy that refuses all requests except reads, as S3 does for a read-only user. */
   async function readOnly(endpoint: string) {
