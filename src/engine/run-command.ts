@@ -61,7 +61,8 @@ export function runCommand(
   try {
     requireFormatOf(store, command);
     if (store.watch === undefined || options.notifies !== true) command.run(call);
-    else store.watch.around({ store, command, args, database }, () => command.run(call));
+    else
+      store.watch.around({ store, command, args, database, rest: call }, () => command.run(call));
     // The steps of a long command look up keys that have already counted.
     store.countsHits = false;
     if (call.work !== undefined && onWork !== undefined) return onWork(call.work);

@@ -1,5 +1,6 @@
 /** The hook through which keyspace notifications observe the commands on keys. */
 import type { Arguments } from "./arguments.ts";
+import type { LongWork } from "./slices/steps.ts";
 
 /** A command that is about to run on a database of `store`. */
 export interface WatchedCommand<Store> {
@@ -14,6 +15,8 @@ export interface WatchedCommand<Store> {
   };
   readonly args: Arguments;
   readonly database: number;
+  /** Receives the rest of a long command, which the observer replaces with observed work. */
+  readonly rest?: { work: LongWork | undefined };
 }
 
 export interface CommandWatch<Store> {

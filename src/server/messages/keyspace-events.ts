@@ -10,6 +10,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import type { CommandWatch, WatchedCommand } from "../../store/command-watch.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
+import type { LongWork } from "../../store/slices/steps.ts";
 import { wantsCommands } from "./event-classes.ts";
 import {
   type EventsOf,
@@ -23,7 +24,8 @@ import {
 } from "./event-names.ts";
 import { hasConsumer, MAKE_CONSUMERS } from "./new-consumers.ts";
 import { type Notifier, publishKeyEvent } from "./notifier.ts";
-import { ObservedKey } from "./observed-key.ts";
+import { type KeyChange, ObservedKey } from "./observed-key.ts";
+import { ObservedWork } from "./observed-work.ts";
 
 /** The maximum length of a command option. */
 const MAX_WORD_BYTES = 16;
@@ -53,7 +55,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   }
 
   around<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
-    const { command, args, store } = watched;
+    const { command, args, store, rest } = watched;
     if (MAKE_CONSUMERS.has(command.name)) return this.#aroundConsumer(watched, run);
     const isMissing = this.reportsMisses && command.flags.includes("readonly");
     const plan = this.#planOf(watched);
@@ -63,14 +65,20 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     const seen = this.#look(watched, words);
     // Looking at the keys has removed their expired fields, and those events come first.
     store.fieldEvents.deliver();
+    const lengthBefore = name === "xadd" ? seen[0]!.streamLength : undefined;
     const result = run();
     if (events === undefined) {
       for (const one of seen) if (!one.existed) this.#publish("mkeymiss", one);
       return result;
     }
-    if (seen.length === 1) {
+    if (seen.length === 1 && rest?.work === undefined) {
+      const one = seen[0]!;
       const names = events(words, 0, store.now);
-      if (names.length > 0 && seen[0]!.hasChanged) this.#publishChange(name, seen[0]!, names);
+      if (names.length === 0 || !one.hasChanged) return result;
+      this.#publishChange(name, one, names);
+      if (lengthBefore !== undefined && one.streamLength <= lengthBefore) {
+        this.#publish("txtrim", one);
+      }
       return result;
     }
     const perKey = seen.map((one, position) => ({
@@ -83,7 +91,24 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     for (const { one, names } of PER_ARGUMENT.has(name) ? changed : withoutRepeats(changed)) {
       this.#publishChange(name, one, names);
     }
+    if (rest?.work === undefined) return result;
+    // A key whose events have been sent can only be followed by "del".
+    const targets =
+      changed.length > 0
+        ? changed.map(({ one }) => ({ one, names: [] }))
+        : perKey.filter(({ one, names }) => names.length > 0 && !one.isReadOnly);
+    rest.work = this.#observeWork(name, rest.work, [...withoutRepeats(targets)]);
     return result;
+  }
+
+  #observeWork(command: string, work: LongWork, targets: readonly KeyEvents[]): LongWork {
+    const keys = targets.map(({ one }) => one);
+    return new ObservedWork(work, keys, (changes) => {
+      for (const { one, names } of targets) {
+        const change = changes.get(one);
+        if (change !== undefined) this.#publishChange(command, change, names);
+      }
+    });
   }
 
   deleted(database: number, key: Uint8Array): void {
@@ -124,18 +149,18 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   }
 
   /** Sends the events for a key that the command changed. */
-  #publishChange(command: string, key: ObservedKey, names: readonly string[]): void {
+  #publishChange(command: string, key: KeyChange, names: readonly string[]): void {
     if (!NEW_FIRST.has(command)) this.#publishNew(key);
     const isGone = !key.exists;
     if (!isGone || !ONLY_GONE.has(command)) for (const name of names) this.#publish(name, key);
     if (isGone && !names.some((name) => SAYS_GONE.has(name))) this.#publish("gdel", key);
   }
 
-  #publishNew(key: ObservedKey): void {
+  #publishNew(key: KeyChange): void {
     if (!key.existed && key.exists) this.#publish("nnew", key);
   }
 
-  #publish(event: string, key: Pick<ObservedKey, "database" | "key">): void {
+  #publish(event: string, key: Pick<KeyChange, "database" | "key">): void {
     if (!this.#notifier.wanted.classes.has(event[0]!)) return;
     const name = event.slice(1);
     if (this.defer === undefined) {

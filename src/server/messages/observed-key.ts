@@ -17,17 +17,25 @@ const RESTAMPING: ReadonlySet<string> = new Set(["geoadd", "sadd", "smove", "zad
 /** Commands that may only acknowledge entries, for which there is no event. */
 const ACKNOWLEDGING: ReadonlySet<string> = new Set(["xackdel", "xdelex"]);
 
-/** A key of a command that is about to run. */
-export class ObservedKey {
+/** A key, and whether it existed before and after a write. */
+export interface KeyChange {
   readonly database: number;
+  readonly key: Uint8Array;
   readonly existed: boolean;
+  readonly exists: boolean;
+}
+
+/** A key of a command that is about to run. */
+export class ObservedKey implements KeyChange {
+  readonly database: number;
+  readonly isReadOnly: boolean;
   readonly #watched: WatchedCommand<EmbeddedStore>;
-  /** The key's place among the arguments, in the kernel's memory. */
-  readonly #placed: Key;
+  /** The key's place among the arguments, in the kernel's memory. Undefined after detach(). */
+  #argument: Key | undefined;
   #key: Uint8Array | undefined;
-  readonly #before: bigint | string | undefined;
+  #before: bigint | string | undefined;
   /** The store's number of writes, if any further write means that this key was written. */
-  readonly #writes: number | undefined;
+  #writes: number | undefined;
 
   /** `index` is that of the argument. `position` is that of the key among the command's `count` keys. */
   constructor(
@@ -38,23 +46,50 @@ export class ObservedKey {
   ) {
     const { store, command, args } = watched;
     this.database = database;
-    this.#placed = { pointer: args.pointer(index), length: args.size(index) };
+    this.#argument = { pointer: args.pointer(index), length: args.size(index) };
     this.#watched = watched;
     this.#before = this.#state();
-    this.existed = this.#before !== undefined;
-    if (!store.replicated) return;
     const flags = command.keyFlags?.[position] ?? command.keyFlags?.at(-1) ?? [];
+    this.isReadOnly = flags.includes("RO");
+    if (!store.replicated) return;
     // A pop or a deletion with several keys may leave some of them alone.
-    const isTarget = !flags.includes("RO") && (count === 1 || !flags.includes("delete"));
+    const isTarget = !this.isReadOnly && (count === 1 || !flags.includes("delete"));
     const writesSilently = RESTAMPING.has(command.name) || ACKNOWLEDGING.has(command.name);
     const counts = isTarget && !writesSilently;
     this.#writes = counts ? store.counter("changes") : undefined;
   }
 
+  /** Copies the key, so that it can be observed after the arguments have been released. */
+  detach(): void {
+    this.#key = this.key;
+    this.#argument = undefined;
+  }
+
+  /** Ignores all changes so far. */
+  restart(): void {
+    this.#before = this.#state();
+    if (this.#writes !== undefined) this.#writes = this.#watched.store.counter("changes");
+  }
+
+  snapshot(): KeyChange {
+    const { database, key, existed, exists } = this;
+    return { database, key, existed, exists };
+  }
+
   get key(): Uint8Array {
-    const { pointer, length } = this.#placed;
-    this.#key ??= this.#watched.store.memory.bytes.slice(pointer, pointer + length);
+    if (this.#key !== undefined) return this.#key;
+    const { pointer, length } = this.#argument!;
+    this.#key = this.#watched.store.memory.bytes.slice(pointer, pointer + length);
     return this.#key;
+  }
+
+  get existed(): boolean {
+    return this.#before !== undefined;
+  }
+
+  /** The number of entries, or 0 if the key holds no stream. */
+  get streamLength(): number {
+    return StreamValue.peek(this.#watched.store, this.database, this.key)?.length ?? 0;
   }
 
   get exists(): boolean {
@@ -67,6 +102,10 @@ export class ObservedKey {
     return this.existed && this.#writes !== undefined && store.counter("changes") !== this.#writes;
   }
 
+  get #placed(): Key {
+    return this.#argument ?? this.#watched.store.place(this.key);
+  }
+
   #entry(): number {
     const { store } = this.#watched;
     return store.databases[this.database]?.peek(this.#placed) ?? 0;
@@ -77,9 +116,7 @@ export class ObservedKey {
     const { store, command, args } = this.#watched;
     const entry = this.#entry();
     if (entry === 0) return undefined;
-    if (ACKNOWLEDGING.has(command.name)) {
-      return String(StreamValue.peek(store, this.database, this.key)?.length);
-    }
+    if (ACKNOWLEDGING.has(command.name)) return String(this.streamLength);
     if (!store.replicated) return store.databases[this.database]!.stamp(entry);
     const placed = this.#placed;
     if (!RESTAMPING.has(command.name)) {
