@@ -3,9 +3,8 @@
 
 import { readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
+import { PROCESS_BYTES } from "../../runtime/node/container-memory.ts";
 
-/** The memory of a member or of the supervisor, without data. */
-const PROCESS_BYTES = 128 * 2 ** 20;
 const ROOT = "/sys/fs/cgroup";
 
 export interface Resources {

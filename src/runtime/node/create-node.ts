@@ -25,6 +25,7 @@ import type { Forwarding } from "../../server/shards/forwarding.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
+import { warnOfContainerMemory } from "./container-memory.ts";
 import { warnOfEmptyBucket } from "./empty-bucket.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
@@ -415,6 +416,10 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     await supervised?.attach(served, { redis, memcached, web });
     if (traps.failure !== undefined) throw traps.failure;
     warnOfIneffectiveSettings(given, node.settings);
+    // A supervisor warns for all of its members, and a proxy stores no data.
+    if (supervised === undefined && given.backend === undefined) {
+      warnOfContainerMemory(node.settings, given.log);
+    }
     const yields = member !== undefined || bucket !== undefined;
     client = new FollowingClient(served.clientParts(codec, yields));
     traps.onTrap(() => void close().catch(() => {}));
