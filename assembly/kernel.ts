@@ -35,6 +35,7 @@ import { usedBytes } from "./kernel/table/max-memory";
 import { roomInit } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
 import { statesInit } from "./kernel/table/states";
+import { blockCompactionInit } from "./kernel/table/block-compaction";
 import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableTombstones, tableVolatile } from "./kernel/table/table";
 import { walkInit } from "./kernel/table/table-walk";
@@ -194,6 +195,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   collectionBlocksInit();
   releaseInit();
   readersInit();
+  blockCompactionInit();
   goneInit();
   statesInit();
   removedInit();

@@ -22,6 +22,7 @@ import { limitsInit } from "./kernel/ring/limits";
 import { usedBytes } from "./kernel/table/max-memory";
 import { roomInit } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
+import { blockCompactionInit } from "./kernel/table/block-compaction";
 import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableVolatile } from "./kernel/table/table";
 import { walkInit } from "./kernel/table/table-walk";
@@ -105,6 +106,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   blocksInit();
   releaseInit();
   readersInit();
+  blockCompactionInit();
   sweepInit();
   floorsInit();
   connectionsInit();

@@ -3,6 +3,7 @@
 // hostRename() or resume().
 
 import { isTooFarAhead } from "./ring/limits";
+import { compactBlocks, TICK_STEP_BYTES } from "./table/block-compaction";
 import { arenaMaintain, compact } from "./table/compaction";
 import { keepsTombstones } from "./records/tombstones";
 import { expiredUpTo, lastStamp, nodeIndex, observeStamp } from "./clock";
@@ -190,11 +191,13 @@ export function hostMaintain(): void {
 
 /**
  * Does background work while idle: checks `slots` slots for expired entries, frees a few thousand
- * flushed entries, and compacts up to `bytes`. Returns the number of expired entries.
+ * flushed entries, and compacts up to `bytes` of records and some blocks. Returns the number of
+ * expired entries.
  */
 export function tick(slots: u32, bytes: u32): u32 {
   freeDetached();
   const expired = expireSome(slots);
   compact(bytes);
+  compactBlocks(TICK_STEP_BYTES);
   return expired;
 }

@@ -31,6 +31,8 @@ export { streamOrigin, streamSkip, streamWriter } from "./types/stream-origins";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./table/field-events";
 export { dirtyLength, dirtyPrefixes, dirtyTake, dirtyTakeStale } from "./table/dirty-keys";
 export { firstFieldExpiry } from "./table/expired-fields";
+export { hasSparseBlocks } from "./table/block-compaction";
+export { walkBlocks } from "./table/block-walk";
 export { earliestExpiry } from "./table/sweep";
 export { setLogVersion } from "./log-version";
 export { setPacked } from "./types/encoding";

@@ -69,6 +69,7 @@ export class IdleWork {
   /** Compacts a little, and returns true if there was something to compact. */
   #compacts(): boolean {
     const store = this.#store;
+    if (store.types.hasSparseBlocks() !== 0) return true;
     const moved = store.counter("moved");
     const segments = store.counter("segments");
     store.kernel.tick(0, PROBE_BYTES);

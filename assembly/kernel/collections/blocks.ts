@@ -1,6 +1,6 @@
-// Block allocator for the parts of large collections. A block never moves, so its address may be
-// stored elsewhere. Each page is divided into blocks of one size, and is freed when none of its
-// blocks is in use.
+// Block allocator for the parts of large collections. Each page is divided into blocks of one size,
+// and is freed when none of its blocks is in use. Compaction moves blocks off sparse pages
+// (table/block-walk.ts), so the address of a block is valid only as long as that of a record.
 //
 //   block   0 u32 total size in bytes   4 u32 age (readers.ts)   8 the owner's data
 //   page    0 u32 next and 4 u32 previous page of this size class with a free block
@@ -11,12 +11,16 @@
 // equal blocks as fit. A block that is larger than a page is a run of pages.
 
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
+import { requestMaintenance } from "../records/arena";
 import { age, isRead, keepBlock } from "./readers";
 
 const PAGE_HEADER: u32 = 32;
 const PAGE_ROOM: u32 = PAGE_BYTES - PAGE_HEADER;
 const STEP_BYTES: u32 = 64;
 const MAX_STEPPED: u32 = 1024;
+const CLASSES: u32 = 128;
+/** A page is sparse if its free blocks take more than this. */
+const SPARSE_BYTES: u32 = PAGE_BYTES / 10;
 
 /** For each size class, the first page with a free block, or 0. */
 const pagesWithRoom: usize = memory.data(128 * 4, 16);
@@ -30,7 +34,7 @@ export let blockTurns: u32 = 0;
 
 /** Resets the allocator. The pages must already have been freed by pagesInit(). */
 export function blocksInit(): void {
-  memory.fill(pagesWithRoom, 0, 128 * 4);
+  memory.fill(pagesWithRoom, 0, CLASSES * 4);
   blockBytes = 0;
   blockPages = 0;
 }
@@ -58,6 +62,7 @@ export function takeBlock(bytes: u32): u32 {
     block = takePages(size >> 16, 1);
     if (block == 0) return 0;
     blockPages += size >> 16;
+    requestMaintenance();
   } else {
     const first = classAt(size);
     let page = load<u32>(first);
@@ -87,6 +92,7 @@ function openPage(size: u32): u32 {
   const page = takePages(1, 1);
   if (page == 0) return 0;
   blockPages++;
+  requestMaintenance();
   store<u64>(page, 0);
   store<u32>(page, 0, 8);
   store<u32>(page, PAGE_ROOM / size, 12);
@@ -136,4 +142,33 @@ export function giveBlock(block: u32): void {
   store<u32>(page, free, 12);
   store<u32>(block, load<u32>(page, 8), 4);
   store<u32>(page, block, 8);
+}
+
+// ---- For compaction
+
+/** Returns the number of pages that takeBlock() is filling, which is at most one for each size. */
+export function fillingPages(): u32 {
+  let count: u32 = 0;
+  for (let index: u32 = 0; index < CLASSES; index++) count += <u32>(load<u32>(pagesWithRoom + (index << 2)) != 0);
+  return count;
+}
+
+/**
+ * Returns true if a block's page is sparse, and another page is being filled. Moving all such blocks
+ * leaves each sparse page either full or free, and needs no new page.
+ */
+export function isOnSparsePage(block: u32): bool {
+  const size = load<u32>(block);
+  const page = block & ~(PAGE_BYTES - 1);
+  return size < PAGE_BYTES && load<u32>(page, 12) * size > SPARSE_BYTES && page != load<u32>(classAt(size));
+}
+
+/** Moves a block that no reader needs, and returns its address. It stays if there is no memory. */
+export function moveBlock(block: u32): u32 {
+  const size = load<u32>(block);
+  const moved = takeBlock(size);
+  if (moved == 0) return block;
+  memory.copy(moved + 8, block + 8, size - 8);
+  giveBlock(block);
+  return moved;
 }

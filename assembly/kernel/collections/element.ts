@@ -346,3 +346,8 @@ export function copyElsewhere(element: u32): bool {
 export function bytesElsewhere(element: u32): u32 {
   return load<u8>(element) == ELSEWHERE ? load<u32>(load<u32>(element, 4)) : 0;
 }
+
+/** Returns where the address of an element's block is stored, or 0 if it has no block. */
+export function blockReference(element: u32): u32 {
+  return load<u8>(element) == ELSEWHERE ? element + 4 : 0;
+}

@@ -55,6 +55,10 @@ export function childKey(node: u32, index: u32): u64 {
 export function childAt(node: u32, index: u32): u32 {
   return load<u32>(node + (index << 4), CHILD_AT + 8);
 }
+/** Returns where the address of a child is stored. */
+export function childReference(node: u32, index: u32): u32 {
+  return node + (index << 4) + CHILD_AT + 8;
+}
 export function setChildAt(node: u32, index: u32, child: u32): void {
   store<u32>(node + (index << 4), child, CHILD_AT + 8);
 }

@@ -14,8 +14,12 @@ export let age: u32 = 1;
 export let mark: u32 = 0;
 /** Number of times that readers have lost their snapshots. */
 export let losses: u32 = 0;
+/** Number of times that the last reader has ended. */
+export let readingPeriods: u32 = 0;
 
 let readers: u32 = 0;
+/** The readers with lower marks have all ended. */
+let firstMark: u32 = 0;
 /** Head (newest) and tail (oldest) of the list of retained blocks, linked at offset 4. */
 let kept: u32 = 0;
 let oldest: u32 = 0;
@@ -52,9 +56,14 @@ export function isRead(block: u32): bool {
   return mark != 0 && load<u32>(block, 4) <= mark;
 }
 
+/** Returns true if the collection with this mark may have a reader. */
+export function hasReader(markOf: u32): bool {
+  return readers != 0 && markOf >= firstMark;
+}
+
 /** Registers a reader and returns the mark for its collection. */
 export function beginReading(): u32 {
-  readers++;
+  if (readers++ == 0) firstMark = age;
   return age++;
 }
 
@@ -101,6 +110,7 @@ export function freeKept(): bool {
 }
 
 function letGo(): void {
+  readingPeriods++;
   mark = 0;
   keptBytes = 0;
   if (kept != 0) {

@@ -178,6 +178,7 @@ function takeLarge(size: u32): u32 {
   const record = takePages(pages, 1);
   if (record == 0) return 0;
   largePages += pages;
+  requestMaintenance();
   const whole = pages << 16;
   largeBytes += whole;
   liveBytes += whole;
@@ -206,6 +207,11 @@ export function arenaFree(record: u32): void {
 }
 
 // ---- For compaction
+
+/** Makes compaction look for work after a write that has taken pages outside the segments. */
+export function requestMaintenance(): void {
+  appended |= 1;
+}
 
 /** Reports that compaction has accounted for the appended bytes. */
 // @ts-ignore: decorator

@@ -17,6 +17,7 @@ import {
   victim,
 } from "../records/arena";
 import { RING } from "../features";
+import { blocksMaintain, compactBlocks, MAX_STEP_BYTES } from "./block-compaction";
 import { recordMoved } from "./detached";
 import { settlePlaces } from "../records/places";
 import { recordIsDead, recordSize } from "../records/record";
@@ -48,9 +49,8 @@ export function arenaMaintain(): void {
   const budget = appended * COMPACT_RATIO;
   answerAppended();
   if (victim != 0 || compactionIsDue()) compact(budget);
+  blocksMaintain();
 }
-
-
 
 /** Processes up to `budget` bytes of dead or live records. Returns true if work remains. */
 export function compact(budget: u32): bool {
@@ -74,11 +74,13 @@ export function compact(budget: u32): bool {
   return true;
 }
 
-/**
- * Compacts whole segments until one is free. Used at the memory ceiling. Returns true if a segment
- * was freed.
- */
+/** Compacts records or blocks at the memory ceiling. Returns true if that has freed pages. */
 export function compactNow(): bool {
+  return freeSegment() || compactBlocks(MAX_STEP_BYTES);
+}
+
+/** Compacts whole segments until one is free. Returns true if a segment was freed. */
+function freeSegment(): bool {
   const before = segments;
   if (victim == 0 && !chooseVictim()) return false;
   for (let round: u32 = 0; round < 8; round++) {

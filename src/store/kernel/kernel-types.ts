@@ -106,6 +106,13 @@ export interface TypesKernelExports extends StreamKernelExports {
    */
   collectionHold(): number;
   collectionRootBytes(): number;
+  /** Returns 1 while tick() has blocks of collections to compact. */
+  hasSparseBlocks(): number;
+  /**
+   * Does about `bytes` of work to move the blocks on sparse pages, or all blocks if `all` is 1.
+   * Returns 1 after the last collection.
+   */
+  walkBlocks(bytes: number, all: number): number;
   /** Returns how often incremental readers have lost their preserved contents. */
   collectionLosses(): number;
   /**

@@ -16,11 +16,11 @@ const text = (random: RandomSource, most: number) =>
  * Defines tests that apply random commands to the kernel and to plain objects, and compare the
  * results.
  */
-export function compareWithModels(seeds: readonly number[]): void {
+export function compareWithModels(seeds: readonly number[], open = () => new Harness()): void {
   describe("hashes", () => {
     test.each(seeds)("match a Map model under random commands, seed %i", (seed) => {
       const random = new RandomSource(seed + 1);
-      const harness = new Harness({ types: true });
+      const harness = open();
       const model = new Map<string, string>();
       const most = [20, 200, 5000][seed % 3]!;
       for (let i = 0; i < breadth(2000, 6000); i++) {
@@ -55,7 +55,7 @@ export function compareWithModels(seeds: readonly number[]): void {
   describe("sorted sets", () => {
     test.each(seeds)("match a sorted model under random commands, seed %i", (seed) => {
       const random = new RandomSource(seed + 1);
-      const harness = new Harness({ types: true });
+      const harness = open();
       const model = new Map<string, number>();
       const most = [20, 200, 5000][seed % 3]!;
       const scores = [3, 1000, 1e9][random.below(3)]!;
@@ -100,7 +100,7 @@ export function compareWithModels(seeds: readonly number[]): void {
   describe("lists", () => {
     test.each(seeds)("match an array model under random commands, seed %i", (seed) => {
       const random = new RandomSource(seed + 1);
-      const harness = new Harness({ types: true });
+      const harness = open();
       let model: string[] = [];
       const most = [20, 200, 5000][seed % 3]!;
       for (let i = 0; i < breadth(2000, 5000); i++) {
