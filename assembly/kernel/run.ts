@@ -17,6 +17,7 @@ import { freeTombstones, isSoleRun, soleSet } from "./ring/coordinate/sole";
 import { tableHint, tableTombstones } from "./table/table";
 import { isRead, keysEnd, keyStep, kindOf } from "./ring/execute/run-reader";
 import { undoOn } from "./table/undo-log";
+import { setHostCall } from "./types/long-removal";
 import { undoSaveKey } from "./undo";
 
 /** The kernel does not implement the command. */
@@ -51,11 +52,13 @@ export function runFor(database: u32, flags: u32, argv: u32, argc: u32, out: u32
   tableHint(0);
   decimalsBegin((flags & GIVEN_NUMBERS) != 0);
   setAnew((flags & ANEW) != 0);
+  if (RING) setHostCall(true);
   const outcome = run(command, argv, argc, hashed(command) ? keyHash(load<u32>(argv, 8), load<u32>(argv, 12)) : 0);
   written = outNext - out;
   isUnread = unread;
   decimalsBegin(false);
   setAnew(false);
+  if (RING) setHostCall(false);
   return outcome;
 }
 

@@ -7,6 +7,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { BufferedReplies } from "../store/slices/buffered-replies.ts";
 import { TELL, tellSome } from "../store/slices/held-elements.ts";
+import { removalKernelOf } from "../store/slices/long-removal.ts";
 import { StagingKey } from "../store/slices/staging-key.ts";
 import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
 import { openElements } from "./hash-value.ts";
@@ -15,13 +16,15 @@ import { runInKernel } from "./kernel-command.ts";
 /** Up to this many elements are removed and returned in a single step. */
 const FEW_POPPED = 1000;
 
-/** Returns true if popMany() should remove the elements. A ring needs a tombstone for each one. */
+/** Returns true if popMany() should remove the elements. */
 export const isLongPop = (store: EmbeddedStore, count: number): boolean =>
-  count > FEW_POPPED && !store.hasRingKernel;
+  count > FEW_POPPED && (!store.hasRingKernel || removalKernelOf(store).isSlicedPop(count) !== 0);
 
 /** Describes the elements to pop and the form of the reply. */
 export interface Popped {
   readonly count: number;
+  /** The position of the key among the keys of the command. */
+  readonly keyPosition: number;
   /** True to pop from the end, last element first. */
   readonly isLast: boolean;
   /** The TELL flags that select the parts of each element. */
@@ -58,7 +61,13 @@ export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"
       const { size } = openElements(store, database, call.key(1), kind);
       const count = args.length === 2 ? 1 : Math.min(Number(args.text(2)), size);
       if (!isLongPop(store, count)) return false;
-      popMany(call, 1, { count, isLast, what, head: (reply) => head(reply, count) });
+      popMany(call, 1, {
+        count,
+        keyPosition: 0,
+        isLast,
+        what,
+        head: (reply) => head(reply, count),
+      });
       return true;
     });
 };
@@ -72,15 +81,21 @@ export function popMany(call: Call, key: number, popped: Popped): void {
   // Count the pop as an access.
   database.find(call.key(key));
   const { size } = new Elements(store, database.index, call.key(key));
-  const staging = StagingKey.take(
-    store,
-    database,
-    args.bytes(key),
-    isLast ? size - count : 0,
-    count,
-  );
+  const rank = isLast ? size - count : 0;
+  if (store.hasRingKernel) {
+    // The executor removes the elements in slices, and appends them to the reply.
+    const what = flagsOf(popped, call.reply);
+    if (removalKernelOf(store).defersPop(rank, count, popped.keyPosition, what) === 0) return;
+    store.types.collectionSettle();
+    popped.head(call.reply);
+    return;
+  }
+  const staging = StagingKey.take(store, database, args.bytes(key), rank, count);
   call.goOn(new LongPop(store, staging, popped));
 }
+
+const flagsOf = ({ what, isLast }: Popped, { protocol }: LongReply): number =>
+  what | (isLast ? TELL.backwards : 0) | (protocol === 3 ? TELL.resp3 : 0);
 
 class LongPop implements LongWork {
   readonly #store: EmbeddedStore;
@@ -99,8 +114,8 @@ class LongPop implements LongWork {
   }
 
   *steps(reply: LongReply): Steps {
-    const { count, isLast, what } = this.#popped;
-    const told = what | (isLast ? TELL.backwards : 0) | (reply.protocol === 3 ? TELL.resp3 : 0);
+    const { count, isLast } = this.#popped;
+    const told = flagsOf(this.#popped, reply);
     try {
       for (let done = 0; done < count; ) {
         this.#staging.open();

@@ -41,6 +41,7 @@ export function popSeveral(call: Call, popping: Popping): void {
       const name = args.bytes(index);
       popMany(call, index, {
         count: length,
+        keyPosition: keys.indexOf(index),
         isLast,
         what: popping.what,
         head: (long) => beginReply(long, name, length),

@@ -161,6 +161,8 @@ export interface FormatView {
 
 /** The claims that let only one executor be acknowledged. See commands/claims.ts. */
 export interface ExecutorClaims {
+  /** The keys to which a change is being applied in slices. See commands/claims/key-locks.ts. */
+  readonly locks: { readonly isEmpty: boolean; noteSlice(batch: Uint8Array): void };
   /** True once executors use looks and claims. */
   readonly isOn: boolean;
   /** Returns true if the member, which may be this node, is shutting down. */

@@ -60,6 +60,7 @@ import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/command.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
 import { replyTooLong } from "../store/reply.ts";
+import { DECLINED, unlessLongRemoval } from "../store/slices/long-removal.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState, SessionLevels } from "./client-state.ts";
 import { KeyOwners, type KeyOwnersHost, type PlacedRing } from "./clustering/key-owners.ts";
@@ -307,8 +308,10 @@ export class RingKeyspace extends LocalKeyspace {
     const blocking = inTransaction || this.#hasBackend ? undefined : readBlocking(row, args);
     if (soleKeys !== undefined) {
       if (soleKeys.length > 1) this.crossTag!.checkCommand(row.keyspace!, args.views());
-      if (blocking === undefined) return this.#runAsSole(client, row, args, reply, soleKeys);
-      if (this.#popsAsSole(client, row, args, reply, soleKeys)) return undefined;
+      if (blocking === undefined) {
+        const later = this.#runAsSole(client, row, args, reply, soleKeys);
+        if (later !== DECLINED) return later;
+      } else if (this.#popsAsSole(client, row, args, reply, soleKeys)) return undefined;
     }
     const isScript = runsScripts(row.facts);
     const words = isScript ? this.#scriptWords.of(args) : args.copy();
@@ -360,6 +363,7 @@ export class RingKeyspace extends LocalKeyspace {
    */
   #mayRunAtOnce({ entryQueue, tracker, kernelConnection }: ClientState): boolean {
     if (this.commands.sole.set === undefined || entryQueue !== undefined) return false;
+    if (this.ring.claims?.locks.isEmpty === false) return false;
     return tracker === undefined && !this.ring.replies.isGated(kernelConnection);
   }
 
@@ -383,7 +387,7 @@ export class RingKeyspace extends LocalKeyspace {
   ): boolean {
     if (!row.write || this.commands.sole.hasWaiters(args, indexes)) return false;
     const before = reply.length;
-    this.#runAsSole(client, row, args, reply, indexes);
+    if (this.#runAsSole(client, row, args, reply, indexes) === DECLINED) return false;
     if (!isNull(reply.view().subarray(before))) return true;
     reply.truncate(before);
     return false;
@@ -395,7 +399,7 @@ export class RingKeyspace extends LocalKeyspace {
     args: Arguments,
     reply: RespWriter,
     indexes: readonly number[],
-  ): LaterReply | undefined {
+  ): LaterReply | undefined | typeof DECLINED {
     const { commands, store } = this;
     const isScript = runsScripts(row.facts);
     // Only a read may take several turns. A range could begin to move in the middle of a write.
@@ -405,7 +409,9 @@ export class RingKeyspace extends LocalKeyspace {
     const { database, noTouch } = client;
     const keys = isScript ? indexes.map((index) => args.bytes(index)) : undefined;
     return commands.runAsSole(keys, this.#optionsOf(client, isScript), (reach) =>
-      runCommand(store, row, args, reply, { database, noTouch, client: reach, notifies: true }),
+      unlessLongRemoval(store, row.fullName, () =>
+        runCommand(store, row, args, reply, { database, noTouch, client: reach, notifies: true }),
+      ),
     );
   }
 

@@ -20,6 +20,7 @@ import {
 import { forgetHit, noteHit } from "../table/lookups";
 import { makeRoom } from "../table/room";
 import { create, kind as openKind, openRecord, record, settle, size } from "../types/collection";
+import { isHostCall } from "../types/long-removal";
 import { find, remove } from "../types/named";
 import {
   answer,
@@ -133,6 +134,11 @@ export function createFor(argv: u32, argc: u32, kind: u32): bool {
 export function outOfMemory(): i32 {
   if (record != 0) settle();
   return refuse(noRoom());
+}
+
+/** Ends a command after declinesRemoval(), without a reply. */
+export function declined(): i32 {
+  return isHostCall ? DONE : HOST;
 }
 
 // ---- Commands that several types share ----

@@ -2,12 +2,14 @@
 
 import { isItem } from "../collections/element";
 import { LIST } from "../collections/kinds";
+import { RING } from "../features";
 import { parsedInteger } from "../number";
 import { noRoom, NOT_AN_INTEGER, outEnd, outNext, replyArray, replyInteger, replyNull, setOutput, SYNTAX_ERROR } from "../reply";
 import { settle, size } from "../types/collection";
 import { insertElement, removeElement } from "../types/lists";
+import { declinesRemoval, defersRemoval, isLongRemoval } from "../types/long-removal";
 import { walkBack, walkFrom, walkOn } from "../types/walk";
-import { hasRoomFor, NOTHING, openKey, openToRead, OTHER, roomToAdd, tooLong } from "./collection";
+import { declined, hasRoomFor, NOTHING, openKey, openToRead, OTHER, roomToAdd, tooLong } from "./collection";
 import { answer, argument, argumentLength, DONE, readInteger, refuse, wordAt } from "./command";
 
 
@@ -94,20 +96,52 @@ export function commandLrem(argv: u32, argc: u32, hash: u32): i32 {
   if (found == OTHER) return DONE;
   let removed: i64 = 0;
   if (found != NOTHING) {
-    if (size() > MOST_SEARCHED) return tooLong(outNext);
+    if (!RING && size() > MOST_SEARCHED) return tooLong(outNext);
     const isBackwards = wanted < 0;
     let rank: i64 = isBackwards ? <i64>size() - 1 : 0;
+    let most = wanted == 0 ? size() : <u32>min<u64>(abs(wanted), size());
+    if (isLongRemoval(most)) {
+      most = countMatches(isBackwards, most, argument(argv, 3), argumentLength(argv, 3));
+      if (most == 0) return answer(0);
+      if (declinesRemoval(most)) return declined();
+      if (defersRemoval(lowestMatch, highestMatch - lowestMatch + 1)) {
+        settle();
+        return answer(most);
+      }
+      rank = isBackwards ? highestMatch : lowestMatch;
+    }
     while (isBackwards ? rank >= 0 : rank < <i64>size()) {
-      rank = findFrom(<u32>rank, isBackwards, MOST_SEARCHED, argument(argv, 3), argumentLength(argv, 3));
+      rank = findFrom(<u32>rank, isBackwards, size(), argument(argv, 3), argumentLength(argv, 3));
       if (rank < 0) break;
       removeElement(<u32>rank);
       removed++;
-      if (removed == (isBackwards ? -wanted : wanted) || size() == 0) break;
+      if (removed == <i64>most) break;
       if (isBackwards) rank--;
     }
     if (removed != 0) settle();
   }
   return answer(removed);
+}
+
+/** The lowest and the highest rank that countMatches() has counted. */
+let lowestMatch: u32 = 0;
+let highestMatch: u32 = 0;
+
+/** Counts up to `most` occurrences of a value in the open list. */
+function countMatches(isBackwards: bool, most: u32, at: u32, length: u32): u32 {
+  const all = size();
+  let matches: u32 = 0;
+  lowestMatch = all;
+  highestMatch = 0;
+  walkFrom(isBackwards ? all - 1 : 0);
+  for (let i: u32 = 0; i < all; i++) {
+    if (!isItem(isBackwards ? walkBack() : walkOn(), at, length)) continue;
+    const rank = isBackwards ? all - 1 - i : i;
+    lowestMatch = min(lowestMatch, rank);
+    highestMatch = max(highestMatch, rank);
+    if (++matches == most) break;
+  }
+  return matches;
 }
 
 /**

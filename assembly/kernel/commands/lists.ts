@@ -7,9 +7,10 @@ import { noRoom, NOT_AN_INTEGER, outNext, replyArray, replyError, replyInteger, 
 import { makeRoom } from "../table/room";
 import { create, removeKey, settle, size } from "../types/collection";
 import { elementOf, pop, push, setElement } from "../types/lists";
+import { declinesRemoval, defersRemoval, isLongRemoval } from "../types/long-removal";
 import { walkBack, walkFrom, walkOn } from "../types/walk";
-import { createFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, refuseArity, replyItem, replySize, replyValue, roomToAdd, tooLong } from "./collection";
-import { answer, argument, argumentLength, DONE, hashOf, readInteger, refuse, wordAt } from "./command";
+import { declined, createFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, refuseArity, replyItem, replySize, replyValue, roomToAdd, tooLong } from "./collection";
+import { answer, argument, argumentLength, DONE, hashOf, HOST, readInteger, refuse, wordAt } from "./command";
 import { NAMES, replyElements } from "./elements";
 
 const WORD_LEFT: u64 = 0x7466656c;
@@ -70,6 +71,7 @@ function popAll(argv: u32, argc: u32, hash: u32, front: bool): i32 {
   const start = outNext;
   const all = size();
   const count = <u64>wanted < all ? <u32>wanted : all;
+  if (isLongRemoval(count)) return HOST;
   if (isCounted) replyArray(count);
   if (count > 1) walkFrom(front ? 0 : all - 1);
   for (let left = count; left != 0; left--) {
@@ -176,7 +178,10 @@ export function commandLtrim(argv: u32, argc: u32, hash: u32): i32 {
   if (found != NOTHING) {
     findRange();
     const behind = size() - first - count;
-    if (count == 0) {
+    if (declinesRemoval(size() - count)) return declined();
+    if (defersRemoval(count == 0 ? 0 : first + count, size() - count)) {
+      settle();
+    } else if (count == 0) {
       removeKey();
     } else if (first + behind != 0) {
       if (first != 0) pop(true, first);

@@ -8,6 +8,7 @@ import { parsedInteger, parseInteger } from "../number";
 import { randomSeed, randomState, replicatedRandom } from "../random";
 import { outEnd, outNext, replyArray, replyInteger, replyNull, replySet, setOutput, SYNTAX_ERROR } from "../reply";
 import { flags, record, removeKey, setFlags, settle, size } from "../types/collection";
+import { isLongRemoval } from "../types/long-removal";
 import { drawElement } from "../types/draw";
 import { longestPacked, mostPacked, NUMBERS, PACKED, SPREAD } from "../types/encoding";
 import { keepIntegerOrder } from "../types/integer-order";
@@ -137,6 +138,7 @@ export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {
     else replyNull();
     return DONE;
   }
+  if (isLongRemoval(<u32>min<i64>(wanted, size()))) return HOST;
   if (<u64>wanted >= size() && argc == 3) {
     const outcome = replyMembers(start, size());
     if (outcome == DONE) removeKey();

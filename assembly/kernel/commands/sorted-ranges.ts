@@ -11,10 +11,11 @@ import { compareBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyDouble, resp3, SYNTAX_ERROR } from "../reply";
 import { removeKey, settle, size } from "../types/collection";
+import { declinesRemoval, defersRemoval, isLongRemoval } from "../types/long-removal";
 import { removeMany } from "../types/ranges";
 import { rankOfSought, removeRank } from "../types/sorted";
 import { walkBack, walkFrom, walkOn } from "../types/walk";
-import { MOST_POPPED, NOTHING, openKey, openToRead, OTHER, replyItem, tooLong } from "./collection";
+import { declined, MOST_POPPED, NOTHING, openKey, openToRead, OTHER, replyItem, tooLong } from "./collection";
 import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse, word, wordAt } from "./command";
 import { BACKWARDS, NAMES, NESTED, replyElements, SCORES } from "./elements";
 
@@ -272,7 +273,10 @@ function removeRange(argv: u32, hash: u32, by: u32): i32 {
   }
   findRanks(by);
   const removed = high - low;
-  if (removed == size()) {
+  if (declinesRemoval(removed)) return declined();
+  if (defersRemoval(low, removed)) {
+    settle();
+  } else if (removed == size()) {
     removeKey();
   } else if (removed != 0) {
     removeRanks(low, removed);
@@ -309,6 +313,7 @@ function popMembers(argv: u32, argc: u32, hash: u32, highest: bool): i32 {
   // The host generates other stamps than the code below. In a strict database, the choice must not
   // depend on the size of the reply: a script may use RESP3, but its writes are replayed in RESP2.
   if (!RING && count > MOST_POPPED && logVersion > INITIAL_LOG) return HOST;
+  if (isLongRemoval(count)) return HOST;
   const start = outNext;
   const isNested = argc == 3 && resp3;
   replyArray(isNested ? count : count << 1);

@@ -6,6 +6,7 @@ import { RING } from "../features";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../reply";
 import { size } from "../types/collection";
+import { declinesRemoval, defersRemoval, isLongRemoval, MAX_SHORT_REMOVAL } from "../types/long-removal";
 import { mostPacked } from "../types/encoding";
 import { FACT_BYTES, ID_BYTES, LAST, REMOVED } from "../types/stream-elements";
 import { ORIGIN_BYTES } from "../types/stream-origins";
@@ -146,6 +147,13 @@ export function endRemoving(count: u32): bool {
   return setOwnFacts(facts);
 }
 
+/** Calls declinesRemoval() for the entries that the options would remove from the open stream. */
+export function declinesTrim(): bool {
+  if (trimBy == KEEP_ALL || !isLongRemoval(size()) || (trimMost != 0 && trimMost <= MAX_SHORT_REMOVAL)) return false;
+  const end = trimBy == BY_ID ? rankOfId(trimMs, trimSequence) : size() - <u32>min<u64>(trimLength, size());
+  return isLongRemoval(end) && declinesRemoval(end - min(end, rankOfId(0, 1)));
+}
+
 /** Trims the stream as the options say, and returns the number of removed entries. */
 export function trim(): u32 {
   if (trimBy == KEEP_ALL) return 0;
@@ -170,6 +178,12 @@ export function trim(): u32 {
     }
     count = whole;
     if (count == 0) return 0;
+  }
+  if (defersRemoval(first, <u32>count)) {
+    endRemoving(<u32>count);
+    // The metadata may be a new element before the first entry.
+    defersRemoval(rankOfId(0, 1), <u32>count);
+    return <u32>count;
   }
   putId(name, 0, 1);
   removeFrom(name, ID_BYTES, <u32>count);

@@ -23,6 +23,7 @@ import {
   removeEntry,
 } from "../types/streams";
 import {
+  declined,
   NOTHING,
   openKey,
   openToRead,
@@ -35,7 +36,7 @@ import {
 import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse, wordAt } from "./command";
 import { BACKWARDS, ENTRIES, replyElements } from "./elements";
 import { isAuto, LAST_NUMBER, letterAt, ms, name, readBound, readIdAt, replyId, sequence, STAR } from "./stream-ids";
-import { beginRemoving, endRemoving, facts, FOR_HOST, makesNone, readOptions, trim } from "./stream-trimming";
+import { beginRemoving, declinesTrim, endRemoving, facts, FOR_HOST, makesNone, readOptions, trim } from "./stream-trimming";
 
 const WORD_COUNT: u64 = 0x746e756f63;
 
@@ -51,6 +52,7 @@ export function commandXadd(argv: u32, argc: u32, hash: u32): i32 {
   const found = openKey(argv, 1, hash, STREAM);
   if (found == OTHER) return DONE;
   if (found == THERE) {
+    if (RING && declinesTrim()) return declined();
     readLast();
   } else if (makesNone) {
     replyNull();
@@ -154,6 +156,7 @@ export function commandXtrim(argv: u32, argc: u32, hash: u32): i32 {
   if (end == FOR_HOST) return HOST;
   const found = openKey(argv, 1, hash, STREAM);
   if (found == OTHER) return DONE;
+  if (RING && found == THERE && declinesTrim()) return declined();
   const removed: u32 = found == NOTHING ? 0 : trim();
   if (removed != 0) settle();
   return answer(removed);

@@ -2,6 +2,7 @@
 
 import { type Command, ONE_KEY } from "../../store/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
+import { runInKernel } from "../kernel-command.ts";
 import type { CommandKeys } from "../long-look.ts";
 import type { Made } from "../store-result.ts";
 import { list, ranksOf, type Search, searching, without } from "./long-search.ts";
@@ -20,29 +21,32 @@ export const lrem: Command<"integer"> = {
   summary: "Removes occurrences of an element from a list and returns the number removed.",
   kernel: { file: "list-search", atExecutor: true },
   ring: { format: "allTypes" },
-  run: searching(({ args }) => {
-    const count = Number(args.text(2));
-    const search = {
-      element: args.bytes(3),
-      isBackwards: count < 0,
-      passed: 0,
-      wanted: Math.abs(count) || Number.POSITIVE_INFINITY,
-      most: Number.POSITIVE_INFINITY,
-    };
-    return {
-      compute: (keys) => find(keys, search),
-      tell(removal, reply, keys) {
-        try {
-          remove(keys, removal);
-        } finally {
-          removal.rest?.release();
-        }
-        reply.integer(removal.ranks.length);
-      },
-      release: ({ rest }) => rest?.release(),
-    };
-  }),
+  // In a ring, a rebuilt list would have to be sent to the replicas as a whole.
+  run: (call) => (call.store.hasRingKernel ? runInKernel(call) : searchAndRemove(call)),
 };
+
+const searchAndRemove = searching(({ args }) => {
+  const count = Number(args.text(2));
+  const search = {
+    element: args.bytes(3),
+    isBackwards: count < 0,
+    passed: 0,
+    wanted: Math.abs(count) || Number.POSITIVE_INFINITY,
+    most: Number.POSITIVE_INFINITY,
+  };
+  return {
+    compute: (keys) => find(keys, search),
+    tell(removal, reply, keys) {
+      try {
+        remove(keys, removal);
+      } finally {
+        removal.rest?.release();
+      }
+      reply.integer(removal.ranks.length);
+    },
+    release: ({ rest }) => rest?.release(),
+  };
+});
 
 /** Up to this many elements are removed one by one. For more, the list is rebuilt without them. */
 const FEW_REMOVED = 1000;

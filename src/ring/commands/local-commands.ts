@@ -259,7 +259,7 @@ export class LocalCommands implements CommandTable {
   async #finishRead({ steps, reply, awaited }: LongRead, name: string): Promise<Uint8Array> {
     try {
       if (awaited !== false) await awaited.over;
-      while (!(await this.#slicer.next(steps, () => false)));
+      await this.inSlices(steps);
     } catch (error) {
       this.#failRead(reply, error, name);
     }
@@ -269,6 +269,27 @@ export class LocalCommands implements CommandTable {
   #failRead(reply: RespWriter, error: unknown, name: string): void {
     const isOfRing = error instanceof RingletError;
     reply.errorInstead(0, isOfRing ? ringErrorText(error) : this.#errorTextOf(error, name));
+  }
+
+  /** Runs steps in time slices, starting in a later turn. */
+  async inSlices(steps: Steps): Promise<void> {
+    while (!(await this.#slicer.next(steps, () => false)));
+  }
+
+  /** Sends the keyspace notifications of a command for the changes that `work` makes. */
+  notifyAround(
+    { command }: LocalCommand,
+    words: readonly Uint8Array[],
+    database: number,
+    work: () => void,
+  ): void {
+    const store = this.#store;
+    const { watch } = store;
+    if (watch === undefined) work();
+    else
+      this.#withArguments(words, bytesOf(words), (args) =>
+        watch.around({ store, command, args, database }, work),
+      );
   }
 
   /** Returns a view of the reply. */

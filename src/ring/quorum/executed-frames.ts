@@ -10,6 +10,12 @@ import { MAX_BATCH_BYTES } from "./replication-frames.ts";
 export const NO_BALLOT = 1;
 
 const BALLOT_AT = 18;
+const SLICE_AT = 7;
+
+/** Says whether a BATCH is one of several that change a single key. Releases up to 0.5.0 ignore it. */
+export const SLICE = { none: 0, more: 1, last: 2 } as const;
+
+export const sliceOf = (batch: Uint8Array): number => batch[SLICE_AT]!;
 
 export interface ExecutedHeader {
   /** A stamp that is not later than any of the writes. */
@@ -20,6 +26,8 @@ export interface ExecutedHeader {
   readonly spread: boolean;
   /** The maximum total size of the records in a BATCH. Defaults to MAX_BATCH_BYTES. */
   readonly maxBytes?: number;
+  /** One of SLICE. */
+  readonly slice?: number;
 }
 
 /**
@@ -69,6 +77,7 @@ function pack(frames: Uint8Array, header: ExecutedHeader, maxBytes: number): Uin
 function batchOf(writes: Uint8Array, count: number, header: ExecutedHeader): Uint8Array {
   const frame = newFrame(FRAME_BYTES.batch + writes.length, FRAME.batch);
   const data = view(frame);
+  frame[SLICE_AT] = header.slice ?? SLICE.none;
   data.setBigUint64(8, header.since, true);
   data.setUint16(16, header.node, true);
   data.setUint16(BALLOT_AT, header.ballot % 0x1_0000, true);

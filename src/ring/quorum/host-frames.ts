@@ -24,7 +24,7 @@ import { stateFrames } from "../../store/replication/state-frames.ts";
 import { type Member, receiversOf, takersOf } from "../placement/topology.ts";
 import type { QuorumOptions, QuorumOutcome, RingPort } from "../ring-api.ts";
 import { floorIn } from "../stamps/floors.ts";
-import { ballotOf } from "./executed-frames.ts";
+import { ballotOf, SLICE, sliceOf } from "./executed-frames.ts";
 import { FAIL_INTERNAL, FrameAnswers } from "./frame-answers.ts";
 import type { Outboxes } from "./outboxes.ts";
 import type { QuorumRequests } from "./quorum-requests.ts";
@@ -90,9 +90,24 @@ export class HostFrames {
     this.#outboxes = outboxes;
     this.#feed = new RecordFeed(store, parts.refused);
     this.#answers = new FrameAnswers(store, outboxes);
-    this.#reads = new ReadFrames(store, outboxes, this.#answers, (link, key) => {
-      const member = this.#ring.topology.memberAt(link);
-      return member !== undefined && !this.#holds(member, key) && parts.knowsParts(member);
+    this.#reads = new ReadFrames(
+      store,
+      outboxes,
+      this.#answers,
+      (link, key) => {
+        const member = this.#ring.topology.memberAt(link);
+        return member !== undefined && !this.#holds(member, key) && parts.knowsParts(member);
+      },
+      (link, database, key) => this.#reconcile(link, database, key),
+    );
+  }
+
+  /** Starts a repair in the background. If it fails, the next read or anti-entropy repeats it. */
+  #reconcile(link: number, database: number, key: Uint8Array): void {
+    const member = this.#ring.topology.memberAt(link);
+    if (member === undefined) return;
+    this.#ring.reconcile(member, database, key, 0).catch((error: unknown) => {
+      if (!(error instanceof RingletError)) throw error;
     });
   }
 
@@ -245,6 +260,7 @@ export class HostFrames {
       this.#answers.fail(link, FAIL_NO_VALUE);
       return;
     }
+    if (sliceOf(frame) !== SLICE.none) this.#ring.claims?.locks.noteSlice(frame);
     const writes = frame.subarray(FRAME_BYTES.batch);
     const refusal = this.#applyInKernel(writes)
       ? undefined

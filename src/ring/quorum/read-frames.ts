@@ -19,6 +19,7 @@ import {
   FRAME_FLAG,
   isReadOfCounter,
   type ReadFrame,
+  view,
 } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { HeldRecord } from "../../store/replication/record-frames.ts";
@@ -38,6 +39,13 @@ const NO_VALUE = new Uint8Array(0);
  * sent a part. It may be missing those elements.
  */
 const UNTOLD_FIELDS = 512;
+/** A collection with more elements and tombstones is repaired in slices. */
+const MAX_WHOLE_ELEMENTS = 10_000;
+/** The offset of the floor in a state (assembly/kernel/merge/state-format.ts). */
+const FLOOR_AT = 8;
+
+/** Starts to reconcile a key with the member on a link. */
+type Reconcile = (link: number, database: number, key: Uint8Array) => void;
 
 export class ReadFrames {
   readonly #store: EmbeddedStore;
@@ -45,6 +53,7 @@ export class ReadFrames {
   readonly #answers: FrameAnswers;
 
   readonly #needsFacts: (link: number, key: Uint8Array) => boolean;
+  readonly #reconcile: Reconcile;
 
   /**
    * `needsFacts` returns true if the member on a link is not a replica of the key. Such a member is
@@ -55,11 +64,13 @@ export class ReadFrames {
     outboxes: Outboxes,
     answers: FrameAnswers,
     needsFacts: (link: number, key: Uint8Array) => boolean,
+    reconcile: Reconcile,
   ) {
     this.#store = store;
     this.#outboxes = outboxes;
     this.#answers = answers;
     this.#needsFacts = needsFacts;
+    this.#reconcile = reconcile;
   }
 
   /**
@@ -116,6 +127,11 @@ export class ReadFrames {
     // An older collection may still have elements that the requester is missing. A requester that
     // holds a plain string or a tombstone has replaced them all, and would reply with the answer.
     const mayMerge = held.digest !== 0n && (asked.digest !== undefined || isReadOfCounter(frame));
+    if (!isOlder && !mayMerge && this.#isLarge(database, key) && this.#hasReplaced(asked)) {
+      this.#answers.answer(link, asNewer(this.#factsOf(database, key, held)));
+      this.#reconcile(link, database, key);
+      return;
+    }
     const [first, ...others] = isOlder && !mayMerge ? [] : this.#framesOf(database, key, elements);
     if (first === undefined) {
       this.#answers.answer(link, encodeOlder({ ...asked, stamp: held.stamp, node: held.node }));
@@ -123,6 +139,18 @@ export class ReadFrames {
     }
     for (const part of others) this.#outboxes.repair(link, part);
     this.#answers.answer(link, asNewer(first));
+  }
+
+  /** Returns true if a collection is too large to be sent in one step, and can be reconciled instead. */
+  #isLarge(database: number, key: Uint8Array): boolean {
+    const store = this.#store;
+    return store.ordersWrites && knownElements(store, database, key) > MAX_WHOLE_ELEMENTS;
+  }
+
+  /** Returns true if the collection's floor covers the requester's record, so that no merge is needed. */
+  #hasReplaced({ database, key, stamp }: ReadFrame): boolean {
+    const { value } = decodeWrite(this.#framesOf(database, key, [])[0]!);
+    return stamp <= view(value).getBigUint64(FLOOR_AT, true);
   }
 
   /** Returns true if a READ has no digest, or the digest of the record that this node holds. */
@@ -172,6 +200,10 @@ export class ReadFrames {
   /** Repairs a replica that has answered OLDER, by sending it the whole record. */
   repairAsked(link: number, frame: Uint8Array): void {
     const { database, key } = decodeRead(frame);
+    if (this.#isLarge(database, key)) {
+      this.#reconcile(link, database, key);
+      return;
+    }
     for (const part of recordFrames(this.#store, database, key)) this.#outboxes.repair(link, part);
   }
 

@@ -1,6 +1,7 @@
 // Snapshots of kernel collections that are read in steps. A held collection stays as it was when
 // the read began, regardless of later writes (assembly/kernel/collections/readers.ts).
 
+import { concat } from "../../codec/concat.ts";
 import type { Table } from "../table.ts";
 import type { BufferedReplies } from "./buffered-replies.ts";
 
@@ -56,6 +57,13 @@ export class HeldElements {
   open(): boolean {
     const { pointer, length } = this.#table.place(this.#root);
     return this.#table.types.collectionReopen(pointer, length, this.#losses) !== 0;
+  }
+
+  /** Like open(), for a snapshot that is not lost. Also places `value`, and returns its address. */
+  openWith(value: Uint8Array): number {
+    const { pointer } = this.#table.place(concat([this.#root, value]));
+    this.#table.types.collectionReopen(pointer, this.#root.length, this.#losses);
+    return pointer + this.#root.length;
   }
 
   /** True if the kernel has dropped the snapshot to free memory. */

@@ -40,7 +40,7 @@ import { overtakesRead } from "../waiting/earlier-reads";
 import { LEVEL_ONE, LEVEL_QUORUM, LEVEL_SAFE } from "./levels";
 import { blind, effect, read } from "./one-key";
 import { hasSoleSet, routeMembers, setHasSelf, setReplicas } from "./route";
-import { mayBeServed, servedKeys } from "./served-keys";
+import { lockedKeys, mayBeServed, servedKeys } from "./served-keys";
 import { readMany, writeMany } from "./several-keys";
 import { hasOwnSlots } from "./own-slots";
 import { mayBeSole, runSole, soleSet } from "./sole";
@@ -52,7 +52,7 @@ import { mayBeSole, runSole, soleSet } from "./sole";
 export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply: u32): i32 {
   const kind = <u32>load<u8>(ringKinds + command);
   if (kind == KEYLESS) return runHere(command, argv, argc, hash);
-  const sole = hasSoleSet && mayBeSole() && !mayHaveToWait() ? soleSet(command, argv, argc) : 0;
+  const sole = hasSoleSet && lockedKeys == 0 && mayBeSole() && !mayHaveToWait() ? soleSet(command, argv, argc) : 0;
   if ((sole == 0 || hasOwnSlots) && mayBeRedirected(argv)) return leaveToHost();
   if (hasCounter(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
   const reads = kind == READ || kind == READ_MANY;

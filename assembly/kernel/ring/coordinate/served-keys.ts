@@ -7,10 +7,13 @@ const counts: usize = memory.data(BUCKETS * 4, 16);
 
 /** The number of served keys. */
 export let servedKeys: u32 = 0;
+/** The number of served keys that are locked (src/ring/commands/claims/key-locks.ts). Writes wait for these too. */
+export let lockedKeys: u32 = 0;
 
 export function servedKeysInit(): void {
   memory.fill(counts, 0, BUCKETS * 4);
   servedKeys = 0;
+  lockedKeys = 0;
 }
 
 function countOf(hash: u32): usize {
@@ -21,6 +24,12 @@ function countOf(hash: u32): usize {
 export function countServed(hash: u32, by: i32): void {
   store<u32>(countOf(hash), load<u32>(countOf(hash)) + by);
   servedKeys += by;
+}
+
+/** Like countServed(), for a locked key. */
+export function countLocked(hash: u32, by: i32): void {
+  countServed(hash, by);
+  lockedKeys += by;
 }
 
 export function mayBeServed(hash: u32): bool {

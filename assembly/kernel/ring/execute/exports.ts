@@ -3,10 +3,11 @@
 
 export { failCall } from "../../calls";
 export { mayBeAwaited } from "../../table/awaited";
+export { defersPop, encodedTombstones, encodeRemoval, isSlicedPop, setRemovalMode } from "../../types/long-removal";
 export { observeWrites } from "../coordinate/client";
 export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, isWatchedRun, listRunGroups, returnRun } from "../coordinate/forward";
 export { crossTagCount, hasOnlyTagOf, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";
-export { countServed } from "../coordinate/served-keys";
+export { countLocked, countServed } from "../coordinate/served-keys";
 export { mayBeSole, setSoleRun, soleSetOfKey } from "../coordinate/sole";
 export { addToCounter } from "../counters";
 export { countLatency } from "../latency";

@@ -3,6 +3,7 @@
 import { FieldWriter } from "../../../base/fields.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
+import { DECLINED, unlessLongRemoval } from "../../../store/slices/long-removal.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
 import type { ConsistencyLevel } from "../../quorum/levels.ts";
 import type { CommandTable, KeyspaceCommand } from "../local-commands.ts";
@@ -34,14 +35,14 @@ export class EntryRunner {
    * Returns the encoded reply, which the next command may overwrite, or a promise of it if a long
    * read takes several turns. Adds the frames of a write to `changes`. Throws NOT_HERE if nothing was
    * done, because this node is full or does not know a command. Replies beyond `limitBytes` are
-   * replaced with errors.
+   * replaced with errors. A long removal is declined.
    */
   run(
     entry: HostEntry,
     { set, level }: BatchPlace,
     limitBytes: number,
     changes: BatchChanges,
-  ): Uint8Array | Promise<Uint8Array> {
+  ): Uint8Array | Promise<Uint8Array> | typeof DECLINED {
     const { embedded, local, port, sole, store } = this.#context;
     const { database, protocol, noTouch, permissions } = entry.options;
     const options = { database, protocol, noTouch, permissions, level };
@@ -60,7 +61,10 @@ export class EntryRunner {
           ? read.then((reply) => limited(reply, limitBytes))
           : limited(read, limitBytes);
       }
-      const { result, bytes } = embedded.record(changes, () => embedded.runInPlace(command));
+      const { result, bytes } = embedded.record(changes, () =>
+        unlessLongRemoval(store, found.name, () => embedded.runInPlace(command)),
+      );
+      if (result === DECLINED) return result;
       const says = bytes === 0 && !sole.isRunning ? local.refusalIn(result, found) : undefined;
       if (says !== undefined) throw refusedByServer(says);
       return limited(result, limitBytes);
@@ -76,7 +80,7 @@ export class EntryRunner {
   }
 }
 
-const limited = (reply: Uint8Array, limitBytes: number): Uint8Array =>
+export const limited = (reply: Uint8Array, limitBytes: number): Uint8Array =>
   reply.length <= limitBytes ? reply : errorReply(`ERR ${replyTooLongForLink(limitBytes)}`);
 
 /** Replaces the replies of a transaction that do not fit with errors, for which it leaves space. */

@@ -9,6 +9,7 @@ import { errorReply, isError, isNull, itemEnd } from "../../../engine/encoded-re
 import { Arguments } from "../../../store/arguments.ts";
 import { CONNECTION, CONTEXT } from "../../../store/kernel/kernel.ts";
 import { replyTooLong } from "../../../store/reply.ts";
+import { DECLINED, unlessLongRemoval } from "../../../store/slices/long-removal.ts";
 import { makeRoomForWrites } from "../../../store/write-memory.ts";
 import type { LocalCommand, RunOptions } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
@@ -174,10 +175,11 @@ export class KernelRuns {
 
   /**
    * Runs the command that the kernel has handed over. Returns false if it has had no effect and must
-   * go through the client's host: a long read, a pop that must block, or an error such as OOM.
+   * go through the client's host: a long read or removal, a pop that must block, or an error such
+   * as OOM.
    */
   #runOnHost(run: RunPlace, writes: boolean, output: RunOutput): boolean {
-    const { local, sole } = this.#context;
+    const { local, sole, store } = this.#context;
     const number = this.#kernelContext.field(CONTEXT.command);
     const args = this.#handedArgs();
     const found = this.#handedCommand();
@@ -186,9 +188,10 @@ export class KernelRuns {
     const isOwnChange = found.writes && isOrdinary(number) && !sole.isRunning;
     if (isOwnChange) this.#nextChange(output, true);
     const reply = found.writes
-      ? local.runInPlace(found, args, optionsOf(run))
+      ? unlessLongRemoval(store, found.name, () => local.runInPlace(found, args, optionsOf(run)))
       : local.readAtOnce(found, args, optionsOf(run));
     const mayHaveWritten = isOwnChange ? this.#nextChange(output, false) : found.writes;
+    if (reply === DECLINED) return false;
     if (reply === undefined || (isNull(reply) && isPop(found.command))) return false;
     if (isError(reply)) {
       const text = latin1(reply);

@@ -6,8 +6,10 @@ import { FieldWriter } from "../../../base/fields.ts";
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
 import { concat } from "../../../codec/concat.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
+import { DECLINED } from "../../../store/slices/long-removal.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
 import { type ConsistencyLevel, majority, readLevelOfWrite } from "../../quorum/levels.ts";
+import type { Reach } from "../../quorum/quorum.ts";
 import { maxBatchBytes } from "../../quorum/replication-frames.ts";
 import { groupsOfKeys, KEY_LIST_FACTOR } from "../claims/key-lists.ts";
 import type { LookingExecutor } from "../claims/looking-executor.ts";
@@ -16,7 +18,7 @@ import type { RingContext } from "../ring-context.ts";
 import { crossOwnerTransaction, notHere } from "../ring-error.ts";
 import { BatchChanges } from "./batch-changes.ts";
 import type { HostEntry } from "./entries.ts";
-import { type BatchPlace, EntryRunner } from "./entry-runner.ts";
+import { type BatchPlace, EntryRunner, limited } from "./entry-runner.ts";
 import { HostRunReader, hasWatchedKeys, isHostRun, keysOfHostRun } from "./host-run.ts";
 import { KernelRuns, type RunOutput } from "./kernel-runs.ts";
 import { RunContext } from "./run-context.ts";
@@ -28,6 +30,7 @@ import {
   runsOf,
 } from "./run-format.ts";
 import { runKernelOf } from "./run-kernel.ts";
+import { SlicedRemoval } from "./sliced-removal.ts";
 
 /** A batch of runs with the same replicas and level, in the format of run-format.ts. */
 export interface RunBatch {
@@ -61,6 +64,8 @@ interface Execution extends BatchPlace {
   /** True if the batch has one entry, whose failure is the failure of the batch. */
   readonly isAlone: boolean;
   readonly maxResultBytes: number;
+  /** Set if the only entry is a long removal, which has not run. */
+  isDeclined: boolean;
 }
 
 export class RunExecutor {
@@ -92,7 +97,7 @@ export class RunExecutor {
     deadline,
     startBy,
   }: RunBatch): Promise<Uint8Array> {
-    const { port, sole, store } = this.#context;
+    const { port, store } = this.#context;
     const runs = runsOf(batch);
     const executor = this.#executor;
     const reader = new HostRunReader();
@@ -112,15 +117,48 @@ export class RunExecutor {
     if (!set.local.includes(port.topology.self)) {
       throw notHere("the target node is not a replica of the keys");
     }
+    const lock = executor.claims.locks.on(keys);
+    if (lock !== undefined) {
+      // A command waits alone, so that it delays no other keys. It is then routed again.
+      if (isAlone) await lock;
+      return allReturned(runs, entries);
+    }
     const maxResultBytes = isForwarded
       ? this.#context.maxFrameBytes() - AROUND_RESULT_BYTES
       : Number.POSITIVE_INFINITY;
-    const execution = { batch, runs, entries, keys, set, level, writes, isAlone, maxResultBytes };
+    const execution = {
+      batch,
+      runs,
+      entries,
+      keys,
+      set,
+      level,
+      writes,
+      isAlone,
+      maxResultBytes,
+      isDeclined: false,
+    };
     // An offer does not cover the tombstones that WATCH depends on.
     const needsTombstones = runs.some((run) =>
       isHostRun(batch, run) ? hasWatchedKeys(batch, run) : run.watched !== undefined,
     );
     const reach = { set, level, deadline, startBy, needsTombstones };
+    const running = this.#start(execution, reach, offer);
+    const entry = isAlone && writes ? entries[0]![0]! : undefined;
+    if (entry?.kind !== "command") return running;
+    const result = await running;
+    if (!execution.isDeclined) return result;
+    return this.#remove(
+      execution,
+      reach,
+      new SlicedRemoval(this.#context, entry.args, entry.options),
+    );
+  }
+
+  #start(execution: Execution, reach: Reach, offer: RunBatch["offer"]) {
+    const { port, sole } = this.#context;
+    const { batch, runs, keys, set, writes } = execution;
+    const executor = this.#executor!;
     if (set === sole.set) {
       const work = () => this.#runAll(execution);
       return writes ? executor.writeAlone(reach, work) : sole.run(work);
@@ -140,7 +178,23 @@ export class RunExecutor {
         throw error;
       }
     };
-    return executor.write(keys, reach, write, needsTombstones ? undefined : offer);
+    return executor.write(keys, reach, write, reach.needsTombstones ? undefined : offer);
+  }
+
+  /** Executes a batch whose only entry is a long removal. */
+  async #remove(execution: Execution, reach: Reach, removal: SlicedRemoval): Promise<Uint8Array> {
+    const { keys, runs, entries, maxResultBytes } = execution;
+    const executor = this.#executor!;
+    const { locks } = executor.claims;
+    const reply = await executor.write(keys, reach, () =>
+      locks.on(keys) === undefined ? removal.start(locks) : { result: undefined, changes: [] },
+    );
+    if (reply === undefined) return allReturned(runs, entries);
+    const result = new GrowingBytes();
+    const header = result.take(RESULT_HEADER_BYTES);
+    new FieldWriter(result).bytes(limited(concat(reply), maxResultBytes - result.length));
+    endRunResult(result, header, runs[0]!.end - runs[0]!.start, false);
+    return result.taken;
   }
 
   /** Returns this node's offer for a batch that it is about to forward, if the offer can be used. */
@@ -205,6 +259,8 @@ export class RunExecutor {
   #runAll(execution: Execution): Uint8Array | Promise<Uint8Array> {
     const { runtime } = this.#context;
     const { batch, runs, entries, writes, set, level, maxResultBytes } = execution;
+    // A key may have been locked during the look.
+    if (this.#executor!.claims.locks.on(execution.keys)) return allReturned(runs, entries);
     const result = this.#spare ?? new GrowingBytes();
     this.#spare = undefined;
     result.length = 0;
@@ -254,7 +310,7 @@ export class RunExecutor {
       if (!isFirst && (result.length > MAX_BYTES_BEFORE_ENTRY || runtime.monotonic() > endsAt))
         break;
       const limitBytes = execution.maxResultBytes - result.length;
-      let reply: Uint8Array | Promise<Uint8Array>;
+      let reply: ReturnType<EntryRunner["run"]>;
       try {
         reply = this.#entries.run(entry, execution, limitBytes, changes);
       } catch (error) {
@@ -263,6 +319,10 @@ export class RunExecutor {
         // This node is full, so another replica may take over.
         this.#executor!.claims.release(execution.keys);
         throw error;
+      }
+      if (reply === DECLINED) {
+        execution.isDeclined = execution.isAlone;
+        return finish(true);
       }
       if (reply instanceof Promise) {
         return reply.then((bytes) => {

@@ -31,6 +31,8 @@ export interface RunKernelExports {
   soleSetOfKey(key: number, length: number): number;
   /** Returns 0 if no client is blocked on a key with this hash. */
   mayBeAwaited(hash: number): number;
+  /** Adds a locked key with this hash if `by` is 1, and removes one if it is -1. */
+  countLocked(hash: number, by: number): void;
   /** Starts or ends work that this node runs as the sole replica of its keys. */
   setSoleRun(enabled: boolean): void;
   /** Adds to one of RING_COUNTER. */

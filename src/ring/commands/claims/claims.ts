@@ -23,6 +23,7 @@ import { type ExecutorClaims, REQUEST_KIND, type RingPort } from "../../ring-api
 import { observeStamp } from "../../stamps/stamp-limit.ts";
 import { HeldElsewhere, notHere } from "../ring-error.ts";
 import { entryAt, groupsOfKeys, keysIn } from "./key-lists.ts";
+import { KeyLocks } from "./key-locks.ts";
 import { Promises } from "./promises.ts";
 
 /**
@@ -99,6 +100,7 @@ export const TRY_AGAIN = Symbol("try again");
 export class Claims implements ExecutorClaims {
   /** The promises that this node has made as a replica. */
   readonly promises: Promises;
+  readonly locks: KeyLocks;
   /** How often this node has applied hints, or the writes of a former executor. */
   lateWrites = 0;
   readonly #parts: ClaimsParts;
@@ -118,6 +120,7 @@ export class Claims implements ExecutorClaims {
 
   constructor(parts: ClaimsParts) {
     this.#parts = parts;
+    this.locks = new KeyLocks(parts.store, parts.runtime);
     this.#startedAt = parts.runtime.monotonic();
     this.promises = new Promises(
       parts.placement,

@@ -10,7 +10,12 @@ import {
   receiversOf,
   withinDatacenter,
 } from "../../placement/topology.ts";
-import { type ExecutedHeader, executedFrames, NO_BALLOT } from "../../quorum/executed-frames.ts";
+import {
+  type ExecutedHeader,
+  executedFrames,
+  NO_BALLOT,
+  SLICE,
+} from "../../quorum/executed-frames.ts";
 import {
   countsEveryDatacenter,
   isSafe,
@@ -37,7 +42,14 @@ export interface Written<T> {
   readonly result: T;
   /** Each element has the FLOOR and WRITE frames of a change that replicas apply in one step. */
   readonly changes: readonly Uint8Array[];
+  /** Completes a change to one key in slices, which have no later stamps than `changes`. */
+  readonly rest?: (send: SendSlice) => Promise<void>;
 }
+
+/** Replicates the WRITE frame of a slice. */
+export type SendSlice = (frame: Uint8Array, isLast: boolean) => void;
+
+type ChangeHeader = Pick<ExecutedHeader, "ballot" | "since">;
 
 /** Work that takes this many ms, such as a slow script, extends the deadlines of replication. */
 const SLOW_WORK_MS = 500;
@@ -70,6 +82,8 @@ export class LookingExecutor {
     offer?: Uint8Array,
   ): Promise<T> {
     const { level, deadline } = reach;
+    const { locks } = this.claims;
+    for (let lock = locks.on(keys); lock !== undefined; lock = locks.on(keys)) await lock;
     if (level === "DC_ONE" || keys.length === 0) return work();
     if (!isSafe(level)) {
       const isOffered = offer && this.looks.accept(offer, keys, reach.set) !== undefined;
@@ -105,10 +119,10 @@ export class LookingExecutor {
     if (level === "DC_ONE" || keys.length === 0) {
       const set = this.#currentSet(keys, reach.set);
       const header = { ballot: NO_BALLOT, since: nextStamp(store, runtime.now()) };
-      const { result, sent } = this.#commit({ set, level, deadline }, header, () =>
+      const { result, sent, slices } = this.#commit({ set, level, deadline }, header, () =>
         this.#withSeparateExpiry(RING_FORMAT.orderedWrites, work),
       );
-      await this.claims.track(Promise.all(sent));
+      await this.claims.track(Promise.all(slices === undefined ? sent : [...sent, slices]));
       return result;
     }
     const startedAt = runtime.monotonic();
@@ -143,13 +157,17 @@ export class LookingExecutor {
         ballot: claim.ballot,
       });
       hasRun = true;
-      const { result, sent } = this.#commit(
+      const { result, sent, slices } = this.#commit(
         { set, level, deadline },
         { ballot: claim.ballot, since },
         () =>
           this.#belowLimit(limit, () => this.#withSeparateExpiry(RING_FORMAT.datacenters, work)),
       );
-      await this.#replicated(port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!, sent);
+      const replicated = this.#replicated(
+        port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!,
+        sent,
+      );
+      await (slices === undefined ? replicated : Promise.all([replicated, slices]));
       return result;
     };
     try {
@@ -234,21 +252,52 @@ export class LookingExecutor {
 
   /**
    * Runs the work and queues its frames in one step, so that no later look overtakes them. The
-   * promises in `sent` reject with QuorumFailure.
+   * promises in `sent` and `slices` reject with QuorumFailure.
    */
   #commit<T>(
-    { set, level, deadline: requested }: Reach,
-    { ballot, since }: Pick<ExecutedHeader, "ballot" | "since">,
+    reach: Reach,
+    header: ChangeHeader,
     work: () => Written<T>,
-  ): { readonly result: T; readonly sent: readonly Promise<void>[] } {
+  ): { result: T; sent: readonly Promise<void>[]; slices: Promise<void> | undefined } {
+    const { result, changes, rest } = this.#timed(work);
+    const sent = this.#send(reach, header, changes, rest === undefined ? SLICE.none : SLICE.more);
+    return { result, sent, slices: rest && this.#sendSlices(reach, header, rest) };
+  }
+
+  /** Runs the rest of a change to its end, even if some slices miss their quorum. */
+  async #sendSlices(
+    { set, level }: Reach,
+    header: ChangeHeader,
+    rest: (send: SendSlice) => Promise<void>,
+  ): Promise<void> {
+    const { runtime, requestTimeoutMs } = this.#context;
+    const all: Promise<unknown>[] = [];
+    await rest((frame, isLast) => {
+      const deadline = runtime.monotonic() + requestTimeoutMs();
+      const reach = { set: this.#currentSet(frame, set), level, deadline };
+      const sent = Promise.all(
+        this.#send(reach, header, [frame], isLast ? SLICE.last : SLICE.more),
+      );
+      // A failure is reported after the last slice.
+      sent.catch(() => {});
+      all.push(sent);
+    });
+    await Promise.all(all);
+  }
+
+  #send(
+    { set, level, deadline: requested }: Reach,
+    { ballot, since }: ChangeHeader,
+    changes: readonly Uint8Array[],
+    slice: number,
+  ): Promise<void>[] {
     const { port } = this.#context;
     const { self } = port.topology;
     const maxBytes = maxBatchBytes(this.#context.maxFrameBytes());
-    const { result, changes } = this.#timed(work);
     const deadline = Math.max(requested, this.#minDeadline);
-    if (changes.every(({ length }) => length === 0)) return { result, sent: [] };
+    if (changes.every(({ length }) => length === 0)) return [];
     const framesOf = (ballot: number, spread: boolean) =>
-      executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes });
+      executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes, slice });
     if (!countsEveryDatacenter(level)) {
       for (const members of receiversOf(set)) {
         // The executor of that datacenter sees the write first, so its looks find nothing newer.
@@ -281,6 +330,6 @@ export class LookingExecutor {
         sent.push(replicate(frame));
       }
     }
-    return { result, sent };
+    return sent;
   }
 }

@@ -1,0 +1,160 @@
+// Tests that removals of very many elements run in slices, and stay atomic for other clients.
+
+import { expect, it } from "vitest";
+import { places, type SimNode } from "../../../../src/sim/cluster.ts";
+import { Elements } from "../../../../src/store/elements.ts";
+import { applyFrame } from "../../../../src/store/replication/apply.ts";
+import { stateFrames } from "../../../../src/store/replication/state-frames.ts";
+import { type Command, type SimulatedRing, startRing, TWO_PER_RACK } from "./simulated-ring.ts";
+
+const SIZE = 24_000;
+const AT_ONE = ["RINGLET", "CONSISTENCY", "DC_ONE"];
+const words = (text: string): Command => text.split(" ");
+const numbers = (from: number, end: number) =>
+  Array.from({ length: end - from }, (_, i) => String(from + i));
+const ALL = numbers(0, SIZE);
+
+const LIST = { fill: [["RPUSH", "k", ...ALL]], length: "LLEN" };
+const REPEATS = {
+  fill: [["RPUSH", "k", ...ALL.map((n, i) => (i % 10_000 === 5 ? n : "x"))]],
+  length: "LLEN",
+};
+const SET = { fill: [["SADD", "k", ...ALL]], length: "SCARD" };
+const SORTED = { fill: [["ZADD", "k", ...ALL.flatMap((n) => [n, n])]], length: "ZCARD" };
+const STREAM = { fill: ALL.map((n) => words(`XADD k ${n}-1 f v`)), length: "XLEN" };
+
+/** Returns the number of elements in a node's table, regardless of locks. */
+function storedSize({ served }: SimNode): number {
+  const { store } = served!.node;
+  return new Elements(store, 0, store.place(new TextEncoder().encode("k"))).size;
+}
+
+const isPartial = (node: SimNode) => storedSize(node) > 100 && storedSize(node) < SIZE - 100;
+
+/** Fills the key and runs a removal. Each replica is asked for the length while it is in the middle. */
+async function remove(
+  ring: SimulatedRing,
+  type: { fill: Command[]; length: string },
+  text: string,
+) {
+  const sender = ring.replicasOf("k").at(-1)!;
+  await ring.ask(sender, ["DEL", "k"], ...type.fill);
+  await ring.world.advance(500);
+  const length = [type.length, "k"];
+  const unasked = new Map<SimNode, () => Promise<unknown[]>>();
+  for (const node of ring.nodes.filter((one) => storedSize(one) > 0)) {
+    const [atQuorum, atOne] = [await ring.connect(node), await ring.connect(node)];
+    await ring.finish(atOne(AT_ONE));
+    unasked.set(node, async () => (await Promise.all([atQuorum(length), atOne(length)])).flat());
+  }
+  const removing = (await ring.connect(sender))(words(text), length);
+  const reads: Promise<unknown[]>[] = [];
+  await ring.until(() => {
+    for (const [node, read] of unasked) {
+      if (isPartial(node) && unasked.delete(node)) reads.push(read());
+    }
+    return unasked.size === 0;
+  });
+  const [reply, left] = await ring.finish(removing);
+  expect(new Set((await ring.finish(Promise.all(reads))).flat())).toEqual(new Set([left]));
+  return reply;
+}
+
+/** Checks the reply of each node's own copy. */
+async function expectEverywhere(ring: SimulatedRing, text: string, reply: unknown) {
+  for (const node of ring.nodes) {
+    expect(await ring.ask(node, AT_ONE, words(text))).toEqual(["OK", reply]);
+  }
+}
+
+it.each([
+  ["LTRIM k 9000 9001", LIST, "OK", "LRANGE k 0 -1", ["9000", "9001"]],
+  ["RPOP k 23999", LIST, ALL.slice(1).reverse(), "LRANGE k 0 -1", ["0"]],
+  ["BLMPOP 0 2 none k LEFT COUNT 30000", LIST, ["k", ALL], "EXISTS k", 0],
+  ["LREM k -23996 x", REPEATS, 23_996, "LRANGE k 0 -1", ["x", "5", "10005", "20005"]],
+  ["ZREMRANGEBYSCORE k (0 23998", SORTED, 23_998, "ZRANGE k 0 -1", ["0", "23999"]],
+  ["ZPOPMIN k 24000", SORTED, ALL.flatMap((n) => [n, n]), "EXISTS k", 0],
+  ["XTRIM k MINID 23999", STREAM, 23_999, "XRANGE k - +", [["23999-1", ["f", "v"]]]],
+  ["XADD k MAXLEN 1 30000-1 a b", STREAM, "30000-1", "XRANGE k - +", [["30000-1", ["a", "b"]]]],
+])("%s runs in slices that no client sees", async (text, type, reply, read, rest) => {
+  const ring = await startRing();
+  expect(await remove(ring, type, text)).toEqual(reply);
+  await expectEverywhere(ring, read, rest);
+});
+
+it.each([
+  ["a sole replica", TWO_PER_RACK.slice(0, 2)],
+  ["two datacenters", places({ dc1: 1, dc2: 2 })],
+])("SPOP returns exactly the members that it removes, with %s", async (_, members) => {
+  const ring = await startRing({ places: members });
+  const popped = new Set((await remove(ring, SET, "SPOP k 23999")) as string[]);
+  await expectEverywhere(
+    ring,
+    "SMEMBERS k",
+    ALL.filter((member) => !popped.has(member)),
+  );
+});
+
+async function startTrim(ring: SimulatedRing, text: string) {
+  const [executor, second] = ring.replicasOf("k") as [SimNode, SimNode];
+  await ring.ask(second, ...LIST.fill);
+  const [first, other] = [await ring.connect(second), await ring.connect(second)];
+  const size = storedSize(second);
+  const trimming = first(words(text));
+  await ring.until(() => storedSize(second) < size);
+  return { executor, second, other, trimming };
+}
+
+it("a write to the key waits for the removal, and other keys do not", async () => {
+  const ring = await startRing();
+  await ring.ask(ring.nodes[0], ...LIST.fill, ...LIST.fill);
+  const { executor, other } = await startTrim(ring, "LTRIM k -1 -1");
+  expect(await ring.finish(other(words("SET other 1")))).toEqual(["OK"]);
+  expect(storedSize(executor)).toBeGreaterThan(1);
+  expect(await ring.finish(other(words("LPOP k")))).toEqual(["23999"]);
+});
+
+it("a removal sends its keyspace notifications once", async () => {
+  const ring = await startRing({ settings: { keyspaceEvents: "KA" } });
+  const subscriber = await ring.connect(ring.nodes[0]);
+  await ring.finish(subscriber(words("SUBSCRIBE __keyspace@0__:k")));
+  // Empty commands have no replies, so these promises receive the messages.
+  const messages = subscriber([], [], []);
+  await startTrim(ring, "LTRIM k 1 0");
+  const events = ["rpush", "ltrim", "del"].map((name) => ["message", "__keyspace@0__:k", name]);
+  expect(await ring.finish(messages)).toEqual(events);
+});
+
+it("replicas unlock the key if the executor is cut off, and receive the rest later", async () => {
+  const ring = await startRing();
+  const { executor, second, other, trimming } = await startTrim(ring, "LTRIM k -1 -1");
+  const others = ring.nodes.filter((node) => node !== executor);
+  const heal = others.map((node) => ring.separate(executor, node));
+  expect(await ring.finish(trimming)).not.toEqual(["OK"]);
+  expect(await ring.finish(other(words("RPUSH k new")))).toEqual([storedSize(second)]);
+  for (const reconnect of heal) reconnect();
+  await ring.until(() => ring.nodes.every((node) => storedSize(node) === 2));
+  await expectEverywhere(ring, "LRANGE k 0 -1", ["23999", "new"]);
+});
+
+it("a transaction sees its own long removal", async () => {
+  const ring = await startRing();
+  const commands = ["MULTI", "LTRIM k 0 1", "LLEN k", "EXEC"].map(words);
+  expect((await ring.ask(ring.nodes[0], ...LIST.fill, ...commands)).at(-1)).toEqual(["OK", 2]);
+});
+
+it("a quorum read repairs a replica that lacks a large collection in slices", async () => {
+  const ring = await startRing();
+  const [executor, second, lacking] = ring.replicasOf("k") as [SimNode, SimNode, SimNode];
+  const read = await ring.connect(lacking);
+  const source = await startRing();
+  await source.ask(source.nodes[0], ...LIST.fill);
+  await source.until(() => storedSize(source.nodes[0]) === SIZE);
+  const key = new TextEncoder().encode("k");
+  for (const frame of stateFrames(source.nodes[0].served!.node.store, 0, key)!) {
+    for (const { served } of [executor, second]) applyFrame(served!.node.store, frame);
+  }
+  expect(await ring.finish(read(words("EXISTS k")))).toEqual([1]);
+  await ring.until(() => isPartial(lacking));
+  await ring.until(() => storedSize(lacking) === SIZE);
+});
