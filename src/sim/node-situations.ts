@@ -39,6 +39,7 @@ const SITUATIONS = {
   repliesChanged: "a read found something newer at another replica",
   writesRestamped: "a write was stamped again",
   requestsRetried: "a request was run again by the host",
+  droppedValues: "an expired string dropped its value",
   commandsCoordinated: "the kernel coordinated a command",
   commandsLeft: "the kernel left a command to the host",
 } as const satisfies { readonly [N in keyof typeof RING_COUNTER]?: string };

@@ -6,6 +6,9 @@
 // A counter without a value, or one that has expired, is hidden like a tombstone. Its frame is a state
 // frame (merge/state-format.ts) of the kind COUNTER. That has an empty header and one element without
 // a name, which holds the value and, as its extra bytes, the block.
+//
+// The element's stamp repeats the frame's. If the value may have been dropped (dropped.ts), the record's
+// digest takes the place of that stamp, because the receiver could not compute it.
 
 import { copyCalled } from "../memory/bytes";
 import { FLAG_OBJECT, isMerged, recordFlags } from "../records/record";
@@ -17,6 +20,7 @@ export const COUNTER: u32 = 6;
 export const COUNTER_TAIL_BYTES: u32 = 12;
 
 /** Offsets in the value of a counter's frame. */
+const STAMP_AT: u32 = 28;
 const HAS_VALUE_AT: u32 = 38;
 const LENGTH_AT: u32 = 44;
 const VALUE_AT: u32 = 48;
@@ -38,6 +42,10 @@ export function recordBlockLength(record: u32): u32 {
   return load<u32>(stateOf(record), 8);
 }
 
+export function setRecordBlockLength(record: u32, length: u32): void {
+  store<u32>(stateOf(record), length, 8);
+}
+
 /** Returns the tag (FLAG_TAGGED) of the string from which a counter was made. Returns 0 for other records. */
 export function counterTag(record: u32): u32 {
   if (!isCounterRecord(record)) return 0;
@@ -50,7 +58,7 @@ export function putCounterState(at: u32, stamp: u64, node: u32, hasValue: bool, 
   memory.fill(at, 0, VALUE_AT);
   store<u8>(at, <u8>COUNTER);
   store<u32>(at, 1, 24);
-  store<u64>(at, stamp, 28);
+  store<u64>(at, stamp, STAMP_AT);
   store<u32>(at, node | (<u32>hasValue << 16) | (HAS_EXTRA << 24), 36);
   store<u32>(at, length, LENGTH_AT);
   copyCalled(at + VALUE_AT, value, length);
@@ -64,6 +72,20 @@ export function isCounterFrame(frame: u32): bool {
 }
 
 // The following functions take the value of a valid counter frame.
+
+export function setCounterDigest(state: u32, digest: u64): void {
+  store<u64>(state, digest, STAMP_AT);
+}
+
+/** Returns the digest in a frame with this stamp, or 0 if it has none. */
+export function counterDigest(state: u32, stamp: u64): u64 {
+  const word = load<u64>(state, STAMP_AT);
+  return word == stamp ? 0 : word;
+}
+
+export function counterBlockLength(state: u32): u32 {
+  return load<u32>(counterBlock(state) - 4);
+}
 
 export function counterHasValue(state: u32): bool {
   return load<u8>(state, HAS_VALUE_AT) != 0;

@@ -8,6 +8,15 @@ export const DENSE_BYTES: u32 = HEADER_BYTES + (REGISTERS * 6) / 8;
 /** "HYLL", the first four bytes. */
 const MAGIC: u32 = 0x4c4c5948;
 
+/** A sparse sketch whose registers are all 0. */
+export const EMPTY_SKETCH: u32 = <u32>memory.data<u8>([0x48, 0x59, 0x4c, 0x4c, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 0xff]);
+export const EMPTY_SKETCH_BYTES: u32 = HEADER_BYTES + 2;
+
+export function hasSketchHeader(sketch: u32, length: u32): bool {
+  const encoding = load<u8>(sketch, 4);
+  return length >= HEADER_BYTES && load<u32>(sketch) == MAGIC && (encoding == 1 || (encoding == 0 && length == DENSE_BYTES));
+}
+
 /** The results of raiseRegisters(). */
 export const NO_SKETCH: i32 = -1;
 export const NONE_RAISED: i32 = 0;
@@ -15,9 +24,8 @@ const SOME_RAISED: i32 = 1;
 
 /** Raises an array of one byte per register to the registers of a sketch. */
 export function raiseRegisters(registers: u32, sketch: u32, length: u32): i32 {
-  const encoding = load<u8>(sketch, 4);
-  const isDense = encoding == 0;
-  if (length < HEADER_BYTES || load<u32>(sketch) != MAGIC || encoding > 1 || (isDense && length != DENSE_BYTES)) return NO_SKETCH;
+  if (!hasSketchHeader(sketch, length)) return NO_SKETCH;
+  const isDense = load<u8>(sketch, 4) == 0;
   let outcome = NONE_RAISED;
   let index: u32 = 0;
   for (let at = sketch + HEADER_BYTES; at < sketch + length; ) {

@@ -107,12 +107,12 @@ export function mergeCounterString(
   beginString(database, commonForm(heldBlock, heldStamp, heldNode, block, stamp, <u32>expiryAndNode & 0xffff));
   if (record != 0) loadRecord(record);
   loadWrite(other, value, length, stamp, expiryAndNode, flags);
-  return storeMerged(database, slot, hash, key, keyLength);
+  return storeMerged(database, slot, hash, key, keyLength, block == 0 ? 0 : value);
 }
 
-/** Merges `held` and `other`, and stores the result. */
-function storeMerged(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32): i32 {
-  const outcome = mergeCounters() ? storeResult(database, slot, hash, key, keyLength) : MERGE_NO_MEMORY;
+/** Merges `held` and `other`, and stores the result. For `state`, see storeResult(). */
+function storeMerged(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, state: u32): i32 {
+  const outcome = mergeCounters() ? storeResult(database, slot, hash, key, keyLength, state) : MERGE_NO_MEMORY;
   if (outcome != MERGE_CHANGED) return outcome;
   noteChange();
   noteMerged(key, keyLength, oldestNews);
@@ -128,7 +128,7 @@ export function mergeReplacedIntoString(database: u32, slot: u32, key: u32, keyL
   loadDeleted(other, last.stamp, last.node, 0);
   loadLaterChanges(other, last);
   if (!isCounterRecord(record) && !isNewer(other.stamp, other.node, held.stamp, held.node)) return MERGE_EQUAL;
-  return storeMerged(database, slot, recordHash(record), key, keyLength);
+  return storeMerged(database, slot, recordHash(record), key, keyLength, 0);
 }
 
 /** Merges an older deletion into a counter, and drops what the floor of its database covers. */

@@ -26,6 +26,7 @@ import { addRemoved, clearRemoved, dropRemoved, findRemoved, openRemoved, remove
 import { kindOf, sizeAt } from "../collections/shape";
 import { headerOf, shareCount } from "../counters/block";
 import { hasLostNewest, oldestNews, result } from "../counters/combine";
+import { isPastGrace } from "../counters/dropped";
 import { LastWrite } from "../counters/last-write";
 import { COUNTER, COUNTER_STATE_BYTES, counterBlock, isCounterRecord } from "../counters/record";
 import { changesOn } from "../disk/changes";
@@ -133,7 +134,7 @@ export function mergeState(
   completeWrite();
   if (!isNewer(stamp, node, floorStamp(database), floorNode(database))) return lose(floorStamp(database), floorNode(database));
   if (!makeRoom(keyLength + length)) {
-    const growth = growthBy(database, hash, key, keyLength, value, length);
+    const growth = growthBy(database, hash, key, keyLength, value, length, expiryAndNode >> 16);
     if (!makeRoomInPlace(growth, growth)) return MERGE_NO_MEMORY;
   }
   const slot = tableFind(database, hash, key, keyLength);
@@ -487,11 +488,13 @@ function changesOnlyExpiry(held: u32, value: u32): bool {
 }
 
 /** Estimates how many bytes a frame adds, so that removals and expiries are accepted when memory is full. */
-function growthBy(database: u32, hash: u32, key: u32, keyLength: u32, value: u32, length: u32): u32 {
+function growthBy(database: u32, hash: u32, key: u32, keyLength: u32, value: u32, length: u32, expiry: u64): u32 {
   const slot = tableFind(database, hash, key, keyLength);
   const held = slot == 0 ? 0 : slotRecord(slot);
   const isSameKind = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0 && kindOf(held) == <u32>load<u8>(value);
   if (held != 0 && changesOnlyExpiry(held, value)) return 0;
+  // The value of such a frame is dropped on arrival.
+  if (held != 0 && <u32>load<u8>(value) == COUNTER && isPastGrace(expiry)) return 0;
   if (!isSameKind) return held != 0 && isCounterRecord(held) && length <= recordSize(held) + COUNTER_STATE_BYTES ? 0 : keyLength + length;
   openRecord(held, database, hash, key, keyLength);
   let growth: i64 = 0;

@@ -75,6 +75,11 @@ export function recordSize(record: u32): u32 {
   return RING ? load<u32>(record, 4) & ~7 : loneSize(record);
 }
 
+/** Sets the size of a record in the ring's kernel. */
+export function recordSetSize(record: u32, size: u32): void {
+  store<u32>(record, (load<u32>(record, 4) & 7) | size, 4);
+}
+
 /** Returns true if replicas merge the record part by part, rather than keeping the newer one. */
 // @ts-ignore: decorator
 @inline

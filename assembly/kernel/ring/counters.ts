@@ -64,6 +64,8 @@ export const COMMANDS_LEFT: u32 = 58;
 export const UNSENT_RECORDS: u32 = 59;
 /** Requests from peers rejected because the answers would have arrived too late. */
 export const REFUSED_BEHIND: u32 = 60;
+/** Expired strings whose values the sweep has dropped. */
+export const DROPPED_VALUES: u32 = 61;
 
 export function ringCountersInit(): void {
   memory.fill(counters, 0, COUNTERS * 8);

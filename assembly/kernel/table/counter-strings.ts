@@ -2,7 +2,7 @@
 
 import { expiredUpTo, lastStamp, mintStamp } from "../clock";
 import { DECIMAL, SKETCH } from "../counters/amounts";
-import { BASE_DELETED, BASE_NUMBER, BASE_OTHER, Counter, formOf, headerOf, shareCount } from "../counters/block";
+import { BASE_DELETED, BASE_NUMBER, BASE_OTHER, BASE_UNKNOWN, Counter, formOf, headerOf, shareCount } from "../counters/block";
 import {
   beginCounter,
   expireCounter,
@@ -12,13 +12,25 @@ import {
   loadBlock,
   loadDeleted,
   loadValue,
+  other,
   result,
   resultBlock,
   resultBlockLength,
 } from "../counters/combine";
+import { canDropValue, droppedBlockLength, dropValue, isPastGrace, placeholderLength } from "../counters/dropped";
 import { LastWrite } from "../counters/last-write";
-import { COUNTER_TAIL_BYTES, isCounterRecord, recordBlock } from "../counters/record";
-import { copyCalled } from "../memory/bytes";
+import {
+  COUNTER_TAIL_BYTES,
+  counterBlock,
+  counterBlockLength,
+  counterDigest,
+  isCounterRecord,
+  recordBlock,
+  recordBlockLength,
+  setRecordBlockLength,
+} from "../counters/record";
+import { EMPTY_SKETCH, EMPTY_SKETCH_BYTES } from "../counters/sketches";
+import { copyCalled, sameBytes } from "../memory/bytes";
 import { floorNode, floorStamp } from "../records/floors";
 import { hashBytes, mix } from "../records/hash-bytes";
 import { effectsOn } from "../records/journal";
@@ -47,6 +59,7 @@ import {
 import { DIGEST_AT, STATE_BYTES, stateDigest, stateOf, stateRaiseFloor, stateSetExpiry } from "../records/state";
 import { hasAllTypes, separatesExpiry } from "../ring-format";
 import { countGone, recordDigestWith, recordWord } from "./digests";
+import { scheduleDrop } from "./expired-values";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { entryPutCalled, makePlain } from "./put";
@@ -139,18 +152,34 @@ function digestOfResult(expiryAndNode: u64): u64 {
   return stateDigest(emptyState);
 }
 
-/** Stores `result` in place of the record in a slot, which is 0 if the key has none. */
-export function storeResult(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32): i32 {
+/**
+ * Stores `result` in place of the record in a slot, which is 0 if the key has none. `state` is the value
+ * of the counter frame from which `other` was loaded, or 0.
+ */
+export function storeResult(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, state: u32): i32 {
   const old = slot == 0 ? 0 : slotRecord(slot);
-  const length = result.length;
+  const isCounter = old != 0 && isCounterRecord(old);
+  const hasSameStamp = isCounter && recordStamp(old) == result.stamp && recordNode(old) == result.node;
   const expiryAndNode = (result.expiry << 16) | result.node;
-  const digest = digestOfResult(expiryAndNode);
-  const bodyLength = length + COUNTER_TAIL_BYTES + resultBlockLength;
-  if (old != 0 && isCounterRecord(old)) {
-    if (recordWord(old) == digest && recordStamp(old) == result.stamp && recordNode(old) == result.node) return MERGE_EQUAL;
-    // Only a plain record can be overwritten in place.
-    if (recordSize(old) - recordBytes(keyLength, bodyLength) <= MAX_WASTE_BYTES) makePlain(old);
+  let digest = digestOfResult(expiryAndNode);
+  if (hasSameStamp && recordWord(old) == digest) return MERGE_EQUAL;
+  const blockLength = isPastGrace(result.expiry) ? dropResultValue() : resultBlockLength;
+  if (result.expiry != 0) {
+    // The value may have been dropped, here or by a sender whose clock is ahead.
+    const isCurrent = state != 0 && other.stamp == result.stamp && other.node == result.node && other.expiry == result.expiry;
+    let sent: u64 = isCurrent ? counterDigest(state, other.stamp) : 0;
+    if (sent != 0 && !isResultBlock(counterBlock(state), counterBlockLength(state), blockLength)) sent = 0;
+    if (hasSameStamp && holdsDroppedResult(old, blockLength)) {
+      // Replicas that differ only in their digests agree on the one that both can compute.
+      if (isCurrent && sent != recordWord(old)) recordDigestWith(old, digest);
+      return MERGE_EQUAL;
+    }
+    if (sent != 0) digest = sent;
   }
+  const length = result.length;
+  const bodyLength = length + COUNTER_TAIL_BYTES + blockLength;
+  // Only a plain record can be overwritten in place.
+  if (isCounter && recordSize(old) - recordBytes(keyLength, bodyLength) <= MAX_WASTE_BYTES) makePlain(old);
   const isHidden = !hasValue(result) || result.expiry - 1 < expiredUpTo;
   const flags = isHidden ? FLAG_TOMBSTONE : form == SKETCH ? FLAG_RAW : 0;
   const marks = isHidden ? MARK_TOMBSTONE : result.expiry != 0 ? MARK_VOLATILE : 0;
@@ -165,10 +194,30 @@ export function storeResult(database: u32, slot: u32, hash: u32, key: u32, keyLe
   memory.copy(recordValue(record), result.value, length);
   const tail = stateOf(record);
   store<u64>(tail, 0, DIGEST_AT);
-  store<u32>(tail, resultBlockLength, 8);
-  copyCalled(tail + COUNTER_TAIL_BYTES, resultBlock, resultBlockLength);
+  setRecordBlockLength(record, blockLength);
+  copyCalled(tail + COUNTER_TAIL_BYTES, resultBlock, blockLength);
   recordDigestWith(record, digest);
+  if (isHidden) scheduleDrop(record);
   return MERGE_CHANGED;
+}
+
+/** Drops the value of `result`, if it has one, and returns the length of its block. */
+function dropResultValue(): u32 {
+  if (!canDropValue(resultBlock, result.value, result.length)) return resultBlockLength;
+  dropValue(resultBlock);
+  result.value = EMPTY_SKETCH;
+  result.length = placeholderLength(resultBlock);
+  return droppedBlockLength(resultBlock);
+}
+
+/** Returns true if `result` has no value, and a counter with the same stamp equals it. */
+function holdsDroppedResult(record: u32, blockLength: u32): bool {
+  const lacksValue = form == SKETCH ? result.length == EMPTY_SKETCH_BYTES : headerOf(resultBlock).baseKind == BASE_UNKNOWN;
+  return lacksValue && recordExpiry(record) == result.expiry && isResultBlock(recordBlock(record), recordBlockLength(record), blockLength);
+}
+
+function isResultBlock(block: u32, length: u32, resultLength: u32): bool {
+  return length == resultLength && sameBytes(block, resultBlock, length);
 }
 
 /**
@@ -186,7 +235,7 @@ export function writeCounterString(database: u32, key: u32, keyLength: u32, valu
   const stamp = mintStamp();
   // A sketch with the stamp of its base cannot be distinguished from a plain value.
   if (separatesExpiry && ofForm == SKETCH && stamp == held.baseStamp) return false;
-  return increment(value, length, stamp, hasExpired) && storeResult(database, slot, hash, key, keyLength) != MERGE_NO_MEMORY;
+  return increment(value, length, stamp, hasExpired) && storeResult(database, slot, hash, key, keyLength, 0) != MERGE_NO_MEMORY;
 }
 
 /** The newest stamp when setSeparateExpiry() was enabled, or 0 if it is disabled. */
@@ -228,7 +277,7 @@ export function writeCounterExpiry(database: u32, slot: u32, expiry: u64): bool 
   beginString(database, isCounterRecord(record) ? formOfRecord(record) : DECIMAL);
   loadRecord(record);
   if (!expireCounter(expiry, mintStamp())) return false;
-  return storeResult(database, slot, recordHash(record), recordKey(record), recordKeyLength(record)) != MERGE_NO_MEMORY;
+  return storeResult(database, slot, recordHash(record), recordKey(record), recordKeyLength(record), 0) != MERGE_NO_MEMORY;
 }
 
 /** Hides the expired counter in a slot. It keeps its shares, because a newer expiry may still arrive. */
@@ -238,4 +287,5 @@ export function hideCounter(database: u32, slot: u32): void {
   recordSetFlags(record, database | FLAG_TOMBSTONE);
   slotSet(database, slot, record, MARK_TOMBSTONE);
   written(record);
+  scheduleDrop(record);
 }

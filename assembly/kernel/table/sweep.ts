@@ -6,6 +6,7 @@ import { hasExpiringFields } from "../collections/shape";
 import { RING } from "../features";
 import { entryExpire, expiryHeld } from "./entries";
 import { firstFieldExpiry } from "./expired-fields";
+import { dropExpiredValues, expiredValuesInit } from "./expired-values";
 import { recordExpiry } from "../records/record";
 import {
   DATABASES,
@@ -37,6 +38,7 @@ let sweptVersion: u64 = 0;
 let sweptEarliest: f64 = 0;
 
 export function sweepInit(): void {
+  if (RING) expiredValuesInit();
   passEarliest = 0;
   sweptEarliest = 0;
   memory.fill(means, 0, DATABASES * 8);
@@ -52,6 +54,7 @@ export function sweepInit(): void {
  */
 export function expireSome(slots: u32): u32 {
   if (expiryHeld) return 0;
+  if (RING) dropExpiredValues();
   let expired: u32 = 0;
   let looked: u32 = 0;
   let idle: u32 = 0;

@@ -454,6 +454,7 @@ export const RING_COUNTER = {
   commandsLeft: 58,
   unsentRecords: 59,
   refusedBehind: 60,
+  droppedValues: 61,
   /**
    * Gauges: pending requests, the capacity for them, the bytes of their replies, and the pages that
    * hold those.

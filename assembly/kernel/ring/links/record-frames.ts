@@ -1,6 +1,7 @@
 // Encodes the table's records as frames, for links, disks and change streams.
 
-import { COUNTER_STATE_BYTES, putCounterState, recordBlock, recordBlockLength } from "../../counters/record";
+import { isPastGrace } from "../../counters/dropped";
+import { COUNTER_STATE_BYTES, putCounterState, recordBlock, recordBlockLength, setCounterDigest } from "../../counters/record";
 import { RING } from "../../features";
 import { copyCalled } from "../../memory/bytes";
 import {
@@ -8,6 +9,7 @@ import {
   FLAG_TOMBSTONE,
   isMerged,
   recordBodyLength,
+  recordExpiry,
   recordExpiryAndNode,
   recordFlags,
   recordKey,
@@ -17,6 +19,7 @@ import {
   recordValue,
   recordValueLength,
 } from "../../records/record";
+import { DIGEST_AT, stateOf } from "../../records/state";
 import { FRAME_OBJECT, FRAME_TOMBSTONE, FRAME_WRITE, KEY_HEADER_BYTES, putHeader, tagFlag } from "./frames";
 
 /**
@@ -75,6 +78,7 @@ export function putWrite(at: u32, record: u32, bytes: u32, database: u32): void 
     const length = recordValueLength(record);
     const hasValue = length != 0 || !(flags & FLAG_TOMBSTONE);
     putCounterState(at + head, recordStamp(record), recordNode(record), hasValue, recordValue(record), length, recordBlock(record), recordBlockLength(record));
+    if (isPastGrace(recordExpiry(record))) setCounterDigest(at + head, load<u64>(stateOf(record), DIGEST_AT));
   }
 }
 

@@ -1,0 +1,109 @@
+// Drops the values of hidden counter strings after their grace period (counters/dropped.ts). A record
+// keeps its stamp and its digest, so this is no change for the disk, for clients or for other replicas.
+
+import { now } from "../clock";
+import { canDropValue, droppedBlockLength, dropValue, GRACE_MS, isPastGrace, placeholderLength } from "../counters/dropped";
+import { COUNTER_TAIL_BYTES, isCounterRecord, recordBlock, setRecordBlockLength } from "../counters/record";
+import { EMPTY_SKETCH } from "../counters/sketches";
+import { PAGE_BYTES } from "../memory/pages";
+import { arenaFree, arenaTake } from "../records/arena";
+import {
+  recordBytes,
+  recordExpiry,
+  recordKeyLength,
+  recordSetSize,
+  recordSetValueLength,
+  recordSize,
+  recordValue,
+  recordValueLength,
+} from "../records/record";
+import { stateOf } from "../records/state";
+import { DROPPED_VALUES, incrementCounter } from "../ring/counters";
+import { recordMoved } from "./detached";
+import { DATABASES, MARK_TOMBSTONE, slotMarks, slotRecord, tableTombstones } from "./table";
+import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
+
+/** The number of slots that one call examines. */
+const STEP_SLOTS: u32 = 32768;
+/** The least time between two passes over the table, in ms. */
+const PAUSE_MS: u64 = 1000;
+
+/** When the next pass has a value to drop, and when the last pass ended, in ms since the epoch. */
+let dueAt: u64 = 0;
+let endedAt: u64 = 0;
+/** The position of the pass. Between passes, the database is DATABASES. */
+let database: u32 = 0;
+let position: u32 = 0;
+
+export function expiredValuesInit(): void {
+  dueAt = u64.MAX_VALUE;
+  endedAt = 0;
+  database = DATABASES;
+  position = 0;
+}
+
+function holdsValue(record: u32): bool {
+  return canDropValue(recordBlock(record), recordValue(record), recordValueLength(record));
+}
+
+/** Schedules a pass for a hidden counter, if it still has its value. */
+export function scheduleDrop(record: u32): void {
+  if (holdsValue(record)) dueAt = min(dueAt, recordExpiry(record) + GRACE_MS);
+}
+
+/** Continues the pass over the table, or starts one if a value is due. */
+export function dropExpiredValues(): void {
+  if (database == DATABASES) {
+    if (now < dueAt || now - endedAt < PAUSE_MS) return;
+    dueAt = u64.MAX_VALUE;
+    database = 0;
+  }
+  for (let looked: u32 = 0; looked < STEP_SLOTS && database < DATABASES; looked += SWEEP_SLOTS) {
+    position = tableTombstones(database) == 0 ? 0 : sweepStep();
+    if (position == 0) database++;
+  }
+  endedAt = now;
+}
+
+/** Examines SWEEP_SLOTS slots, and returns the next position. */
+function sweepStep(): u32 {
+  const first = tableSweep(database, position);
+  for (let slot = first; slot < first + (SWEEP_SLOTS << 3); slot += 8) {
+    const record = slotRecord(slot);
+    if (!(slotMarks(slot) & MARK_TOMBSTONE) || !isCounterRecord(record) || !holdsValue(record)) continue;
+    if (!isPastGrace(recordExpiry(record)) || !shrink(record)) scheduleDrop(record);
+  }
+  return tableSweepNext(database, position);
+}
+
+/**
+ * Drops the value of a record. A small record shrinks in place, which also works at the memory ceiling.
+ * A record that may have pages of its own is moved. Returns false if there is no memory for that.
+ */
+function shrink(record: u32): bool {
+  const block = recordBlock(record);
+  const tail = stateOf(record);
+  const length = placeholderLength(block);
+  const blockLength = droppedBlockLength(block);
+  const oldSize = recordSize(record);
+  const size = recordBytes(recordKeyLength(record), length + COUNTER_TAIL_BYTES + blockLength);
+  const shrunk = oldSize >= PAGE_BYTES ? arenaTake(size) : record;
+  if (shrunk == 0) return false;
+  const newSize = shrunk == record ? size : recordSize(shrunk);
+  dropValue(block);
+  memory.copy(shrunk, record, recordValue(record) - record);
+  recordSetSize(shrunk, newSize);
+  recordSetValueLength(shrunk, length);
+  memory.copy(recordValue(shrunk), EMPTY_SKETCH, length);
+  memory.copy(stateOf(shrunk), tail, COUNTER_TAIL_BYTES + blockLength);
+  setRecordBlockLength(shrunk, blockLength);
+  if (shrunk != record) {
+    recordMoved(record, shrunk);
+    arenaFree(record);
+  } else if (size < oldSize) {
+    recordSetSize(record + size, oldSize - size);
+    arenaFree(record + size);
+  }
+  incrementCounter(DROPPED_VALUES, 1);
+  return true;
+}
