@@ -2,6 +2,7 @@
 // small collections.
 
 import { once } from "node:events";
+import { expiredSessionGoal } from "./expired-sessions.ts";
 import type { BenchOptions } from "./options.ts";
 import { isInstalled, type Processes } from "./processes.ts";
 import { median } from "./quantile.ts";
@@ -82,6 +83,7 @@ export async function typesMemoryBench(
     const cells = [theirs.toFixed(1), ours.toFixed(1), (ours / theirs).toFixed(2)];
     rows.push([row.name, ...cells, goalCell(isPromised ? goal : undefined)]);
   }
+  goals.push(await expiredSessionGoal(processes));
   const title =
     "Growth of the resident memory in bytes per key or element, with one million stored";
   return {
