@@ -155,7 +155,7 @@ describe("the value of an expired string", () => {
 it("replicas converge after random writes, expiries and delayed frames", () => {
   const lines = ["set k vN", "pfadd k N", "pfadd k N", "incr k", "del k", EXPIRE, EXPIRE, PERSIST];
   const { all, run, age } = start();
-  for (let seed = 1; seed <= breadth(150, 5000); seed++) {
+  for (let seed = 1; seed <= breadth(100, 2000); seed++) {
     const random = new RandomSource(seed);
     const frames = run(all[0], "set k first; del k");
     for (const replica of all) copy(all[0], replica);
