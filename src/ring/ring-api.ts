@@ -26,6 +26,12 @@ export interface QuorumOptions {
   readonly elements?: ReadonlySet<string> | undefined;
 }
 
+/** A key in a database. */
+interface DatabaseKey {
+  readonly database: number;
+  readonly key: Uint8Array;
+}
+
 /** The kinds of requests between the hosts of two members (REQUEST frames). */
 export const REQUEST_KIND = {
   /** Runs a client's command on the receiver, which is its executor or a replica to read from. */
@@ -98,6 +104,10 @@ export const REQUEST_KIND = {
   eventSettings: 53,
   /** Makes two replicas equal at one key (anti-entropy/key-messages.ts). */
   reconcile: 48,
+  /** Makes two replicas equal at many small keys (anti-entropy/key-batches.ts). */
+  reconcileKeys: 47,
+  /** Confirms and reports the writes that have arrived in a cache (anti-entropy/deliveries.ts). */
+  deliveries: 51,
   /** Asks the receiver to compare ranges within its datacenter (catch-up/remote-comparisons.ts). */
   compareLocally: 49,
   /** Fetches the records whose values a BATCH has omitted (catch-up/omitted-values.ts). */
@@ -377,6 +387,8 @@ export interface RingPort {
    * RingletError; after DEADLINE, the repair continues in the background.
    */
   reconcile(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void>;
+  /** Reconciles many keys in one request, and resolves to those that still need reconcile(). */
+  reconcileSmall?(member: Member, keys: DatabaseKey[], deadline: number): Promise<DatabaseKey[]>;
   /**
    * Sends one data frame (link/frame.ts) to each of `members`. Resolves when `need` have
    * acknowledged it, or when that has become impossible. A member that holds a newer version does

@@ -18,6 +18,7 @@ import type { TombstoneReport } from "./anti-entropy/retention.ts";
 import { type CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
 import type { IncompleteReplicas } from "./catch-up/incomplete-replicas.ts";
 import { Claims } from "./commands/claims/claims.ts";
+import type { PlacedKey } from "./commands/requests/own-copy.ts";
 import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
 import type {
   PeerCommandHandler,
@@ -545,6 +546,10 @@ export class Ring implements RingDriver {
       this.#own.quorums.byKernel("readAround", database, key, need, quorumOptions) ??
       this.#own.frames.readAround(database, key, need, quorumOptions)
     );
+  }
+
+  reconcileSmall(member: Member, keys: PlacedKey[], deadline: number): Promise<PlacedKey[]> {
+    return this.#own.repairs.reconcileSmall(member, keys, deadline);
   }
 
   reconcile(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void> {

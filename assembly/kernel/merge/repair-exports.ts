@@ -1,6 +1,6 @@
 // The exports with which the host repairs merge states and frees their tombstones.
 
-export { holdTombstone, horizonAt, takeOldestMerged } from "../table/graves";
+export { holdTombstone, horizonAt, noteDelivered, takeOldestMerged } from "../table/graves";
 export { freeRemoved, freeRemovedAt } from "./freeing";
 export { revivedStart, revivedTake } from "./revived";
 export { encodeBuried, scanSelect, scanState } from "./scan";

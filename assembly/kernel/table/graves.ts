@@ -8,8 +8,12 @@
 // refused as stale if its key or element does not exist. Records that another replica holds are
 // exempt (trustRecords()), because they existed when the replicas were proven equal.
 //
-//   per range, 24 bytes   0 u64 horizon   8 u64 grave
+// A cache has no proofs, and no graves, which would refuse the repair of evicted keys. It frees the
+// tombstones of keys only up to the stamp that has been *delivered* to all replicas.
+//
+//   per range, 32 bytes   0 u64 horizon   8 u64 grave
 //                        16 u64 when the last late deletion arrived, in ms since the epoch
+//                        24 u64 delivered stamp
 
 import { now } from "../clock";
 import { RING } from "../features";
@@ -28,10 +32,11 @@ import {
 } from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
-const RANGE_BYTES: u32 = 24;
+const RANGE_BYTES: u32 = 32;
 const HORIZON: u32 = 0;
 const GRAVE: u32 = 8;
 const LATE: u32 = 16;
+const DELIVERED: u32 = 24;
 
 let table: u32 = 0;
 let ranges: u32 = 0;
@@ -44,6 +49,9 @@ let newestHorizon: u64 = 0;
 /** The oldest stamp that merges have brought since takeOldestMerged() was called. */
 let oldestMerged: u64 = u64.MAX_VALUE;
 let isTrusting: bool = false;
+let isCache: bool = false;
+/** How often the delivered stamp of a range has been raised. */
+export let deliveries: u64 = 0;
 /** The number of tombstones that have been freed. */
 let collected: u64 = 0;
 
@@ -78,6 +86,8 @@ export function gravesInit(): void {
   newestGrave = 0;
   newestHorizon = 0;
   isTrusting = false;
+  isCache = false;
+  deliveries = 0;
   collected = 0;
 }
 
@@ -91,8 +101,11 @@ function tablePages(): u32 {
  * Starts to track `count` ranges, without horizons or graves. Returns false if there is no memory,
  * in which case no tombstone is freed.
  */
-export function gravesOpen(count: u32, late: u32): bool {
-  for (let hash: u32 = 0; hash < HOLDS; hash++) store<u64>(holdOf(hash), lateMs == 0 ? 0 : now);
+export function gravesOpen(count: u32, late: u32, cache: bool): bool {
+  isCache = cache;
+  deliveries = 0;
+  // In a cache, the delivered stamps also cover the writes of former owners.
+  for (let hash: u32 = 0; hash < HOLDS && !cache; hash++) store<u64>(holdOf(hash), lateMs == 0 ? 0 : now);
   if (table != 0) freePages(table, tablePages());
   table = 0;
   newestGrave = 0;
@@ -112,6 +125,21 @@ export function settleRange(range: u32, stamp: u64): void {
   const at = table + range * RANGE_BYTES;
   if (stamp > load<u64>(at, HORIZON)) store<u64>(at, stamp, HORIZON);
   if (stamp > newestHorizon) newestHorizon = stamp;
+}
+
+/** Raises the stamp up to which all replicas of a range have received every write. */
+export function noteDelivered(range: u32, stamp: u64): void {
+  const at = table + range * RANGE_BYTES;
+  if (range >= ranges || stamp <= load<u64>(at, DELIVERED)) return;
+  store<u64>(at, stamp, DELIVERED);
+  deliveries++;
+}
+
+/** Returns true if all replicas have received a record. */
+export function isDelivered(record: u32): bool {
+  if (deliveries == 0) return false;
+  const range = rangeOf(recordKey(record), recordKeyLength(record));
+  return range < ranges && recordStamp(record) <= load<u64>(table + range * RANGE_BYTES, DELIVERED);
 }
 
 /** Raises the grave of a range. */
@@ -215,12 +243,13 @@ function mayGo(database: u32, slot: u32): bool {
   const record = slotRecord(slot);
   const expiry = recordExpiry(record);
   const horizon = horizonOf(rangeOf(recordKey(record), recordKeyLength(record)));
-  return recordStamp(record) <= horizon && expiry <= horizon >> 16 && !(hasSoleSet && isHeldBack(record));
+  if (recordStamp(record) > horizon || expiry > horizon >> 16) return false;
+  return isCache ? isDelivered(record) && !isHeldBack(record) : !(hasSoleSet && isHeldBack(record));
 }
 
 function bringAway(database: u32, slot: u32): void {
   const record = slotRecord(slot);
-  noteGrave(rangeOf(recordKey(record), recordKeyLength(record)), recordStamp(record));
+  if (!isCache) noteGrave(rangeOf(recordKey(record), recordKeyLength(record)), recordStamp(record));
   collected++;
   drop(database, slot);
 }

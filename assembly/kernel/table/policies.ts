@@ -1,11 +1,11 @@
 // Eviction policies, which choose the entry to remove at the memory limit by sampling.
 
-import { accessClock, countsFrequency, now } from "../clock";
+import { accessClock, countsFrequency } from "../clock";
 import { RING } from "../features";
 import { random } from "../random";
 import { frequencyOf, idleMinutes, MAX_FREQUENCY } from "../records/frequency";
 import { uneven } from "../records/key-hash";
-import { recordAccess, recordExpiry, recordStamp } from "../records/record";
+import { recordAccess, recordExpiry } from "../records/record";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
 import { tableNext } from "./table-walk";
 
@@ -21,8 +21,6 @@ export const POLICY_VOLATILE_TTL: u32 = 5;
 const SAMPLES: u32 = 10;
 /** Number of samples after which the search for a first candidate gives up. */
 const MAX_SAMPLES: u32 = 1000;
-/** The age in ms at which a deletion is assumed to have reached the other replicas of a cache. */
-const OLD_TOMBSTONE_MS: u64 = 60_000;
 
 /** Returns the slot of the best eviction candidate in a sample, or 0 if nothing can be evicted. */
 export function leastLiked(policy: u32): u32 {
@@ -46,21 +44,6 @@ export function leastLiked(policy: u32): u32 {
     }
   }
   return bestSlot;
-}
-
-/**
- * Returns the slot of an old tombstone, or 0 if a sample has none. Nothing else frees the tombstones
- * of keys in a cache. Databases with few tombstones are skipped, because finding one takes long.
- */
-export function oldTombstone(): u32 {
-  for (let database: u32 = 0; database < DATABASES; database++) {
-    if (tableTombstones(database) <= tableEntries(database) >> 4) continue;
-    for (let sample: u32 = 0; sample < SAMPLES; sample++) {
-      const slot = tableNext(database, <u32>random(), MARK_TOMBSTONE, MARK_TOMBSTONE);
-      if ((recordStamp(slotRecord(slot)) >> 16) + OLD_TOMBSTONE_MS <= now) return slot;
-    }
-  }
-  return 0;
 }
 
 /** Returns the slot of a random tombstone, or 0 if there is none. */

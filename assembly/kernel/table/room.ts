@@ -12,7 +12,8 @@ import { drop, expiryHeld, setEvicting } from "./entries";
 import { isBelowLimit, maxMemory, policy, setMaxMemory, usedBytes } from "./max-memory";
 import { pagesLeft, pagesOverall, setLimitBytes, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
-import { anyTombstone, leastLiked, oldTombstone, POLICY_REFUSE } from "./policies";
+import { anyTombstone, leastLiked, POLICY_REFUSE } from "./policies";
+import { spareTombstone, spareTombstonesInit } from "./spare-tombstones";
 import { CHARGED_SLOT_BYTES, MARK_TOMBSTONE, slotMarks, slotRecord, tablePages } from "./table";
 import { loggedKeyOf, undoOn } from "./undo-log";
 
@@ -46,6 +47,7 @@ export function roomInit(): void {
   isShared = false;
   isOfLimit = false;
   setMaxMemory(0, policy);
+  if (RING) spareTombstonesInit();
 }
 
 /**
@@ -123,7 +125,7 @@ function makeRoomSlowly(bytes: u32): bool {
   isOfLimit = true;
   while (!isBelowLimit(bytes)) {
     if (freeDetached() || freeKept()) continue;
-    if (policy == POLICY_REFUSE || !evict()) return false;
+    if (!evict()) return false;
   }
   isOfLimit = false;
   return clear(bytes);
@@ -138,7 +140,7 @@ function clear(bytes: u32): bool {
   const most = <u64>max(bytes, SEGMENT_BYTES) * MAX_EVICTED_RATIO;
   while (!fits(bytes)) {
     if (reclaim()) continue;
-    if (policy == POLICY_REFUSE || before - liveBytes > most || !evict()) return false;
+    if (before - liveBytes > most || !evict()) return false;
   }
   return true;
 }
@@ -183,12 +185,13 @@ export function evictSome(most: u32): bool {
 }
 
 /**
- * Evicts the best candidate in a sample. In a ring, old tombstones go before live keys, and recent
- * ones last. The keys that a running script has written stay, because its writes may be undone.
- * Returns false if nothing can be evicted.
+ * Evicts the best candidate in a sample. In a ring, spare tombstones go first, under every policy,
+ * and the others last. The keys that a running script has written stay, because its writes may be
+ * undone. Returns false if nothing can be evicted.
  */
 function evict(): bool {
-  let slot = RING ? oldTombstone() : 0;
+  let slot = RING ? spareTombstone(policy != POLICY_REFUSE) : 0;
+  if (slot == 0 && policy == POLICY_REFUSE) return false;
   if (slot == 0) slot = leastLiked(policy);
   if (RING && slot == 0) slot = anyTombstone();
   for (let left = MAX_SAMPLES; RING && undoOn && slot != 0 && loggedKeyOf(slotRecord(slot)) != 0; left--) {

@@ -7,10 +7,12 @@ import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { PlacedKey } from "../commands/requests/own-copy.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
+import { answerBatch, reconcileBatch } from "./key-batches.ts";
 import { KeyState, type KeyStateParts } from "./key-state.ts";
 import { KeyAnswers, type KeyOutcome, type KeyPartner, reconcileKey } from "./reconciliation.ts";
 
@@ -58,6 +60,26 @@ export class Reconciler {
     parts.ring.onRequest(REQUEST_KIND.reconcile, async ({ link, body }) =>
       parts.windowOf(link).answer(await this.#answers.answer(link, body)),
     );
+    parts.ring.onRequest(REQUEST_KIND.reconcileKeys, ({ body }) => {
+      this.#requireReadable();
+      return answerBatch(this.#stateParts, body);
+    });
+  }
+
+  /** Implements RingPort.reconcileSmall(). */
+  async batch(member: Member, keys: PlacedKey[], deadline: number): Promise<PlacedKey[]> {
+    const { ring, runtime, holds } = this.#parts;
+    this.#requireReadable();
+    if (!keys.every(({ key }) => holds(key))) return keys;
+    try {
+      return await reconcileBatch(this.#stateParts, keys, (request) =>
+        ring.request(member, REQUEST_KIND.reconcileKeys, request, deadline - runtime.monotonic()),
+      );
+    } catch (error) {
+      if (!(error instanceof RingletError)) throw error;
+      // Single keys can also be reconciled with a full replica, and with one of release 0.5.0.
+      return keys;
+    }
   }
 
   /** Implements RingPort.reconcile(). */
@@ -146,11 +168,15 @@ export class Reconciler {
     });
   }
 
-  #stateOf(database: number, key: Uint8Array): KeyState {
+  #requireReadable(): void {
     this.#requireRunning();
     if (this.#parts.ring.isFenced) {
       throw new RingletError("FENCED", "the replica is still copying its ranges");
     }
+  }
+
+  #stateOf(database: number, key: Uint8Array): KeyState {
+    this.#requireReadable();
     if (!this.#parts.holds(key)) {
       throw new RingletError("NOT_HERE", "the member is not a replica of the key");
     }

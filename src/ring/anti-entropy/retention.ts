@@ -2,34 +2,25 @@
  * Frees tombstones in the ranges that are never compared, and warns when tombstones pile up.
  *
  * A range with a single replica needs no proof, so its tombstones are freed once they are older than
- * `repairSettleMs`, or after a second if there are many. A cache cannot have a proof. Its element
- * tombstones are freed after `repairSettleMs` if all replicas have been connected for that long, and
- * none is owed any writes.
+ * `repairSettleMs`, or after a second if there are many. A cache cannot have a proof. Its tombstones
+ * are freed after `repairSettleMs` if all replicas have been connected for that long, and none is
+ * owed any writes. If memory is short, it is enough that all replicas have received them.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import type { Settings } from "../../base/settings/settings.ts";
-import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { dataLimitBytes } from "../../store/fullness.ts";
 import { oldestOf } from "../catch-up/oldest.ts";
-import type { Peers } from "../peers/peers.ts";
 import { memberName } from "../placement/member.ts";
 import type { Range } from "../placement/ranges.ts";
 import type { Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
+import { Deliveries, type DeliveriesParts } from "./deliveries.ts";
+import { MemoryTrend } from "./memory-trend.ts";
 import type { TableRecords } from "./table-records.ts";
 
-export interface RetentionParts {
-  readonly ring: Pick<RingPort, "topology" | "isFenced">;
-  readonly runtime: Pick<Runtime, "monotonic">;
-  readonly store: EmbeddedStore;
-  readonly settings: Settings;
+export interface RetentionParts extends DeliveriesParts {
+  readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly log: Logger;
-  readonly peers: Peers;
-  /** Returns true while this node is copying writes that it has missed. */
-  isBehind(): boolean;
-  /** Returns true if a member has missed writes of this node that it has not received yet. */
-  isOwed(member: Member): boolean;
 }
 
 /** The tombstones of this node. */
@@ -40,6 +31,8 @@ export interface TombstoneReport {
   readonly overdueMs: number;
   /** The replicas that are down or fenced, and therefore prevent freeing. */
   readonly waitingFor: readonly Member[];
+  /** The estimated time until the memory limit is reached, in ms, if tombstones pile up for them. */
+  readonly fullInMs?: number | undefined;
 }
 
 /** The interval between two checks, as a share of `repairSettleMs`. */
@@ -54,10 +47,15 @@ const EARLY_TOMBSTONES = 1000;
 const EARLY_KEYS_PER_TOMBSTONE = 16;
 /** Each early walk through the table is followed by a pause of a millisecond for this many keys. */
 const EARLY_KEYS_PER_MS = 1000;
+/** The share of its memory limit from which a cache frees element tombstones early. */
+const PRESSURE_SHARE = 0.5;
 
 export class Retention {
   readonly #parts: RetentionParts;
-  #ranges: readonly Range[] | undefined;
+  readonly #deliveries: Deliveries | undefined;
+  readonly #trend = new MemoryTrend();
+  #ranges: readonly Range[] = [];
+  #records: TableRecords | undefined;
   /** The time before which nothing is freed early. */
   #earlyAt = 0;
   #isFreeing = false;
@@ -69,27 +67,59 @@ export class Retention {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts;
+    if (parts.settings.get("cache")) {
+      this.#deliveries = new Deliveries(parts, () => this.#noteDelivered());
+    }
   }
 
-  tick(ranges: readonly Range[], records: TableRecords): void {
+  setRanges(ranges: readonly Range[], records: TableRecords): void {
+    const { store, settings } = this.#parts;
+    this.#ranges = ranges;
+    this.#records = records;
+    // After a membership change, writes from the former owners may still arrive.
+    if (this.#checkedAt !== 0 && !records.isCache) {
+      this.#earlyAt = store.now + settings.get("repairSettleMs");
+    }
+  }
+
+  tick(): void {
     const { store, settings, ring } = this.#parts;
-    const settleMs = settings.get("repairSettleMs");
-    if (Math.abs(store.now - this.#checkedAt) < settleMs * CHECK_SHARE || ring.isFenced) return;
+    const records = this.#records;
+    if (records === undefined || ring.isFenced) return;
+    if (records.isCache) this.#deliveries?.tick();
+    else if (store.ordersWrites) this.#noteSoleRanges();
+    if (Math.abs(store.now - this.#checkedAt) < settings.get("repairSettleMs") * CHECK_SHARE)
+      return;
     this.#checkedAt = store.now;
-    this.#free(ranges, records);
-    this.#watch(ranges, records);
+    this.#noteDelivered();
+    this.#free(records);
+    this.#watch(records);
   }
 
-  report(ranges: readonly Range[]): TombstoneReport {
-    const { ring, peers, store, settings } = this.#parts;
+  stop(): void {
+    this.#deliveries?.stop();
+  }
+
+  report(): TombstoneReport {
+    const { store, settings } = this.#parts;
     // A healthy range moves its horizon once per `repairSettleMs`, in the next comparison.
     const usualMs = 2 * (settings.get("repairSettleMs") + settings.get("repairIntervalMs"));
     const overdueMs = Math.max(0, store.now - (this.#stalledAt ?? store.now) - usualMs);
-    const waitingFor = [...new Set(ranges.flatMap(({ members }) => members))].filter((member) => {
+    const waitingFor = this.#absent();
+    const fullInMs = waitingFor.length === 0 ? undefined : this.#trend.msUntil(this.#limitBytes);
+    return { ...this.#counts(), overdueMs, waitingFor, fullInMs };
+  }
+
+  get #limitBytes(): number {
+    return dataLimitBytes(this.#parts.settings, this.#parts.store.sharedLimitBytes);
+  }
+
+  #absent(): Member[] {
+    const { ring, peers } = this.#parts;
+    return [...new Set(this.#ranges.flatMap(({ members }) => members))].filter((member) => {
       const peer = peers.of(member.index);
       return member !== ring.topology.self && (peer?.session === undefined || peer.state?.fenced);
     });
-    return { ...this.#counts(), overdueMs, waitingFor };
   }
 
   #counts(): Pick<TombstoneReport, "keys" | "elements"> {
@@ -101,24 +131,51 @@ export class Retention {
     return { keys, elements: store.counter("removedElements") };
   }
 
-  #free(ranges: readonly Range[], records: TableRecords): void {
+  /** A range with a single replica has no deliveries to wait for. */
+  #noteSoleRanges(): void {
+    const { store } = this.#parts;
+    for (const { number, members } of this.#ranges) {
+      if (members.length === 1) store.kernel.noteDelivered(number, store.newestStamp);
+    }
+  }
+
+  /**
+   * Lets the kernel of a cache free the delivered tombstones of keys at the memory limit. Those of
+   * elements take a walk through the table, which must begin before that.
+   */
+  #noteDelivered(): void {
+    const { store } = this.#parts;
+    const [records, deliveries] = [this.#records, this.#deliveries];
+    if (!records?.isCache || deliveries === undefined) return;
+    const stamps = new Map(
+      this.#ranges.map(({ number, members }) => [number, deliveries.stampOf(members)]),
+    );
+    for (const [range, stamp] of stamps) store.kernel.noteDelivered(range, stamp);
+    if (store.counter("usedBytes") < this.#limitBytes * PRESSURE_SHARE) return;
+    if (this.#isWorthFreeingEarly(store.counter("removedElements"))) this.#follow(records, stamps);
+  }
+
+  #free(records: TableRecords): void {
     const { store, settings } = this.#parts;
     const { stepMs } = records;
     // Replicas of a cache choose the same horizons, so that they differ only briefly.
     const settledAt = Math.floor((store.now - settings.get("repairSettleMs")) / stepMs) * stepMs;
     const horizon = BigInt(Math.max(0, settledAt)) << 16n;
-    // After a membership change, writes from the former owners may still arrive.
-    if (ranges !== (this.#ranges ?? ranges))
-      this.#earlyAt = store.now + settings.get("repairSettleMs");
-    this.#ranges = ranges;
-    const due = ranges.filter((range) => this.#needsNoProof(range));
+    const due = this.#ranges.filter((range) => this.#needsNoProof(range));
     if (due.length === 0 || !records.hasDead) return;
-    const isEarly = due.every(({ members }) => members.length === 1) && this.#isWorthFreeingEarly();
+    const { keys, elements } = this.#counts();
+    const isEarly =
+      due.every(({ members }) => members.length === 1) &&
+      this.#isWorthFreeingEarly(keys + elements);
     const early = BigInt(Math.floor(store.now - EARLY_MS)) << 16n;
     const until = isEarly && early > horizon ? early : horizon;
+    this.#follow(records, new Map(due.map(({ number }) => [number, until])));
+  }
+
+  #follow(records: TableRecords, horizons: ReadonlyMap<number, bigint>): void {
     this.#isFreeing = true;
     records
-      .follow(new Map(due.map(({ number }) => [number, until])))
+      .follow(horizons)
       .catch((error: unknown) => {
         if (!(error instanceof RingletError)) throw error;
       })
@@ -128,13 +185,12 @@ export class Retention {
   }
 
   /** Returns true if a walk through the table frees enough for its cost, and delays the next one. */
-  #isWorthFreeingEarly(): boolean {
+  #isWorthFreeingEarly(tombstones: number): boolean {
     const { store } = this.#parts;
     if (this.#isFreeing || store.now < this.#earlyAt || !store.ordersWrites) return false;
-    const { keys, elements } = this.#counts();
     const live = store.databases.reduce((sum, { size }) => sum + size, 0);
-    if (keys + elements < Math.max(EARLY_TOMBSTONES, live / EARLY_KEYS_PER_TOMBSTONE)) return false;
-    this.#earlyAt = store.now + (live + keys) / EARLY_KEYS_PER_MS;
+    if (tombstones < Math.max(EARLY_TOMBSTONES, live / EARLY_KEYS_PER_TOMBSTONE)) return false;
+    this.#earlyAt = store.now + (live + this.#counts().keys) / EARLY_KEYS_PER_MS;
     return true;
   }
 
@@ -151,13 +207,18 @@ export class Retention {
     });
   }
 
-  #watch(ranges: readonly Range[], records: TableRecords): void {
-    const { store, settings, log } = this.#parts;
-    const horizons = ranges.map(({ number }) => records.horizon(number));
+  #watch(records: TableRecords): void {
+    const { runtime, store, log } = this.#parts;
+    const horizons = this.#ranges.map(({ number }) => records.horizon(number));
     const lowest = horizons.reduce((one, other) => oldestOf(one, other)!, horizons[0] ?? 0n);
     const { keys, elements } = this.#counts();
-    // A cache leaves the tombstones of keys to eviction, so they are never overdue.
-    const count = elements + (settings.get("cache") ? 0 : keys);
+    const count = keys + elements;
+    if (count === 0 || this.#absent().length === 0) this.#trend.clear();
+    this.#trend.add({
+      at: runtime.monotonic(),
+      bytes: store.counter("usedBytes"),
+      tombstones: count,
+    });
     if (count === 0 || lowest !== this.#lowest) {
       this.#stalledAt = undefined;
       this.#warnsAt = FIRST_WARNING;
@@ -165,7 +226,7 @@ export class Retention {
     this.#lowest = lowest;
     if (count !== 0) this.#stalledAt ??= store.now;
     if (count < this.#warnsAt) return;
-    const { overdueMs, waitingFor } = this.report(ranges);
+    const { overdueMs, waitingFor } = this.report();
     if (overdueMs === 0) return;
     this.#warnsAt = 2 * count;
     log.warn(

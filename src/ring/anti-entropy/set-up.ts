@@ -1,6 +1,7 @@
 /** Creates and drives the parts that repair this node's replicas and free its tombstones. */
 import { RingletError } from "../../base/errors.ts";
 import type { RecordPages } from "../catch-up/copies.ts";
+import type { PlacedKey } from "../commands/requests/own-copy.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Placement } from "../placement/placement.ts";
 import { type Range, rangesOf } from "../placement/ranges.ts";
@@ -63,7 +64,7 @@ export class Repairs {
   }
 
   get tombstones(): TombstoneReport {
-    return this.#retention.report(this.#ranges);
+    return this.#retention.report();
   }
 
   /** Implements RingPort.reconcile(). */
@@ -72,6 +73,11 @@ export class Repairs {
       this.#reconciler?.within(member, database, key, deadline) ??
       Promise.reject(new RingletError("NOT_HERE", IN_BACKEND))
     );
+  }
+
+  /** Implements RingPort.reconcileSmall(). */
+  async reconcileSmall(member: Member, keys: PlacedKey[], deadline: number): Promise<PlacedKey[]> {
+    return this.#reconciler?.batch(member, keys, deadline) ?? keys;
   }
 
   /** Switches to the ranges that this node replicates after a membership change. */
@@ -95,12 +101,13 @@ export class Repairs {
   tick(): void {
     if (this.#records === undefined) return;
     this.#reconciler?.tick();
-    this.#retention.tick(this.#ranges, this.#records);
+    this.#retention.tick();
     if (typeof this.antiEntropy !== "string") this.antiEntropy.tick();
   }
 
   stop(): void {
     this.#reconciler?.stop();
+    this.#retention.stop();
     this.#records?.end();
     if (typeof this.antiEntropy !== "string") this.antiEntropy.stop();
   }
@@ -117,6 +124,7 @@ export class Repairs {
       pageBytes: () => settings.get("copyPageBytes"),
       holds: (key) => ring.holds(key),
     });
+    this.#retention.setRanges(this.#ranges, this.#records);
     return this.#records;
   }
 

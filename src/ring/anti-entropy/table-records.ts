@@ -30,10 +30,7 @@ export interface TableRecordsParts {
   readonly ranges: number;
   /** The age in ms at which a write is assumed to have reached all replicas. */
   readonly settleMs: number;
-  /**
-   * True if keys may be evicted. The tombstones of keys are then left to eviction, and no graves are
-   * recorded, because they would refuse the repair of an evicted key.
-   */
+  /** True if keys may be evicted. No graves are then recorded, which would refuse their repair. */
   readonly isCache?: boolean;
   /** Returns the approximate size of a page of frames. */
   readonly pageBytes: () => number;
@@ -73,7 +70,7 @@ export class TableRecords implements ReplicaRecords {
     this.#parts = parts;
     this.#bits = leafBitsFor(parts.ranges);
     parts.store.kernel.digestsOpen(parts.ranges, this.#bits);
-    parts.store.kernel.gravesOpen(parts.ranges, parts.settleMs * LATE_SHARE);
+    parts.store.kernel.gravesOpen(parts.ranges, parts.settleMs * LATE_SHARE, parts.isCache);
   }
 
   /**
@@ -85,6 +82,10 @@ export class TableRecords implements ReplicaRecords {
 
   #requireRanges(): void {
     if (this.#isOver) throw new RingletError("MOVED", "the ranges of this node have changed");
+  }
+
+  get isCache(): boolean {
+    return this.#parts.isCache === true;
   }
 
   get leafBits(): number {
@@ -122,14 +123,11 @@ export class TableRecords implements ReplicaRecords {
 
   /** True if there are tombstones to free, or keys that will expire. */
   get hasDead(): boolean {
-    const { store, isCache } = this.#parts;
+    const { store } = this.#parts;
     const { kernel, databases } = store;
     if (store.counter("removedElements") !== 0) return true;
-    return (
-      !isCache &&
-      databases.some(
-        ({ index }) => kernel.tombstoneCount(index) !== 0 || kernel.volatileCount(index) !== 0,
-      )
+    return databases.some(
+      ({ index }) => kernel.tombstoneCount(index) !== 0 || kernel.volatileCount(index) !== 0,
     );
   }
 
@@ -178,7 +176,7 @@ export class TableRecords implements ReplicaRecords {
   async #collect(): Promise<void> {
     this.#requireRanges();
     for (let database = 0; database < DATABASES; database++) {
-      if (!this.#parts.isCache) await this.#collectKeys(database);
+      await this.#collectKeys(database);
       await this.#collectElements(database);
     }
   }

@@ -59,6 +59,8 @@ export interface MergeKernelExports {
   copySkipForeign(skips: number): void;
   /** Keeps a sole replica from freeing the next tombstones of a watched key early. */
   holdTombstone(key: number, length: number): void;
+  /** Allows the key tombstones of a range up to this stamp to be freed at the memory limit. */
+  noteDelivered(range: number, stamp: bigint): void;
   /** Returns the stamp up to which the tombstones of a key may be freed. */
   horizonAt(key: number, length: number): bigint;
   /** Returns the oldest stamp that merges have brought since the last call, or 2^64 - 1. */

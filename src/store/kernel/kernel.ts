@@ -155,7 +155,7 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
    * Starts to track the tombstones of `ranges` ranges. A deletion that is older than `lateMs` when
    * it arrives counts as late. Returns 0 if there is no memory.
    */
-  gravesOpen(ranges: number, lateMs: number): number;
+  gravesOpen(ranges: number, lateMs: number, isCache?: boolean): number;
   /** Allows the tombstones of a range to be freed up to this stamp. */
   settleRange(range: number, stamp: bigint): void;
   /** Returns the stamp that settleRange() has set. */

@@ -56,7 +56,10 @@ import { covers } from "./promises.ts";
 
 const ANSWER = { compared: 1, promised: 2 } as const;
 
-/** The number of keys that one look reconciles with one replica at a time. */
+/** The least and the greatest number of keys that a look reconciles in one request. */
+const MIN_BATCH_KEYS = 8;
+const BATCH_KEYS = 256;
+/** The number of keys with a request of their own that it reconciles with a replica at a time. */
 const PARALLEL_KEYS = 32;
 
 /**
@@ -299,7 +302,13 @@ export class Looks {
         if (look.isSafe || !(error instanceof PartnerIsFull)) throw error;
       });
     while (keys.length > 0) {
-      await Promise.all(keys.splice(0, PARALLEL_KEYS).map(reconcile));
+      const batch = keys.splice(0, BATCH_KEYS);
+      const isBatched = batch.length >= MIN_BATCH_KEYS;
+      const rest =
+        (isBatched && (await port.reconcileSmall?.(member, batch, look.deadline))) || batch;
+      // The keys that did not fit get another batch, as long as batches make progress.
+      if (batch.length - rest.length >= MIN_BATCH_KEYS) keys.unshift(...rest.splice(0));
+      while (rest.length > 0) await Promise.all(rest.splice(0, PARALLEL_KEYS).map(reconcile));
     }
   }
 
