@@ -26,6 +26,7 @@ import { shardedText } from "./objects.ts";
 import { shardsText } from "./shards.ts";
 import { standaloneText } from "./standalone.ts";
 import { strictText } from "./strict.ts";
+import { tombstonesText } from "./tombstones.ts";
 
 /** Returns the output of `ringlet status` for a member or a standalone node. */
 export function reportText(report: NodeReport, paint: Paint, isVerbose: boolean): string {
@@ -251,20 +252,6 @@ function pausedRepairText({ repairPausedWith = [], members }: RingDescription): 
   const whom = repairPausedWith.map((index) => addressOf({ members }, index)).join(", ");
   const text = `Repair with ${whom} is paused until all members run the same release. Writes are still replicated, and members that return still catch up. Tombstones are retained meanwhile.`;
   return `\n${wrap(text)}\n`;
-}
-
-/** Shows how many tombstones the node holds, and why they are not freed. */
-function tombstonesText({ tombstones, members }: RingDescription): string {
-  if (tombstones === undefined) return "";
-  const { keys, elements, overdueMs, waitingFor } = tombstones;
-  const whom = waitingFor.map((index) => addressOf({ members }, index)).join(", ");
-  const sentences = [
-    `Tombstones of deleted keys: ${keys}. Tombstones of removed elements: ${elements}.`,
-    overdueMs > 0 && `Freeing them is overdue by ${age(overdueMs)}.`,
-    whom !== "" &&
-      `They are retained until these members are back or have been removed with \`ringlet member remove\`: ${whom}.`,
-  ];
-  return `\n${wrap(sentences.filter(Boolean).join(" "))}\n`;
 }
 
 /** Shows the capacity of the ring databases, and the commands that fail when the ring grows. */

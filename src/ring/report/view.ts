@@ -237,7 +237,7 @@ export interface RingDescription {
    */
   readonly repairPausedWith?: readonly number[] | undefined;
   readonly ranges: readonly RangeDescription[];
-  /** The tombstones of removed elements on this node. Omitted if there are none. */
+  /** This node's tombstones. Omitted if it has only those of keys, and nothing delays freeing them. */
   readonly tombstones?: TombstoneDescription | undefined;
   /** The ring format. Omitted by older releases, and if the data is stored in backends. */
   readonly format?: FormatDescription | undefined;
@@ -432,7 +432,9 @@ export function describeRing(view: RingView): RingDescription {
     ...(view.change && { change: view.change }),
     ...(view.format && { format: describeFormat(view.format) }),
     ...(tombstones !== undefined &&
-      tombstones.elements > 0 && {
+      (tombstones.elements > 0 ||
+        (tombstones.keys > 0 &&
+          (tombstones.waitingFor.length > 0 || tombstones.overdueMs > 0))) && {
         tombstones: { ...tombstones, waitingFor: tombstones.waitingFor.map(({ index }) => index) },
       }),
     repairOff: isOff ? repairs : "",

@@ -43,6 +43,7 @@ test("element tombstones are reported while a member is down, and freed when it 
   expect(stdout.replace(/\s+/g, " ")).toMatch(
     new RegExp(`elements: ${COUNT}\\. Freeing them is overdue .*:${gone.peerPort}\\.`),
   );
+  expect(stdout.replace(/\s+/g, " ")).toMatch(/memory will be full in about \d+/);
 
   // The tombstones alone exceed this limit.
   for (const member of [one, two]) await member.send(["CONFIG", "SET", "maxmemory", "3mb"]);
@@ -50,9 +51,9 @@ test("element tombstones are reported while a member is down, and freed when it 
   expect(added).toMatch(/^-OOM/);
   expect(removed).toBe(":1\r\n");
 
-  const remove = ["RINGLET", "MEMBER", "REMOVE", `127.0.0.1:${gone.peerPort}`];
-  const [reply] = await one.send([...remove, "LOSE-COPY", "dc1/r3"]);
-  expect(reply).not.toMatch(/^-/);
+  const [, printed] = /`ringlet (member remove [^`]*)`/.exec(stdout)!;
+  expect(printed).toContain(`:${gone.peerPort} --lose-copy dc1/r3 --node 127.0.0.1:`);
+  expect(await runRinglet(printed!.split(" "))).toMatchObject({ code: 0 });
   await until(async () => (await tombstonesOf(one)) + (await tombstonesOf(two)) === 0);
   expect(await two.send(["LRANGE", "queue", 0, -1])).toEqual(["*1\r\n$4\r\nkept\r\n"]);
 });
