@@ -20,11 +20,11 @@
 //   32 data offset   36 data length   40 declared payload length   44 payload offset
 //   48 frame length   52 offset of the next byte to read
 //   56 remaining arguments, or the memcached group   60 status of the payload parser
-//   64… state of scanReply()
+//   64… state of frameReply()
 
 import { memcachedReply, memcachedReplyGroup, memcachedReplyPos, memcachedReplyWanted, MEMCACHED_REPLY_TOO_LARGE } from "./memcached-reply";
 import { memcachedPos, memcachedRequest, memcachedWanted, MEMCACHED_TOO_LARGE } from "./memcached-request";
-import { replyPos, replyWanted, REPLY_STATE_BYTES, scanReply } from "./resp-reply";
+import { frameReply, replyPos, replyWanted, REPLY_STATE_BYTES } from "./resp-reply";
 import { parseRequest, requestArgc, requestLeft, requestPos, requestResume, requestWanted } from "./resp-request";
 import { decimal, findByte, readDecimal } from "./text";
 
@@ -268,7 +268,7 @@ let readEnd: u32 = 0;
 
 function readRedis(pos: u32, end: u32, state: u32, type: u32, payload: u32): i32 {
   if (type == DNODE_RES) {
-    const status = scanReply(pos, end, state + REPLY, 0, 0, 0);
+    const status = frameReply(pos, end, state + REPLY);
     readEnd = replyPos;
     dnodeWanted = replyWanted;
     return outcome(status, state);

@@ -14,7 +14,7 @@
 // The name table has NAME_SLOTS slots of 24 bytes: the lower-case name zero-padded to 16 bytes (the
 // first and last 8 bytes of a longer name), a u32 length (0 for a free slot), and a u32 number.
 
-import { REPLY_COMPLETE, REPLY_INCOMPLETE, REPLY_STATE_BYTES, replyPos, scanReply } from "./resp-reply";
+import { frameReply, REPLY_COMPLETE, REPLY_INCOMPLETE, REPLY_STATE_BYTES, replyPos } from "./resp-reply";
 import {
   parseRequest,
   REQUEST_COMPLETE,
@@ -232,7 +232,7 @@ export function replyRun(input: u32, length: u32, most: u32): i32 {
   let read = input;
   let status = REPLY_COMPLETE;
   while (at < end && replies < most) {
-    status = scanReply(at, end, state, 0, 0, 0);
+    status = frameReply(at, end, state);
     if (status != REPLY_COMPLETE) {
       if (status == REPLY_INCOMPLETE) read = replyPos;
       break;

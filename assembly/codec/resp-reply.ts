@@ -8,7 +8,7 @@
 //
 // scanReply() finds the end of one reply. It saves its progress in a state of REPLY_STATE_BYTES
 // bytes, which is all zero before and after each reply. A reply may be split at any byte, and only
-// the bytes of a partial line are read twice.
+// the bytes of a partial line, up to MAX_LINE_BYTES, are read twice.
 //
 //   0 remaining bytes of a bulk string, including CR LF   4 open aggregates   8 flags   12 unused
 //   16… for each open aggregate: remaining elements (if streamed, 1 after an odd number of
@@ -34,7 +34,7 @@ export const REPLY_INCOMPLETE: i32 = 1;
 export const REPLY_BAD_TYPE: i32 = 2;
 /** A line contains a CR or LF that is not part of a CR LF pair. */
 export const REPLY_BAD_LINE: i32 = 3;
-/** A line is longer than MAX_LINE_BYTES. */
+/** A line other than a simple string, an error or a big number is longer than MAX_LINE_BYTES. */
 export const REPLY_LONG_LINE: i32 = 4;
 /** An integer is malformed or does not fit in 64 bits. */
 export const REPLY_BAD_INTEGER: i32 = 5;
@@ -73,6 +73,8 @@ export const MAX_REPLY_BULK_BYTES: u32 = 512 * 1024 * 1024;
 export const MAX_REPLY_ELEMENTS: u32 = 16 * 1024 * 1024;
 /** Maximum nesting depth of aggregates. */
 export const MAX_REPLY_DEPTH: u32 = 32;
+/** Maximum length of a bulk string, and maximum element count, for frameReply(). */
+const MAX_FRAMED_SIZE: u32 = 1 << 30;
 
 /** Size of the state of scanReply(). */
 export const REPLY_STATE_BYTES: u32 = 16 + 8 * MAX_REPLY_DEPTH;
@@ -96,12 +98,31 @@ const STACK: u32 = 16;
 const IN_CHUNKS: u32 = 1;
 /** Flag: an attribute has been read, and the value that it describes has not started. */
 const AFTER_ATTRIBUTE: u32 = 2;
+/** Flag: the input has ended within a line that is longer than MAX_LINE_BYTES. */
+const IN_LONG_LINE: u32 = 4;
+/** Flag: the rest of that line must consist of digits. */
+const IN_DIGITS: u32 = 8;
+
+/** True while frameReply() is running. */
+let isFraming: bool = false;
 
 /**
  * Bitmap of valid type bytes: ! # $ % ( * + , - . : ; = > in the first word, _ | ~ in the second.
  */
 const TYPES_BELOW_64: u64 = 0x6c007d3a00000000;
 const TYPES_ABOVE_63: u64 = 0x5000000080000000;
+
+/**
+ * Like scanReply(), for a reply that is forwarded without being decoded. An error would fail every
+ * client that shares the connection, so this also accepts what a Lua script can return: any depth of
+ * nesting, larger sizes, and any text as a big number.
+ */
+export function frameReply(pos: u32, end: u32, state: u32): i32 {
+  isFraming = true;
+  const status = scanReply(pos, end, state, 0, 0, 0);
+  isFraming = false;
+  return status;
+}
 
 /**
  * Continues parsing the reply described by `state`, from `pos` to `end`, and returns a REPLY_
@@ -112,6 +133,16 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
   let need = load<u32>(state);
   let depth = load<u32>(state, DEPTH);
   let flags = load<u32>(state, FLAGS);
+  if ((flags & IN_LONG_LINE) != 0) {
+    const first = pos;
+    pos = findLineBreak(first, end);
+    if ((flags & IN_DIGITS) != 0 && pos != first && skipDigits(first, pos, pos) != pos) return REPLY_LONG_LINE;
+    if (isLineOpen(pos, end)) return pause(state, pos, 0, depth, flags, 1);
+    if (load<u8>(pos) != 13 || load<u8>(pos + 1) != 10) return REPLY_BAD_LINE;
+    // The CR LF completes the value, like that of a bulk string.
+    need = 2;
+    flags = 0;
+  }
   while (true) {
     if (need == 0) {
       // Parse the first line of a value.
@@ -121,10 +152,13 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
       if ((type == 59 /* ; */) != ((flags & IN_CHUNKS) != 0)) return REPLY_BAD_CHUNK;
       const first = pos + 1;
       const limit = end - first > MAX_LINE_BYTES ? first + MAX_LINE_BYTES + 1 : end;
-      const last = findLineBreak(first, limit);
+      let last = findLineBreak(first, limit);
       if (last == limit) {
-        if (limit - first > MAX_LINE_BYTES) return REPLY_LONG_LINE;
-        return pause(state, pos, 0, depth, flags, 1);
+        if (limit - first <= MAX_LINE_BYTES) return pause(state, pos, 0, depth, flags, 1);
+        last = findLineBreak(limit, end);
+        const lineFlags = longLineFlags(type, first, last);
+        if (lineFlags == 0) return REPLY_LONG_LINE;
+        if (isLineOpen(last, end)) return pause(state, last, 0, depth, lineFlags, 1);
       }
       if (load<u8>(last) != 13) return REPLY_BAD_LINE;
       if (last + 1 == end) return pause(state, pos, 0, depth, flags, 1);
@@ -147,7 +181,7 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
           if (!isDouble(first, last)) return REPLY_BAD_DOUBLE;
           break;
         case 40 /* ( */:
-          if (skipDigits(skipSign(first, last), last, last) != last) return REPLY_BAD_BIG_NUMBER;
+          if (!isFraming && !isBigNumber(first, last)) return REPLY_BAD_BIG_NUMBER;
           break;
         case 35 /* # */:
           a = <u32>load<u8>(first);
@@ -165,7 +199,7 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
         case 59 /* ; */: {
           const size = readSize(first, last);
           if (size >= 0) {
-            if (size > <i64>MAX_REPLY_BULK_BYTES) return REPLY_LONG_BULK;
+            if (isAbove(size, MAX_REPLY_BULK_BYTES)) return REPLY_LONG_BULK;
             a = next - base;
             b = <u32>size;
             if (type == 59 && b == 0) {
@@ -215,9 +249,13 @@ export function scanReply(pos: u32, end: u32, state: u32, out: u32, outEnd: u32,
             break;
           }
           if (size < 0 && !(size == SIZE_OPEN && (type == 42 || type == 126 || type == 37))) return REPLY_BAD_COUNT;
-          if (size > <i64>MAX_REPLY_ELEMENTS) return REPLY_LONG_COUNT;
+          if (isAbove(size, MAX_REPLY_ELEMENTS)) return REPLY_LONG_COUNT;
           if (type == 62 && depth != 0) return REPLY_NESTED_PUSH;
-          if (depth == MAX_REPLY_DEPTH) return REPLY_TOO_DEEP;
+          if (depth == MAX_REPLY_DEPTH) {
+            if (!isFraming || size < 0 || type == 124) return REPLY_TOO_DEEP;
+            if (!extendDeepest(state, pairs ? size << 1 : size)) return REPLY_TOO_DEEP;
+            break;
+          }
           a = <u32>size;
           b = 0;
           if (size == 0) {
@@ -300,6 +338,36 @@ function pause(state: u32, pos: u32, need: u32, depth: u32, flags: u32, wanted: 
   return REPLY_INCOMPLETE;
 }
 
+/** Returns the flags for a long line that starts with [first, end), or 0 if it may not be long. */
+function longLineFlags(type: u32, first: u32, end: u32): u32 {
+  if (type == 43 /* + */ || type == 45 /* - */) return IN_LONG_LINE;
+  if (type != 40 /* ( */) return 0;
+  if (isFraming) return IN_LONG_LINE;
+  return isBigNumber(first, end) ? IN_LONG_LINE | IN_DIGITS : 0;
+}
+
+/** Returns true if the input ends at `last`, or with a CR at `last`. */
+function isLineOpen(last: u32, end: u32): bool {
+  return last == end || (last + 1 == end && load<u8>(last) == 13);
+}
+
+// @ts-ignore: decorator
+@inline
+function isAbove(size: i64, limit: u32): bool {
+  return size > <i64>limit && (!isFraming || size > <i64>MAX_FRAMED_SIZE);
+}
+
+/**
+ * Counts the elements of a nested aggregate as elements of the deepest aggregate on a full stack,
+ * which does not change where the reply ends. Returns false if that is not possible.
+ */
+function extendDeepest(state: u32, elements: i64): bool {
+  const entry = state + REPLY_STATE_BYTES - 8;
+  const left = <i64>load<u32>(entry) + elements;
+  store<u32>(entry, <u32>left);
+  return (load<u32>(entry, 4) & STREAMED) == 0 && left <= <i64>u32.MAX_VALUE;
+}
+
 const SIZE_BAD: i64 = -3;
 const SIZE_OPEN: i64 = -2;
 const SIZE_NULL: i64 = -1;
@@ -331,6 +399,10 @@ function skipDigits(pos: u32, end: u32, none: u32): u32 {
   const first = pos;
   while (pos < end && <u32>load<u8>(pos) - 48 < 10) pos++;
   return pos == first ? none + 1 : pos;
+}
+
+function isBigNumber(pos: u32, end: u32): bool {
+  return skipDigits(skipSign(pos, end), end, end) == end;
 }
 
 /** Returns true if the three letters at `pos` match `word`, ignoring case. */

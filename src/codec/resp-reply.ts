@@ -27,7 +27,8 @@ export interface RespReplyFace {
    * specification, including streamed types. The returned byte strings are views of `bytes`.
    *
    * These limits are checked before anything is allocated: 512 MiB per bulk string, 16,777,216
-   * elements per aggregate, 32 levels of nesting, and 64 KiB per line.
+   * elements per aggregate, and 32 levels of nesting. Simple strings, errors and big numbers can
+   * have any length that the JavaScript engine allows, and other lines 64 KiB.
    *
    * Error codes: RESP_BAD_TYPE, RESP_BAD_LINE, RESP_LONG_LINE, RESP_BAD_INTEGER, RESP_BAD_DOUBLE,
    * RESP_BAD_BIG_NUMBER, RESP_BAD_BOOLEAN, RESP_BAD_NULL, RESP_BAD_LENGTH, RESP_LONG_BULK,

@@ -186,7 +186,7 @@ class ReplyFormat<Value> implements StreamFormat<Value> {
     const instance = this.#instance;
     const { exports } = instance;
     while (true) {
-      // A window is longer than a line, so the scanner advances in each full window.
+      // The scanner leaves at most 64 KiB of a line unread, so it advances in each full window.
       const window = bytes.subarray(this.#at, this.#at + WINDOW_BYTES);
       const isLast = this.#at + window.length === bytes.length;
       const state = instance.reserve(REPLY_STATE_BYTES + window.length);

@@ -21,6 +21,7 @@ import {
  *   and a big number is a `bigint`.
  * - Arrays and sets become arrays, and maps become Maps. Attributes are omitted.
  * - Errors and push messages are objects with a `type`.
+ * - A map becomes the error NAME_COLLISION if names that are not UTF-8 decode to the same text.
  */
 export type TextReply =
   | string
@@ -189,8 +190,18 @@ export class TextBuilder {
   }
 }
 
-function mapOf(flat: readonly TextReply[]): Map<TextReply, TextReply> {
+function mapOf(flat: readonly TextReply[]): TextReply {
   const map = new Map<TextReply, TextReply>();
-  for (let i = 0; i < flat.length; i += 2) map.set(flat[i] as TextReply, flat[i + 1] as TextReply);
+  for (let i = 0; i < flat.length; i += 2) {
+    const name = flat[i] as TextReply;
+    const { size } = map;
+    map.set(name, flat[i + 1] as TextReply);
+    if (map.size === size && typeof name === "string" && name.includes("\ufffd")) {
+      return { type: "error", text: NAME_COLLISION };
+    }
+  }
   return map;
 }
+
+const NAME_COLLISION =
+  "NAME_COLLISION a map has binary names that decode to the same text: read it with replyReader() or parseReplies()";

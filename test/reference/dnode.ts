@@ -216,7 +216,7 @@ function readPayload(
     if (first?.command !== "invalid") return found;
     throw first.code === "MEMCACHED_TOO_LARGE" ? "DNODE_LONG_PAYLOAD" : "DNODE_BAD_PAYLOAD";
   }
-  if (response) return readReplies(payload, 1);
+  if (response) return readReplies(payload, 1, true);
   const begin = latin1(payload.subarray(0, 5));
   // PING is the only inline command that nodes send to each other.
   if (begin[0] !== "*") {

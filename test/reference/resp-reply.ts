@@ -9,14 +9,19 @@ const MAX_LINE = 65536;
 const MAX_BULK = 512 * 1024 * 1024;
 const MAX_COUNT = 16 * 1024 * 1024;
 const MAX_DEPTH = 32;
+const MAX_FRAMED = 2 ** 30;
 
-/** Parses the replies in `bytes`. */
-export function readReplies(bytes: Uint8Array, most?: number): SlowStream<RespValue> {
+/** Parses the replies in `bytes`. `isFraming` selects the wider limits of forwarded replies. */
+export function readReplies(
+  bytes: Uint8Array,
+  most?: number,
+  isFraming = false,
+): SlowStream<RespValue> {
   const text = latin1(bytes);
   return readAll(
     text.length,
     (at) => {
-      const cursor = new Cursor(bytes, text, at);
+      const cursor = new Cursor(bytes, text, at, isFraming);
       return [cursor.value(0), cursor.at];
     },
     most,
@@ -26,9 +31,13 @@ export function readReplies(bytes: Uint8Array, most?: number): SlowStream<RespVa
 class Cursor {
   readonly bytes: Uint8Array;
   readonly text: string;
+  readonly isFraming: boolean;
   at: number;
+  /** True if the aggregate on level MAX_DEPTH is streamed. */
+  isDeepestOpen = false;
 
-  constructor(bytes: Uint8Array, text: string, at: number) {
+  constructor(bytes: Uint8Array, text: string, at: number, isFraming: boolean) {
+    this.isFraming = isFraming;
     this.bytes = bytes;
     this.text = text;
     this.at = at;
@@ -50,6 +59,7 @@ class Cursor {
       case ",":
         return { type: "double", value: double(line) };
       case "(":
+        if (this.isFraming) return { type: "simple", text: line };
         if (!/^[+-]?[0-9]+$/.test(line)) throw "RESP_BAD_BIG_NUMBER";
         return { type: "big-number", value: BigInt(line.replace("+", "")) };
       case "#":
@@ -77,9 +87,11 @@ class Cursor {
     if (type === "*" && line === "-1") return { type: "null-array" };
     const open = line === "?" && "*~%".includes(type);
     const count = open ? -1 : size(line, "RESP_BAD_COUNT");
-    if (count > MAX_COUNT) throw "RESP_TOO_MANY";
+    if (count > this.limit(MAX_COUNT)) throw "RESP_TOO_MANY";
     if (type === ">" && depth > 0) throw "RESP_NESTED_PUSH";
-    if (depth === MAX_DEPTH) throw "RESP_TOO_DEEP";
+    if (depth === MAX_DEPTH - 1) this.isDeepestOpen = open;
+    const mayBeDeep = this.isFraming && !open && type !== "|" && !this.isDeepestOpen;
+    if (depth >= MAX_DEPTH && !mayBeDeep) throw "RESP_TOO_DEEP";
     switch (type) {
       case "*":
         return { type: "array", items: open ? this.toEnd(depth) : this.items(count, depth) };
@@ -103,6 +115,10 @@ class Cursor {
     }
   }
 
+  limit(decoded: number): number {
+    return this.isFraming ? MAX_FRAMED : decoded;
+  }
+
   items(count: number, depth: number): RespValue[] {
     const items: RespValue[] = [];
     while (items.length < count) items.push(this.value(depth + 1));
@@ -124,13 +140,13 @@ class Cursor {
 
   bulk(line: string): Uint8Array {
     const length = size(line, "RESP_BAD_LENGTH");
-    if (length > MAX_BULK) throw "RESP_LONG_BULK";
+    if (length > this.limit(MAX_BULK)) throw "RESP_LONG_BULK";
     return this.take(length);
   }
 
   verbatim(line: string): RespValue {
     const length = size(line, "RESP_BAD_LENGTH");
-    if (length > MAX_BULK) throw "RESP_LONG_BULK";
+    if (length > this.limit(MAX_BULK)) throw "RESP_LONG_BULK";
     if (length < 4) throw "RESP_BAD_VERBATIM";
     if (this.text.length < this.at + 4) throw new Incomplete(this.at + length + 2);
     if (this.text[this.at + 3] !== ":") throw "RESP_BAD_VERBATIM";
@@ -165,11 +181,11 @@ class Cursor {
   /** Reads the rest of the line after its first byte. */
   line(): string {
     const start = this.at + 1;
-    const found = this.text.slice(start, start + MAX_LINE + 1).search(/[\r\n]/);
-    if (found < 0) {
-      if (this.text.length - start > MAX_LINE) throw "RESP_LONG_LINE";
-      throw new Incomplete(this.text.length + 1);
-    }
+    const found = this.text.slice(start).search(/[\r\n]/);
+    const line = this.text.slice(this.at, found < 0 ? undefined : start + found);
+    const unlimited = this.isFraming ? /^[-+(]/ : /^[-+]|^\([+-]?[0-9]+$/;
+    if (line.length - 1 > MAX_LINE && !unlimited.test(line)) throw "RESP_LONG_LINE";
+    if (found < 0) throw new Incomplete(this.text.length + 1);
     const cr = start + found;
     if (this.text[cr] !== "\r") throw "RESP_BAD_LINE";
     if (cr + 1 === this.text.length) throw new Incomplete(this.text.length + 1);

@@ -132,7 +132,7 @@ export function relayReplyTarget(): FuzzTarget {
 
   function check(input: Uint8Array, variant: number, coverage: Coverage): void {
     random.seed(variant);
-    const slow = readReplies(input);
+    const slow = readReplies(input, undefined, true);
     const wrong = slow.status !== "complete" && slow.status !== "incomplete";
     const taken: string[] = [];
     /** The number of replies that each waiting client still expects. */

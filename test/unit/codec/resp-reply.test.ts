@@ -166,7 +166,8 @@ describe("RESP replies", () => {
     ["?\r\n", "RESP_BAD_TYPE"],
     ["+a\n", "RESP_BAD_LINE"],
     ["+a\rb", "RESP_BAD_LINE"],
-    [`+${"x".repeat(65537)}`, "RESP_LONG_LINE"],
+    [`:${"0".repeat(65537)}`, "RESP_LONG_LINE"],
+    [`(${"1".repeat(70_000)}x`, "RESP_LONG_LINE"],
     [":\r\n", "RESP_BAD_INTEGER"],
     [":1.5\r\n", "RESP_BAD_INTEGER"],
     [":9223372036854775808\r\n", "RESP_BAD_INTEGER"],
@@ -212,7 +213,7 @@ describe("RESP replies", () => {
     });
     expect(codec.parseReply(ascii("*16777216\r\n")).status).toBe("incomplete");
     expect(codec.parseReply(ascii(`${"*1\r\n".repeat(32)}:1\r\n`)).status).toBe("complete");
-    expect(codec.parseReply(ascii(`+${"x".repeat(65536)}\r\n`)).status).toBe("complete");
+    expect(codec.parseReply(ascii(`:${"0".repeat(65536)}\r\n`)).status).toBe("complete");
   });
 
   it("may be longer than the window, and have more values than the index holds", () => {

@@ -19,6 +19,8 @@ const bytesOf = (text: string) => Uint8Array.from(Buffer.from(text, "latin1"));
 const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
 const words = (commands: Uint8Array[][]) => commands.map((command) => command.map(latin1));
 
+const [COLLISION] = codec.parseTextReplies(bytesOf("%2\r\n+\xc8\r\n_\r\n+\xc9\r\n_\r\n")).values;
+
 /** The specification of TextReply. */
 function asText(value: RespValue): unknown {
   const decode = (bytes: Uint8Array) => Buffer.from(bytes).toString();
@@ -26,7 +28,12 @@ function asText(value: RespValue): unknown {
   if (value.type === "error") return value;
   if (value.type === "bulk-error") return { type: "error", text: decode(value.bytes) };
   if (value.type === "push") return { type: "push", items: value.items.map(asText) };
-  if (value.type === "map") return new Map(value.entries.map(([k, v]) => [asText(k), asText(v)]));
+  if (value.type === "map") {
+    const names = value.entries.map(([name]) => asText(name));
+    const binary = names.filter((name) => typeof name === "string" && name.includes("\ufffd"));
+    if (new Set(binary).size < binary.length) return COLLISION;
+    return new Map(value.entries.map(([, item], i) => [names[i], asText(item)]));
+  }
   if ("items" in value) return value.items.map(asText);
   if ("bytes" in value) return decode(value.bytes);
   if ("text" in value) return value.text;
