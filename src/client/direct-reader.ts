@@ -116,7 +116,8 @@ export class DirectReader {
       if (item === UNREAD) return UNREAD;
       entries.set(name, item);
     }
-    return entries;
+    // Different binary names may have been decoded to the same text.
+    return entries.size === length ? entries : UNREAD;
   }
 
   /** Reads a short line of ASCII text. */

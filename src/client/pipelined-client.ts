@@ -58,6 +58,8 @@ export interface PushListener {
 const COMPACT_FROM = 256;
 /** The maximum size of one write, unless a single request is larger. */
 const CHUNK_BYTES = 1024 * 1024;
+const LONG_LINE_BYTES = 64 * 1024;
+const LF = 10;
 
 /** A client on a single connection. Subclasses provide the transport. */
 export abstract class PipelinedClient {
@@ -319,7 +321,10 @@ export abstract class PipelinedClient {
     if (this.isClosed) return;
     this.#replies.push(bytes.slice());
     this.#replyBytes += bytes.length;
-    if (this.#replyBytes >= this.#neededBytes) this.#readReplies();
+    if (this.#replyBytes < this.#neededBytes) return;
+    // Parsing a long line again for each chunk would take quadratic time.
+    const isInLongLine = this.#neededBytes > LONG_LINE_BYTES && !bytes.includes(LF);
+    if (!isInLongLine) this.#readReplies();
   }
 
   #readReplies(): void {

@@ -1,9 +1,10 @@
 // Converts RESP replies to JavaScript values and errors.
 
 import { RingletError } from "../base/errors.ts";
+import { latin1 } from "../base/latin1.ts";
 import { HALF_WRITTEN, UNKNOWN } from "../base/outcome-texts.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import type { ReplyMaker } from "./reply-reader.ts";
+import type { Elements, ReplyMaker } from "./reply-reader.ts";
 
 /**
  * The reply to a command. Bulk strings are Uint8Array, simple strings are string, and sets are
@@ -47,10 +48,14 @@ export function plainReply(value: RespValue): Reply {
     case "set":
     case "push":
       return value.items.map(plainReply);
-    case "map":
-      return new Map(
-        value.entries.map(([key, held]) => [plainText(plainReply(key)), plainReply(held)]),
-      );
+    case "map": {
+      const map = new MapElements();
+      for (const [name, item] of value.entries) {
+        map.add(plainReply(name));
+        map.add(plainReply(item));
+      }
+      return map.end();
+    }
     case "attribute":
       return plainReply(value.value);
   }
@@ -84,23 +89,55 @@ function codeOf(text: string): string | undefined {
 export const PLAIN_REPLIES: ReplyMaker<Reply> = {
   whole: plainReply,
   begin(type) {
-    if (type !== "map") {
-      const items: Reply[] = [];
-      return { add: (item) => void items.push(item), end: () => items };
-    }
-    const entries = new Map<string, Reply>();
-    let name: string | undefined;
-    const add = (item: Reply) => {
-      if (name === undefined) {
-        name = plainText(item);
-        return;
-      }
-      entries.set(name, item);
-      name = undefined;
-    };
-    return { add, end: () => entries };
+    if (type === "map") return new MapElements();
+    const items: Reply[] = [];
+    return { add: (item) => void items.push(item), end: () => items };
   },
 };
+
+/**
+ * Builds a Map from alternating names and values. If different names have the same text, the Map
+ * would lack entries, so the result is the error NAME_COLLISION.
+ */
+class MapElements implements Elements<Reply> {
+  readonly #entries = new Map<string, Reply>();
+  /** The result of originalOf() for each name that has one. */
+  #originals: Map<string, string> | undefined;
+  #name: string | undefined;
+  #hasCollision = false;
+
+  add(element: Reply): void {
+    if (this.#name !== undefined) {
+      this.#entries.set(this.#name, element);
+      this.#name = undefined;
+      return;
+    }
+    const name = plainText(element);
+    const original = originalOf(element, name);
+    this.#name = name;
+    this.#hasCollision ||= original !== this.#originals?.get(name) && this.#entries.has(name);
+    if (original === undefined) return;
+    this.#originals ??= new Map();
+    this.#originals.set(name, original);
+  }
+
+  end(): Reply {
+    if (!this.#hasCollision) return this.#entries;
+    return new RingletError(
+      "NAME_COLLISION",
+      "the command was run, but its reply has different names that decode to the same text, so a Map cannot hold them all: read a hash with HSCAN, which returns names as bytes, and read streams one at a time",
+    );
+  }
+}
+
+const BYTE_ORDER_MARK_START = 0xef;
+
+/** Identifies a name that may not be recoverable from its text. Returns undefined for other names. */
+function originalOf(name: Reply, text: string): string | undefined {
+  if (typeof name === "string") return undefined;
+  if (!(name instanceof Uint8Array)) return typeof name;
+  return name[0] === BYTE_ORDER_MARK_START || text.includes("\ufffd") ? latin1(name) : undefined;
+}
 
 /** Decodes a binary reply as UTF-8, and converts any other reply with String(). */
 export const plainText = (reply: Reply): string =>

@@ -1,8 +1,12 @@
 /**
  * Parses replies incrementally. A large aggregate arrives in many chunks. Each element is parsed
  * and converted once, as it arrives, so the work does not pile up at the last chunk.
+ *
+ * A reply that cannot be represented is skipped and becomes the error BAD_REPLY, so that the other
+ * commands on the connection still get their replies.
  */
 import type { ClientCodec } from "../codec/client-codec.ts";
+import { ReplyCounter } from "../codec/reply-counter.ts";
 import type { RespReplies } from "../codec/resp-reply.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 
@@ -39,6 +43,26 @@ export class MadeReply {
 const MANY = 1000;
 const LONG_BYTES = 32 * 1024;
 
+/** Replies are visited recursively, so their depth is limited. The codec reads the last 32 levels. */
+const MAX_DEPTH = 1000;
+const MAX_OPEN = MAX_DEPTH - 32;
+
+/** The codec's errors after which the end of the reply can still be found. */
+const SKIPPED: Readonly<Record<string, string>> = {
+  RESP_TOO_DEEP: `more than ${MAX_DEPTH} levels of nesting`,
+  RESP_TOO_MANY: "more than 16777216 elements",
+  RESP_LONG_BULK: "a string of more than 512 MiB",
+  RESP_BAD_BIG_NUMBER: "an invalid number",
+  RESP_LONG_LINE: "an invalid number",
+};
+
+/** A reply that is being skipped. It ends when `counter` has reached `count` values. */
+interface Skipped {
+  readonly counter: ReplyCounter;
+  readonly count: number;
+  readonly error: RespValue;
+}
+
 /** An aggregate whose elements are still arriving. */
 interface Open {
   readonly elements: Elements<unknown>;
@@ -47,11 +71,17 @@ interface Open {
 
 const TYPES: Readonly<Record<number, Aggregate>> = { 42: "array", 126: "set", 37: "map" };
 
+/** Parses replies that have arrived completely. */
+export function wholeReplies(codec: Pick<ClientCodec, "parseReplies">, bytes: Uint8Array) {
+  return new ReplyReader(codec).read(bytes).values as RespValue[];
+}
+
 export class ReplyReader {
   readonly #codec: Pick<ClientCodec, "parseReplies">;
   /** The stack of incomplete aggregates, outermost first. */
   readonly #open: Open[] = [];
   #maker: ReplyMaker<unknown> = RESP_VALUES;
+  #skipped: Skipped | undefined;
 
   constructor(codec: Pick<ClientCodec, "parseReplies">) {
     this.#codec = codec;
@@ -59,7 +89,7 @@ export class ReplyReader {
 
   /** True if a part of a large reply has been consumed. */
   get isInReply(): boolean {
-    return this.#open.length !== 0;
+    return this.#open.length !== 0 || this.#skipped !== undefined;
   }
 
   /**
@@ -73,11 +103,29 @@ export class ReplyReader {
   ): Omit<RespReplies, "values"> & { readonly values: readonly (RespValue | MadeReply)[] } {
     const values: (RespValue | MadeReply)[] = [];
     for (let start = 0; ; ) {
+      if (this.#skipped !== undefined) {
+        const { counter, count, error } = this.#skipped;
+        start = counter.advance(bytes, start, count);
+        if (counter.count < count) {
+          return { values, end: start, status: "incomplete", wanted: 1, error: null };
+        }
+        values.push(error);
+        this.#skipped = undefined;
+      }
       const read = this.#codec.parseReplies(start === 0 ? bytes : bytes.subarray(start));
       this.#take(read.values, values);
       const end = start + read.end;
-      const begun = read.status === "incomplete" ? begin(bytes, end) : undefined;
-      if (begun === undefined) return { ...read, values, end };
+      const isDeep = read.error?.code === "RESP_TOO_DEEP";
+      const mayBegin = (isDeep || read.status === "incomplete") && this.#open.length < MAX_OPEN;
+      const begun = mayBegin ? begin(bytes, end, isDeep) : undefined;
+      if (begun === undefined) {
+        const reason = read.error === null ? undefined : SKIPPED[read.error.code];
+        // A push has no caller that could receive the error.
+        if (reason === undefined || bytes[end] === PUSH) return { ...read, values, end };
+        this.#skip(reason);
+        start = end;
+        continue;
+      }
       if (this.#open.length === 0) {
         const ahead = values.filter(({ type }) => type !== "push").length;
         this.#maker = makerOf(ahead) ?? RESP_VALUES;
@@ -86,6 +134,13 @@ export class ReplyReader {
       this.#open.push({ elements: this.#maker.begin(type, length), left: length });
       start = begun.end;
     }
+  }
+
+  /** Starts to skip the next value, and the remaining elements of the open aggregates. */
+  #skip(reason: string): void {
+    const count = this.#open.splice(0).reduce((sum, { left }) => sum + left - 1, 1);
+    const text = `BAD_REPLY the command was run, but its reply cannot be returned: it has ${reason}`;
+    this.#skipped = { counter: new ReplyCounter(), count, error: { type: "error", text } };
   }
 
   /** Adds parsed values to the open aggregates. Any values that follow them go to `values`. */
@@ -109,19 +164,20 @@ export class ReplyReader {
 }
 
 /**
- * Parses the header of a large aggregate at `start`. Returns undefined if there is no large
+ * Parses the header of a large or deep aggregate at `start`. Returns undefined if there is no such
  * aggregate, or if its header line is incomplete.
  */
 function begin(
   bytes: Uint8Array,
   start: number,
+  isDeep: boolean,
 ): { type: Aggregate; length: number; end: number } | undefined {
   const type = TYPES[bytes[start] ?? 0];
   const line = type === undefined ? -1 : bytes.subarray(start, start + MAX_LINE_BYTES).indexOf(LF);
   if (type === undefined || line < 0) return undefined;
   const count = Number(String.fromCharCode(...bytes.subarray(start + 1, start + line - 1)));
   const isLong = count >= MANY || (count > 0 && bytes.length - start > LONG_BYTES);
-  if (!isLong) return undefined;
+  if (!isLong && !(isDeep && count > 0)) return undefined;
   return { type, length: type === "map" ? count * 2 : count, end: start + line + 1 };
 }
 
@@ -144,3 +200,4 @@ const RESP_VALUES: ReplyMaker<RespValue> = {
 /** Enough for the type byte, ten digits, CR and LF. */
 const MAX_LINE_BYTES = 16;
 const LF = 10;
+const PUSH = 62;

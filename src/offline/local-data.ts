@@ -4,6 +4,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { plainReply, type Reply } from "../client/plain-reply.ts";
+import { wholeReplies } from "../client/reply-reader.ts";
 import { ANY_NODE } from "../client/request-limits.ts";
 import type { PageCommand, PageCommands, Words } from "./commands.ts";
 import { Ledger, type StoredWrite, sizeOf, writeTooLong } from "./ledger.ts";
@@ -99,7 +100,7 @@ export class LocalData {
   }
 
   #run(command: PageCommand): Reply {
-    return plainReply(this.#parts.codec.parseReplies(this.view.run(command)).values[0]!);
+    return plainReply(wholeReplies(this.#parts.codec, this.view.run(command))[0]!);
   }
 
   #checkLimits(commands: readonly Words[]): void {

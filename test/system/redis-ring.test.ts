@@ -45,7 +45,10 @@ it("replicates writes of every type to all three backends", async (context) => {
   expect(await two.xlen("stream")).toBe(1);
   expect(await two.lpop("list")).toBe("b");
   await expect(three.lpush("string", "x")).rejects.toThrow(/^WRONGTYPE/);
+  const deep = "redis.call('SET', KEYS[1], 1) local t = 1 for i = 1, 41 do t = {t} end return t";
+  await expect(one.eval(deep, 1, "deep")).rejects.toThrow(/^BAD_REPLY the command was run/);
   const contents = await becomeEqual(servers);
+  expect(contents["stamp of deep"]).toMatch(/^v /);
   expect(contents["stamp of m1"]).toMatch(/^t /);
   expect(contents["stamp of list"]).toMatch(/^t /);
   expect(contents["stamp of string"]).toMatch(/^v /);

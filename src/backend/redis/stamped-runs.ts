@@ -11,6 +11,7 @@ import type { Backend } from "../backend.ts";
 import type { BackendConnection } from "../connection.ts";
 import type { ServerHealth } from "../server-health.ts";
 import { codeWordOf, ServerRefusal, troubleOf } from "../server-trouble.ts";
+import { commandReplies, transactionReplies } from "./command-replies.ts";
 import { effectOf, keysOf, type StampedCommand, stampOf } from "./script-answers.ts";
 import { isLong, type MayRun, type ServerConnections } from "./server-connections.ts";
 import { ask, isForgotten, itemsOf, type ServerScripts, scalarText } from "./server-scripts.ts";
@@ -114,7 +115,7 @@ export class StampedRuns {
       this.#parts.scripts.request("stamp", stamping.keys, stamping.args),
       EXEC,
     ]);
-    const { values } = codec.parseReplies(bytes);
+    const values = transactionReplies(codec, bytes);
     const done = values.at(-1)!;
     const refused = values.slice(0, 1 + commands.length).find(isError) ?? (isError(done) && done);
     if (refused !== false && refused !== undefined) return { refused: scalarText(refused) };
@@ -140,7 +141,7 @@ export class StampedRuns {
       ...(protocol === 3 ? [hello(3), request, hello(2)] : [request]),
       scripts.request("stamp", stamping.keys, stamping.args),
     ]);
-    const { values } = codec.parseReplies(bytes);
+    const values = commandReplies(codec, bytes);
     const effects = await this.#effects(connection, stamping, values.at(-1)!);
     return this.#answer(command, values[protocol === 3 ? 1 : 0]!, effects);
   }

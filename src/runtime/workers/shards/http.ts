@@ -4,6 +4,7 @@
  */
 import { RingletError } from "../../../base/errors.ts";
 import { plainReply, type Reply } from "../../../client/plain-reply.ts";
+import { wholeReplies } from "../../../client/reply-reader.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import type { RespValue } from "../../../codec/resp-value.ts";
 import { readBody } from "../../../doors/web/body.ts";
@@ -166,7 +167,7 @@ class ShardedRequest {
       response = await this.#parts.objects.fetch(shard, () => this.#requestFor(batch, isPipeline));
       if (response.ok) {
         const bytes = new Uint8Array(await response.arrayBuffer());
-        const { values } = this.#parts.codec().parseReplies(bytes);
+        const values = wholeReplies(this.#parts.codec(), bytes);
         if (values.length === batch.length) return { response, replies: values };
         throw new Error("its response is incomplete, and the commands may have been run");
       }
