@@ -81,6 +81,8 @@ export interface OwnMemberParts {
 export interface MemberOwner {
   /** Returns the snapshot parts of a group that has applied no commands. */
   emptyState(): readonly Uint8Array[];
+  /** Does the slow part of resume() in advance, for a state that was read from the disk. */
+  prepare?(persisted: PersistedGroup): Promise<void>;
   /**
    * Restores the persisted state or the group's initial state. If there are no parts, no command
    * was applied up to the snapshot.
@@ -227,6 +229,10 @@ export class OwnMember {
   async start(given?: PersistedGroup): Promise<boolean> {
     const { linkName, links, runtime, settings, store, memory } = this.#parts;
     const persisted = given ?? (store && (await findGroup(store, this.#parts)));
+    if (persisted !== undefined && given === undefined) {
+      await this.#owner.prepare?.(persisted);
+      if (this.#isClosed) return true;
+    }
     if (persisted !== undefined) this.#resume(persisted);
     const take = (from: string, packet: Uint8Array): void => {
       if (!this.#isClosed) this.#owner.guard(() => this.#received.packet(from, packet));

@@ -129,43 +129,16 @@ export class RingletNode {
    * configuration, an invalid entropy channel (ENTROPY_NO_KEY, ENTROPY_BAD_SETTING,
    * ENTROPY_BEHIND), or unusable data on disk (see restoreTable()).
    */
-  constructor(parts: NodeParts) {
+  constructor(parts: NodeParts, basis: NodeBasis = basisOf(parts)) {
     const { log, persistence, loaded } = parts;
-    const settings = new Settings(parts.settings, parts.defaults);
+    const { settings, traps, contained, member, runtime, makeStore } = basis;
     this.settings = settings;
     this.log = log;
     this.share = parts.share;
-    requireUseOfCounters(settings, {
-      isMember: parts.cluster !== undefined,
-      hasBackend: parts.backend !== undefined,
-    });
-    const traps = loaded?.traps ?? new TrapGuard(log);
     this.traps = traps;
-    const kernel = traps.watch(parts.kernel);
-    const contained = traps.contain(parts.runtime);
-    const member = parts.cluster?.({ settings, log, runtime: contained });
     this.#member = member;
-    const runtime = member?.runtime ?? contained;
     this.runtime = runtime;
-    const secret = parts.runtime.randomBytes(SECRET_BYTES);
-    const makeStore = () => {
-      const store = new EmbeddedStore(kernel, secret, {
-        ceilingBytes: settings.get("ceilingBytes"),
-        share: parts.share,
-        tombstones: member !== undefined,
-      });
-      // Keys that are loaded from disk already need the access counter of an LFU policy.
-      store.trackAccessesFor(settings.get("maxMemoryPolicy"));
-      return store;
-    };
-    const persisted = parts.table?.({
-      runtime,
-      log,
-      settings,
-      member,
-      makeStore,
-      share: parts.share,
-    });
+    const persisted = parts.table?.(basis);
     const { store, keeper } = persisted ?? {
       store: loaded?.store ?? makeStore(),
       keeper: undefined,
@@ -218,6 +191,16 @@ export class RingletNode {
       idleMs: maySleep ? () => this.#idleMs() : undefined,
     });
     for (const name of DEADLINE_SETTINGS) settings.onChange(name, () => this.wake());
+  }
+
+  /** Like the constructor, with a table that loads asynchronously in place of `parts.table`. */
+  static async open(
+    parts: NodeParts,
+    openTable: (node: Keeping) => Promise<PersistedStore>,
+  ): Promise<RingletNode> {
+    const basis = basisOf(parts);
+    const persisted = await openTable(basis);
+    return new RingletNode({ ...parts, table: () => persisted }, basis);
   }
 
   /** The backend that holds the data. Undefined unless the node is in proxy mode. */
@@ -322,6 +305,40 @@ export class RingletNode {
       this.#freeing = this.runtime.after(FREE_MS, () => this.#free());
     }
   }
+}
+
+/** The parts of a node that exist before its table is loaded. */
+interface NodeBasis extends Keeping {
+  readonly member: Membership | undefined;
+  readonly traps: TrapGuard;
+  /** The runtime without a member's guarded clock. */
+  readonly contained: Runtime;
+}
+
+function basisOf(parts: NodeParts): NodeBasis {
+  const { log, loaded, share } = parts;
+  const settings = new Settings(parts.settings, parts.defaults);
+  requireUseOfCounters(settings, {
+    isMember: parts.cluster !== undefined,
+    hasBackend: parts.backend !== undefined,
+  });
+  const traps = loaded?.traps ?? new TrapGuard(log);
+  const kernel = traps.watch(parts.kernel);
+  const contained = traps.contain(parts.runtime);
+  const member = parts.cluster?.({ settings, log, runtime: contained });
+  const runtime = member?.runtime ?? contained;
+  const secret = parts.runtime.randomBytes(SECRET_BYTES);
+  const makeStore = () => {
+    const store = new EmbeddedStore(kernel, secret, {
+      ceilingBytes: settings.get("ceilingBytes"),
+      share,
+      tombstones: member !== undefined,
+    });
+    // Keys that are loaded from disk already need the access counter of an LFU policy.
+    store.trackAccessesFor(settings.get("maxMemoryPolicy"));
+    return store;
+  };
+  return { settings, log, share, traps, contained, member, runtime, makeStore };
 }
 
 /** The settings that can bring a deadline forward when they change without a command. */

@@ -1,5 +1,7 @@
 /** Loads a node's table from disk at startup, and persists it from then on. */
+
 import type { Logger } from "../base/logger.ts";
+import { type Pausable, runAtOnce, runInSlices } from "../base/pausable.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
@@ -67,11 +69,24 @@ export interface TableOptions extends Pick<PersistedTableParts, "singleFile"> {
 
 /** Loads the table, and persists it from then on. Throws as the factory of persistOn() does. */
 export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}): PersistedStore {
+  return runAtOnce(openingTable(disk, parts, options));
+}
+
+/** Like openTable(), but lets the event loop run while the table loads. */
+export function openTableInSlices(disk: Disk, parts: Keeping): Promise<PersistedStore> {
+  return runInSlices(parts.runtime, openingTable(disk, parts, {}));
+}
+
+function* openingTable(
+  disk: Disk,
+  parts: Keeping,
+  options: TableOptions,
+): Pausable<PersistedStore> {
   const { runtime, log, settings, makeStore, share } = parts;
   const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
   const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
-  const { store: stored, restored } = restoredTable({
+  const { store: stored, restored } = yield* restoredTable({
     disk,
     owner,
     runtime,

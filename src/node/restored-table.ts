@@ -1,5 +1,7 @@
 /** Restores a node's table from disk, and decides how to recover if the files are damaged. */
+
 import type { Logger } from "../base/logger.ts";
+import type { Pausable } from "../base/pausable.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { DataDamage } from "../store/disk/damage.ts";
 import type { Disk } from "../store/disk/disk.ts";
@@ -31,14 +33,14 @@ export interface RestoredTable {
 }
 
 /** Loads the table. Throws the same errors as restoreTable() if it cannot recover. */
-export function restoredTable(parts: TableParts): RestoredTable {
+export function* restoredTable(parts: TableParts): Pausable<RestoredTable> {
   const { disk, owner, log, isBackedUp, acceptsLoss } = parts;
   const store = emptyStore(parts);
   try {
-    return { store, restored: restoreTable(store, disk, owner, log, parts.limits) };
+    return { store, restored: yield* restoreTable(store, disk, owner, log, parts.limits) };
   } catch (error) {
     if (!(error instanceof DataDamage)) throw error;
-    if (acceptsLoss) return salvagedTable(parts, error.what);
+    if (acceptsLoss) return yield* salvagedTable(parts, error.what);
     if (!isBackedUp) throw error;
     setAside(disk);
     log.error(
@@ -49,9 +51,14 @@ export function restoredTable(parts: TableParts): RestoredTable {
   }
 }
 
-function salvagedTable(parts: TableParts, reason: string): RestoredTable {
+function* salvagedTable(parts: TableParts, reason: string): Pausable<RestoredTable> {
   const { disk, owner, limits } = parts;
-  const { store, restored, losses } = salvageTable(() => emptyStore(parts), disk, owner, limits);
+  const { store, restored, losses } = yield* salvageTable(
+    () => emptyStore(parts),
+    disk,
+    owner,
+    limits,
+  );
   const { records } = restored;
   const givenUp = losses.length === 0 ? "what is missing" : losses.join(", ");
   parts.log.error("The data is damaged. This node continues with the part that can be read.", {

@@ -10,6 +10,7 @@ import { followFakeTime } from "../base/application-time.ts";
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
+import { runInSlices } from "../base/pausable.ts";
 import { sleep } from "../base/sleep.ts";
 import type { LogCounters } from "../engine/group-view.ts";
 import type { Management } from "../group/membership/operator.ts";
@@ -97,6 +98,8 @@ export class StrictMember {
   /** The last index that this member's log shares with another shard's, if it has forked here. */
   #forkedAt: number | undefined;
   #isAwaitingState = false;
+  /** Installs the state that #prepare() has loaded. */
+  #installPrepared: (() => void) | undefined;
 
   constructor(parts: MemberParts) {
     const { runtime, settings, machine } = parts;
@@ -182,6 +185,7 @@ export class StrictMember {
       },
       {
         emptyState: () => [],
+        prepare: (persisted) => this.#prepare(persisted),
         resume: (persisted) => this.#resume(persisted),
         joined: (raft) => this.#joined(raft),
         append: (batch, from) => {
@@ -548,10 +552,17 @@ export class StrictMember {
 
   // ---- Startup ----
 
+  async #prepare({ snapshot, parts }: PersistedGroup): Promise<void> {
+    const { runtime, machine } = this.#parts;
+    this.#installPrepared = await runInSlices(runtime, machine.load(parts, snapshot.at.index));
+  }
+
   #resume({ snapshot, parts, entries }: PersistedGroup): void {
     const { index } = snapshot.at;
     if (this.#forkedAt !== undefined) return;
-    this.#parts.machine.resume(parts, index);
+    if (this.#installPrepared === undefined) this.#parts.machine.resume(parts, index);
+    else this.#installPrepared();
+    this.#installPrepared = undefined;
     this.#persistedUntil = entries.at(-1)?.index ?? index;
     if (this.#parts.settings.get("acceptDataLoss")) this.#persistedState = { snapshot, parts };
   }

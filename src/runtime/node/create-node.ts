@@ -178,7 +178,6 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     groups: isLight
       ? (parts) => new LateGroups(async () => (await groups())(parts))
       : await groups(),
-    table: data?.table,
     persistence: data?.persistence,
     cluster: member?.membership,
     backend: proxy?.backend,
@@ -234,7 +233,11 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   let closing: Promise<void> | undefined;
   try {
     const defaults = await member?.meet(data?.persistence, settings);
-    node = new RingletNode({ ...parts, defaults, ...bucket?.nodeParts(data?.disk) });
+    const allParts = { ...parts, defaults, ...bucket?.nodeParts(data?.disk) };
+    node =
+      data === undefined || allParts.table !== undefined
+        ? new RingletNode(allParts)
+        : await RingletNode.open(allParts, data.openTable);
     commands = isLight ? { ...firstCommands, late: lateCommands(loadAll) } : await loadAll();
     const isStored = member?.Conversions.applyStored(node) === true;
     if (hasStrict(node.settings)) await openStrict();

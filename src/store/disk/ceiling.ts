@@ -1,6 +1,7 @@
 /**
  * Lets persistence exceed the memory ceiling where its reserve is too small, rather than lose data.
  */
+import type { Pausable } from "../../base/pausable.ts";
 import type { KernelExports } from "../kernel/kernel.ts";
 
 /** Runs `task`, which must not run client commands, with the ceiling lifted. */
@@ -21,4 +22,16 @@ export function loadWithoutCeiling<T>(kernel: KernelExports, load: () => T): T {
   const result = withoutCeiling(kernel, load);
   kernel.keepWorkingRoom();
   return result;
+}
+
+/** Like loadWithoutCeiling(). Nothing else may use the kernel while `load` pauses. */
+export function* loadingWithoutCeiling<T>(kernel: KernelExports, load: Pausable<T>): Pausable<T> {
+  const wasLifted = kernel.liftCeiling(1);
+  try {
+    const result = yield* load;
+    kernel.keepWorkingRoom();
+    return result;
+  } finally {
+    kernel.liftCeiling(wasLifted);
+  }
 }

@@ -1,6 +1,7 @@
 /**
  * Applies the entries of data files to a table, and records the file metadata that they contain.
  */
+import type { Pausable } from "../../base/pausable.ts";
 import { decodeWrite, FRAME_BYTES, frameHead } from "../../link/frame.ts";
 import { DEVICE_FRAME, devicesOf } from "../changes/devices.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
@@ -50,6 +51,8 @@ export class EntryTrap extends Error {
 
 /** Bytes of entries between two checks of the limits. */
 const CHECK_BYTES = 1024 * 1024;
+/** Bytes of entries between two chances to pause. */
+const STEP_BYTES = 64 * 1024;
 
 export class EntryTaker {
   readonly #store: EmbeddedStore;
@@ -80,9 +83,10 @@ export class EntryTaker {
    * malformed or whose offset is in `skipped`, and returns that offset. Throws OutOfMemory and
    * EntryTrap.
    */
-  takeAll(reader: EntryReader, skipped: readonly number[] = []): number | undefined {
+  *takeAll(reader: EntryReader, skipped: readonly number[] = []): Pausable<number | undefined> {
     this.isEnded = false;
     this.facts = undefined;
+    let pausedAt = reader.position;
     for (let entry = reader.next(); entry !== undefined; entry = reader.next()) {
       try {
         if (skipped.includes(entry.from) || !this.take(entry)) return entry.from;
@@ -90,6 +94,9 @@ export class EntryTaker {
       } catch (error) {
         throw error instanceof WebAssembly.RuntimeError ? new EntryTrap(entry.from, error) : error;
       }
+      if (reader.position - pausedAt < STEP_BYTES) continue;
+      pausedAt = reader.position;
+      yield;
     }
     return undefined;
   }

@@ -2,10 +2,12 @@
  * Loads a table from its files at startup. All files are read and verified before the node serves
  * clients, and none is modified.
  */
+
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { Pausable } from "../../base/pausable.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { loadWithoutCeiling } from "./ceiling.ts";
+import { loadingWithoutCeiling } from "./ceiling.ts";
 import { DataDamage, damaged, damagedHead } from "./damage.ts";
 import type { Disk } from "./disk.ts";
 import { EntryReader, EntryRoom } from "./entries.ts";
@@ -51,16 +53,17 @@ export function restoreTable(
   own: Owner,
   log: Logger,
   limits?: LoadLimits,
-): Restored {
-  const room = new EntryRoom(store);
-  return loadWithoutCeiling(store.kernel, () => {
+): Pausable<Restored> {
+  function* load(): Pausable<Restored> {
+    const room = new EntryRoom(store);
     const taker = new EntryTaker(store, limits);
     taker.beginFiles();
-    const restored = new Restoring(store, disk, own, room, taker).run(log);
+    const restored = yield* new Restoring(store, disk, own, room, taker).run(log);
     taker.endFiles();
     room.release();
     return restored;
-  });
+  }
+  return loadingWithoutCeiling(store.kernel, load());
 }
 
 /** A changes file and its initial metadata. */
@@ -87,7 +90,7 @@ class Restoring {
     this.#taker = taker;
   }
 
-  run(log: Logger): Restored {
+  *run(log: Logger): Pausable<Restored> {
     const files = persistedFiles(this.#disk.names());
     const table = files.findLast(({ kind }) => kind === "table");
     const all = files.filter(
@@ -95,7 +98,7 @@ class Restoring {
     );
     const { changes, unused } = this.#begun(all);
     this.#requireAll(table, changes);
-    const tableBytes = table === undefined ? 0 : this.#takeTable(table);
+    const tableBytes = table === undefined ? 0 : yield* this.#takeTable(table);
     let changedBytes = 0;
     let before = 0;
     /**
@@ -103,13 +106,13 @@ class Restoring {
      * synced.
      */
     let torn: DataDamage | undefined;
-    changes.forEach((file, index) => {
+    for (const [index, file] of changes.entries()) {
       const end = changes[index + 1]?.facts.before;
-      before = this.#takeChanges(file, end, log);
+      before = yield* this.#takeChanges(file, end, log);
       changedBytes += before;
       if (torn !== undefined && this.#taker.facts?.isBeforeSynced === true) throw torn;
       torn = end === undefined || before === end ? undefined : this.#corrupt(file, before);
-    });
+    }
     const last = changes.at(-1);
     const { facts, isEnded } = this.#taker;
     const isSafe = facts?.isSafe === true;
@@ -198,9 +201,9 @@ class Restoring {
     return facts;
   }
 
-  #takeTable(file: PersistedFile): number {
+  *#takeTable(file: PersistedFile): Pausable<number> {
     const reader = this.#reader(file);
-    this.#takeAll(reader, file);
+    yield* this.#takeAll(reader, file);
     this.#ownFacts(file);
     if (!this.#taker.isEnded || reader.position !== reader.size)
       throw this.#corrupt(file, reader.position);
@@ -208,9 +211,9 @@ class Restoring {
   }
 
   /** Loads a changes file, and returns its valid length. `end` is the expected length, if known. */
-  #takeChanges(file: PersistedFile, end: number | undefined, log: Logger): number {
+  *#takeChanges(file: PersistedFile, end: number | undefined, log: Logger): Pausable<number> {
     const reader = this.#reader(file, end);
-    this.#takeAll(reader, file);
+    yield* this.#takeAll(reader, file);
     const { position, size } = reader;
     // The next file records the valid length of this one. Anything beyond that length was being
     // written when the power failed.
@@ -228,9 +231,9 @@ class Restoring {
     return position;
   }
 
-  #takeAll(reader: EntryReader, file: PersistedFile): void {
+  *#takeAll(reader: EntryReader, file: PersistedFile): Pausable<void> {
     try {
-      const broken = this.#taker.takeAll(reader);
+      const broken = yield* this.#taker.takeAll(reader);
       if (broken !== undefined) throw this.#corrupt(file, broken);
     } catch (error) {
       if (!(error instanceof EntryTrap)) throw error;

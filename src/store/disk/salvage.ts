@@ -2,8 +2,9 @@
  * Loads the readable parts of a table whose files are damaged, for a node that continues without
  * the rest.
  */
+import type { Pausable } from "../../base/pausable.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { loadWithoutCeiling } from "./ceiling.ts";
+import { loadingWithoutCeiling } from "./ceiling.ts";
 import type { Disk } from "./disk.ts";
 import { EntryReader, EntryRoom } from "./entries.ts";
 import { EntryTaker, EntryTrap, type LoadLimits } from "./entry-taker.ts";
@@ -22,16 +23,17 @@ export interface Salvaged {
  * the kernel trap. Throws RingletError DATA_FOREIGN (the files are another node's), DATA_HASH,
  * DISK_FAILED, and OutOfMemory.
  */
-export function salvageTable(
+export function* salvageTable(
   makeStore: () => EmbeddedStore,
   disk: Disk,
   own: Owner,
   limits?: LoadLimits,
-): Salvaged {
+): Pausable<Salvaged> {
   const trapping = new Map<string, readonly number[]>();
   for (;;) {
     const store = makeStore();
-    const salvaged = loadWithoutCeiling(store.kernel, () =>
+    const salvaged = yield* loadingWithoutCeiling(
+      store.kernel,
       loadReadable(store, disk, own, limits, trapping),
     );
     if (salvaged !== undefined) return salvaged;
@@ -42,13 +44,13 @@ export function salvageTable(
  * `trapping`: offsets of entries to skip, by file. After a trap, adds the entry there and returns
  * undefined.
  */
-function loadReadable(
+function* loadReadable(
   store: EmbeddedStore,
   disk: Disk,
   own: Owner,
   limits: LoadLimits | undefined,
   trapping: Map<string, readonly number[]>,
-): Salvaged | undefined {
+): Pausable<Salvaged | undefined> {
   const room = new EntryRoom(store);
   const taker = new EntryTaker(store, limits);
   taker.beginFiles();
@@ -61,7 +63,7 @@ function loadReadable(
     changedBytes += reader.size;
     try {
       for (let isThere = true; isThere; ) {
-        const broken = taker.takeAll(reader, skipped);
+        const broken = yield* taker.takeAll(reader, skipped);
         if (taker.facts !== undefined) requireOwner(`${disk.place}/${name}`, taker.facts, own);
         const from = broken ?? reader.position;
         isThere = broken !== undefined || reader.skip();

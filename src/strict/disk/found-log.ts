@@ -1,5 +1,7 @@
 /** Reads and validates a member's log and state files at startup, without modifying them. */
+
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { Pausable } from "../../base/pausable.ts";
 import {
   readConfiguration,
   readEntry,
@@ -53,6 +55,9 @@ export interface FoundLog extends PersistedGroup, Pick<LogBegin, "base"> {
 }
 
 const NO_VOTE = "";
+/** The bytes that are read from a file, and parsed from a log, between two chances to pause. */
+const READ_BYTES = 2 * 1024 * 1024;
+const STEP_BYTES = 64 * 1024;
 
 export function writeHardState(writer: FieldWriter, { term, vote, committed }: HardState): void {
   writer
@@ -89,14 +94,14 @@ function readBegin(fields: FieldReader): LogBegin {
  * is cut before the first unreadable record.
  * Throws DataDamage if data is missing or corrupt, and RingletError DISK_FAILED.
  */
-export function readLog(
+export function* readLog(
   disk: Disk,
   noted: NotedLog | undefined,
   isLenient: boolean,
-): FoundLog | undefined {
+): Pausable<FoundLog | undefined> {
   const files = strictFiles(disk.names());
   if (files.length === 0 && (noted === undefined || noted.number === 0)) return undefined;
-  return new LogFiles(disk, noted, isLenient).read(files);
+  return yield* new LogFiles(disk, noted, isLenient).read(files);
 }
 
 interface BegunLog extends StrictFile {
@@ -120,10 +125,10 @@ class LogFiles {
     this.#isLenient = isLenient;
   }
 
-  read(files: readonly StrictFile[]): FoundLog {
+  *read(files: readonly StrictFile[]): Pausable<FoundLog> {
     const newest = files.findLast(({ kind }) => kind === "state");
-    const state = newest && this.#readState(newest);
-    const all = this.#begun(files.filter(({ kind }) => kind === "log"));
+    const state = newest && (yield* this.#readState(newest));
+    const all = yield* this.#begun(files.filter(({ kind }) => kind === "log"));
     const logs = all.filter(({ number }) => state === undefined || number >= state.since);
     const [first] = logs;
     const isWhole =
@@ -136,15 +141,16 @@ class LogFiles {
     const { id, founders, base } = first.begin;
     this.#snapshot = state?.snapshot ?? base;
     let length = 0;
-    const ends = logs.map((log, index) => {
+    const ends: { number: number; last: LogIndex }[] = [];
+    for (const [index, log] of logs.entries()) {
       const next = logs[index + 1]?.begin;
       if (next !== undefined && next.previous !== log.number) {
         throw this.#damage(`the log after ${log.name} is missing`);
       }
-      const last = this.#readEntries(log, next?.before);
+      const last = yield* this.#readEntries(log, next?.before);
       length = last.length;
-      return { number: log.number, last: last.index };
-    });
+      ends.push({ number: log.number, last: last.index });
+    }
     const hadPower = this.#hadPower(logs.at(-1)!);
     return {
       id,
@@ -164,11 +170,11 @@ class LogFiles {
    * Reads the first record of each log file. The last files may lack that record if the node
    * stopped just after creating them.
    */
-  #begun(files: readonly StrictFile[]): readonly BegunLog[] {
+  *#begun(files: readonly StrictFile[]): Pausable<readonly BegunLog[]> {
     const logs: BegunLog[] = [];
     let unused: StrictFile | undefined;
     for (const file of files) {
-      const bytes = this.#bytesOf(file);
+      const bytes = yield* this.#bytesOf(file);
       const reader = new RecordReader(bytes);
       const record = reader.hasHead ? reader.next() : undefined;
       if (record?.type !== RECORD.begin) unused ??= file;
@@ -183,7 +189,7 @@ class LogFiles {
   }
 
   /** Reads the entries of a log file. `end` is the valid length of the file, if known. */
-  #readEntries(log: BegunLog, end?: number): { length: number; index: LogIndex } {
+  *#readEntries(log: BegunLog, end?: number): Pausable<{ length: number; index: LogIndex }> {
     const { bytes, begin } = log;
     if (end !== undefined && end > bytes.length) throw this.#damage(`${log.name} is too short`);
     const reader = new RecordReader(bytes, end);
@@ -193,6 +199,7 @@ class LogFiles {
     // A clean shutdown in the previous file says nothing about writes that this file has lost.
     this.#isEnded = false;
     let index = 0;
+    let pausedAt = 0;
     for (let record = reader.next(); record !== undefined; record = reader.next()) {
       const { type, fields } = record;
       this.#isEnded = type === RECORD.end;
@@ -204,6 +211,9 @@ class LogFiles {
         index = Math.max(index, entry.index);
         this.#take(entry, log);
       }
+      if (reader.at - pausedAt < STEP_BYTES) continue;
+      pausedAt = reader.at;
+      yield;
     }
     if (!reader.isAtEnd && !this.#isLenient) this.#requireTorn(log, reader, end !== undefined);
     return { length: reader.at, index };
@@ -244,8 +254,8 @@ class LogFiles {
     return power !== undefined && power === this.#disk.power;
   }
 
-  #readState(file: StrictFile) {
-    const reader = new RecordReader(this.#bytesOf(file));
+  *#readState(file: StrictFile) {
+    const reader = new RecordReader(yield* this.#bytesOf(file));
     const found = { [RECORD.head]: [], [RECORD.part]: [], [RECORD.change]: [] } as Record<
       number,
       Uint8Array[]
@@ -255,6 +265,7 @@ class LogFiles {
     for (; record !== undefined && record.type !== RECORD.end; record = reader.next()) {
       if (record.type === RECORD.state) state = record.fields;
       else found[record.type]?.push(record.fields.bytes());
+      yield;
     }
     const parts = [RECORD.head, RECORD.part, RECORD.change].flatMap((type) => found[type]!);
     const isWhole = record?.fields.u32() === parts.length && reader.isAtEnd;
@@ -264,9 +275,13 @@ class LogFiles {
     return { snapshot: readSnapshot(state), since: state.integer(), parts };
   }
 
-  #bytesOf({ name }: StrictFile): Uint8Array {
+  *#bytesOf({ name }: StrictFile): Pausable<Uint8Array> {
     const bytes = new Uint8Array(this.#disk.size(name));
-    return bytes.subarray(0, this.#disk.read(name, 0, bytes));
+    for (let at = 0; ; at += READ_BYTES) {
+      const length = this.#disk.read(name, at, bytes.subarray(at, at + READ_BYTES));
+      if (length < READ_BYTES) return bytes.subarray(0, at + length);
+      yield;
+    }
   }
 
   #damage = (what: string) => damaged(this.#disk, what);

@@ -3,7 +3,9 @@
  * the vote are always synced before any message depends on them. Entries are synced according to
  * --fsync.
  */
+
 import type { Logger } from "../../base/logger.ts";
+import { runInSlices } from "../../base/pausable.ts";
 import { writeEntry, writeSnapshot } from "../../group/links/packets.ts";
 import {
   GroupStore,
@@ -110,7 +112,7 @@ export class StrictStore implements MemberStore {
     if (acceptsLoss) await this.#takeBack();
     const earlier = await this.#loadEarlier();
     if (earlier !== undefined) return earlier;
-    const found = readLog(disk, await this.#noted.read(), false);
+    const found = await this.#read(false);
     if (found === undefined) return undefined;
     if (found.mayLack && !isSoleFounder && !acceptsLoss) {
       await this.#setAside();
@@ -131,13 +133,18 @@ export class StrictStore implements MemberStore {
   /** Loads the readable part of damaged files. Returns undefined if nothing can be recovered. */
   async salvage(): Promise<PersistedGroup | undefined> {
     try {
-      const found = readLog(this.#parts.disk, await this.#noted.read(), true);
+      const found = await this.#read(true);
       if (found !== undefined) await this.#goOn(found);
       return found;
     } catch {
       await this.forget();
       return undefined;
     }
+  }
+
+  async #read(isLenient: boolean): Promise<FoundLog | undefined> {
+    const { disk, runtime } = this.#parts;
+    return runInSlices(runtime, readLog(disk, await this.#noted.read(), isLenient));
   }
 
   async forget(): Promise<void> {

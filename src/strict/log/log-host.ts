@@ -115,6 +115,8 @@ export class LogHost {
    */
   #noted = { index: 0, workMs: 0 };
   #slowUntil: LogIndex = 0;
+  /** The last entry that was read from the disk at the start. */
+  readonly #loadedIndex: LogIndex;
   #isResting = false;
   #shortenedAt: number | undefined;
   #compacting: Promise<void> | undefined;
@@ -126,6 +128,7 @@ export class LogHost {
     this.#schedule = parts.scheduler.scheduling(parts.runtime, this.#runGuarded);
     this.#syncedTerm = raft.term;
     this.#savedIndex = raft.snapshot.at.index;
+    this.#loadedIndex = raft.log.last.index;
   }
 
   /**
@@ -401,10 +404,12 @@ export class LogHost {
     this.#parts.applied();
   }
 
-  /** Whether so many entries await applying that receiving more would exceed the log's limit. */
+  /** Whether so many received entries await applying that more would exceed the log's limit. */
   get #isFarBehind(): boolean {
-    const { raft, limits } = this.#parts;
-    return raft.log.bytes - this.#appliedBytes > limits.catchUpBytes;
+    const { raft, limits, machine } = this.#parts;
+    const { log } = raft;
+    const after = Math.max(machine.index, log.start.index, this.#loadedIndex);
+    return after < log.last.index && log.bytesBetween(after, log.last.index) > limits.catchUpBytes;
   }
 
   /** Compacts the log in memory and the log on disk, if they have reached their limits. */

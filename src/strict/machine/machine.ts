@@ -4,10 +4,12 @@
  * this state. A node's own limits (memory, CONFIG) are therefore checked before a command enters
  * the log.
  */
+
 import { Copies } from "../../base/copies.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Logger } from "../../base/logger.ts";
+import { type Pausable, runAtOnce } from "../../base/pausable.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import type { FeedOutcome } from "../../engine/kernel-driver.ts";
 import { DedupTable, type Turn } from "../../group/requests/dedup-table.ts";
@@ -469,20 +471,25 @@ export class StrictMachine {
 
   /** Loads a persisted state. Without parts, the state at `index` is empty. */
   resume(parts: readonly Uint8Array[], index: LogIndex): void {
-    if (parts.length === 0) {
-      this.beginAt(index);
-      return;
+    runAtOnce(this.load(parts, index))();
+  }
+
+  /** Like resume(), but the current state stays until the returned function is called. */
+  *load(parts: readonly Uint8Array[], index: LogIndex): Pausable<() => void> {
+    if (parts.length === 0) return () => this.beginAt(index);
+    const taker = this.restore(yield* keysIn(parts.slice(1)));
+    for (const part of parts) {
+      taker.take(part);
+      yield;
     }
-    const taker = this.restore(parts);
-    for (const part of parts) taker.take(part);
-    taker.finish(index);
+    return () => taker.finish(index);
   }
 
   /**
    * Returns a StateLoader that builds a state from its parts. Its finish() replaces the current
-   * state. If `parts` is known in advance, it is used to size the index.
+   * state. `counts` has the number of keys in each database, if it is known, to size the index.
    */
-  restore(parts: readonly Uint8Array[] = []): StateLoader {
+  restore(counts: readonly number[] = []): StateLoader {
     let hasHead = false;
     const changes: Uint8Array[] = [];
     const copies = new Copies(CHANGES_BLOCK_BYTES);
@@ -506,7 +513,7 @@ export class StrictMachine {
       sessions = DedupTable.decode(new FieldReader(head.bytes()), MAX_SESSIONS);
       const secret = head.bytes().slice();
       if (secret.length === 0) return;
-      live ??= this.#begin(secret, keysIn(parts.slice(1)));
+      live ??= this.#begin(secret, counts);
       live.store.setNow(time);
       stamp = head.u64();
       watches = head.bytes().slice();

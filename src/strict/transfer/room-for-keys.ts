@@ -3,6 +3,7 @@
  * hash order, and hashes are the same on all members. In a small index, thousands of consecutive
  * keys would collide at the same place.
  */
+import type { Pausable } from "../../base/pausable.ts";
 import { DATABASE_MASK, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
@@ -21,7 +22,7 @@ export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[])
 }
 
 /** Counts the records of each database in frames of the disk format. */
-export function keysIn(parts: readonly Uint8Array[]): readonly number[] {
+export function* keysIn(parts: readonly Uint8Array[]): Pausable<readonly number[]> {
   const counts: number[] = [];
   for (const part of parts) {
     const view = new DataView(part.buffer, part.byteOffset, part.length);
@@ -32,6 +33,7 @@ export function keysIn(parts: readonly Uint8Array[]): readonly number[] {
       if (part[at + 4] === FRAME.write) counts[database] = (counts[database] ?? 0) + 1;
       at += length;
     }
+    yield;
   }
   return Array.from(counts, (count) => count ?? 0);
 }

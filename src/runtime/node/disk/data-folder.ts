@@ -14,8 +14,11 @@ import { dirname, join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../../../base/mode-advice.ts";
-import type { NodeParts } from "../../../node/node.ts";
-import { persistOn } from "../../../node/open-disk-table.ts";
+import {
+  type Keeping,
+  openTableInSlices,
+  type PersistedStore,
+} from "../../../node/open-disk-table.ts";
 import { persistFunctions } from "../../../scripts/persisted-functions.ts";
 import type { Scripts } from "../../../scripts/scripts.ts";
 import { DataDamage } from "../../../store/disk/damage.ts";
@@ -33,9 +36,9 @@ import { LMDB_FILE } from "./lmdb-persistence.ts";
 import { openRecords } from "./records-file.ts";
 
 export interface DataFolder {
-  /** The disk on which `table` persists the keys. */
+  /** The disk on which openTable() persists the keys. */
   readonly disk: Disk;
-  readonly table: NonNullable<NodeParts["table"]>;
+  openTable(node: Keeping): Promise<PersistedStore>;
   /** The storage for everything except the table. */
   readonly persistence: Persistence;
   /**
@@ -187,7 +190,7 @@ async function openLocked(
   return {
     disk,
     persistence,
-    table: persistOn(disk),
+    openTable: (node) => openTableInSlices(disk, node),
     hasPendingSnapshot: existsSync(join(folder, PENDING_SNAPSHOT)),
     refuseStrict: () => refuseLeftOut(persistence),
     persistFunctions: (scripts) => persistFunctions(scripts, persistence),

@@ -2,9 +2,11 @@
  * Tests that corrupt, truncated or missing files in a data directory are detected, even if all
  * remaining entries are intact.
  */
+
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../../../src/base/crc32.ts";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
+import { runAtOnce } from "../../../../src/base/pausable.ts";
 import type { SimDisk } from "../../../../src/sim/disk.ts";
 import { salvageTable } from "../../../../src/store/disk/salvage.ts";
 import { Harness } from "../harness.ts";
@@ -135,10 +137,8 @@ test("salvaging a damaged data directory loads the readable keys and reports the
   disk.damage(name, disk.files()[name]!.length >> 1);
   const { store } = new Harness();
   const before = disk.files();
-  const { restored, losses } = salvageTable(
-    () => store,
-    disk.lend(new PersistedStore().runtime),
-    OWNER,
+  const { restored, losses } = runAtOnce(
+    salvageTable(() => store, disk.lend(new PersistedStore().runtime), OWNER),
   );
   expect(disk.files()).toEqual(before);
   expect(losses).toEqual([expect.stringMatching(/^changes-00000002: bytes \d+ to \d+$/)]);

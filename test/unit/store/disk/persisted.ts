@@ -2,6 +2,7 @@
 
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
+import { runAtOnce } from "../../../../src/base/pausable.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import type { Owner } from "../../../../src/store/disk/files.ts";
@@ -45,7 +46,7 @@ export class PersistedStore {
     const { store } = this.harness;
     const disk = this.disk.lend(this.runtime, () => this.#isAlive);
     const owner = options.owner ?? OWNER;
-    this.restored = restoreTable(store, disk, owner, SILENT);
+    this.restored = runAtOnce(restoreTable(store, disk, owner, SILENT));
     this.table = new PersistedTable(
       {
         store,
