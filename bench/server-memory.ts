@@ -1,6 +1,7 @@
 // Measures memory per key, as the growth in each server's resident memory after inserting a million
 // small keys.
 
+import { driftGoal } from "./drifting-hashes.ts";
 import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
 import { residentBytes } from "./process-figures.ts";
@@ -54,7 +55,7 @@ export async function memoryBench(
         ],
       },
     ],
-    goals: [goal],
+    goals: [goal, await driftGoal()],
     notes: [
       `Growth of resident memory (VmRSS) of a server that has just started, when it is filled with exactly ${KEYS} distinct keys over one connection; the memory for that connection is included. Median of ${repetitions}, each with fresh servers.`,
     ],

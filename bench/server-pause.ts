@@ -2,6 +2,7 @@
 // trips on a second connection.
 
 import { fill } from "./loader.ts";
+import { openPauseGoal } from "./open-pause.ts";
 import type { BenchOptions } from "./options.ts";
 import type { ProbeReport } from "./pause-probe.ts";
 import { probed } from "./probed.ts";
@@ -59,7 +60,7 @@ export async function pauseBench(
         rows,
       },
     ],
-    goals: [goal],
+    goals: [goal, await openPauseGoal()],
     notes: [
       `Keys of 16 B with values of ${VALUE_BYTES} B, ${KEYS_PER_SECOND} per second at most, so that neither core is saturated, and never more than 8 ms' worth of them in flight. A separate process sends a PING every ms to the server that is filled and, as a control, to the other one, which is idle. A pause is a round trip minus the time in which server or probe was ready to run and had no core (/proc/<pid>/schedstat): on an idle machine the two are the same. Fresh servers for each of the ${repetitions} repetitions; the goal applies to the longest pause of all.`,
     ],
