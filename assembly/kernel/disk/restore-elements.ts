@@ -12,7 +12,7 @@ import { recordStampWith } from "../table/digests";
 import { drop } from "../table/entries";
 import { expiryPlace } from "../table/lone-entries";
 import { makeRoom } from "../table/room";
-import { DATABASES, MARK_VOLATILE, slotMarks, slotRecord, slotSet, tableFind, tableVolatile } from "../table/table";
+import { MARK_VOLATILE, slotMarks, slotRecord, slotSet, tableFind, tableVolatile } from "../table/table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "../table/table-walk";
 import { create, enlarge, fit, isLarge, kind, openRecord, record, removeKey, setFlags, size } from "../types/collection";
 import { noteAdded } from "../types/encoding";
@@ -49,22 +49,19 @@ export function deferExpiry(): void {
   hasDeferred = false;
 }
 
-/** Drops the collections that are still expired after all frames have been loaded. */
-export function dropDeferred(): void {
+/**
+ * Drops the collections that are still expired after all frames have been loaded, in one run of
+ * slots. Returns the `hash` for the next call, or 0 at the end of the database.
+ */
+export function dropDeferred(database: u32, hash: u32): u32 {
   defersExpiry = false;
-  if (!hasDeferred) return;
-  for (let database: u32 = 0; database < DATABASES; database++) {
-    if (tableVolatile(database) == 0) continue;
-    let hash: u32 = 0;
-    do {
-      const first = tableSweep(database, hash);
-      for (let slot = first; slot < first + (SWEEP_SLOTS << 3); slot += 8) {
-        // Dropping moves another entry into this slot.
-        while (slotMarks(slot) & MARK_VOLATILE && recordExpiry(slotRecord(slot)) - 1 < expiredUpTo) drop(database, slot);
-      }
-      hash = tableSweepNext(database, hash);
-    } while (hash != 0);
+  if (!hasDeferred || tableVolatile(database) == 0) return 0;
+  const first = tableSweep(database, hash);
+  for (let slot = first; slot < first + (SWEEP_SLOTS << 3); slot += 8) {
+    // Dropping moves another entry into this slot.
+    while (slotMarks(slot) & MARK_VOLATILE && recordExpiry(slotRecord(slot)) - 1 < expiredUpTo) drop(database, slot);
   }
+  return tableSweepNext(database, hash);
 }
 
 /** Applies a WRITE frame whose `aux` is AUX_WHOLE or AUX_CHANGED. Returns a TAKEN_ result. */

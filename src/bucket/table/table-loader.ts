@@ -12,6 +12,7 @@
  */
 import { messageOf, RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import { runAtOnce } from "../../base/pausable.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { FRAME, FRAME_BYTES, frameLength } from "../../link/frame.ts";
@@ -93,7 +94,7 @@ export class TableLoader implements LoadedTable {
     this.#isFinished = true;
     store.setNow(this.#parts.runtime.now());
     loadWithoutCeiling(this.#kernel, () => {
-      taker.endFiles();
+      runAtOnce(taker.endFiles());
       room.release();
     });
     return { kernel: this.#parts.kernel, store, traps: this.#traps, values };

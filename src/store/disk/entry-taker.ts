@@ -74,8 +74,13 @@ export class EntryTaker {
   }
 
   /** Call after the last file. Drops the collections whose expiry was not extended. */
-  endFiles(): void {
-    if (!this.#store.hasRingKernel) this.#store.types.dropDeferred();
+  *endFiles(): Pausable<void> {
+    const store = this.#store;
+    if (store.hasRingKernel) return;
+    for (const { index } of store.databases) {
+      let cursor = store.types.dropDeferred(index, 0);
+      for (; cursor !== 0; cursor = store.types.dropDeferred(index, cursor)) yield;
+    }
   }
 
   /**

@@ -59,7 +59,7 @@ export function restoreTable(
     const taker = new EntryTaker(store, limits);
     taker.beginFiles();
     const restored = yield* new Restoring(store, disk, own, room, taker).run(log);
-    taker.endFiles();
+    yield* taker.endFiles();
     room.release();
     return restored;
   }

@@ -76,7 +76,7 @@ function* loadReadable(
       return undefined;
     }
   }
-  taker.endFiles();
+  yield* taker.endFiles();
   room.release();
   const last = files.at(-1);
   const restored: Restored = {

@@ -256,7 +256,8 @@ export interface TypesKernelExports extends StreamKernelExports {
    * later frame may extend it. The second call drops those that are still expired.
    */
   deferExpiry(): void;
-  dropDeferred(): void;
+  /** Covers a few slots from `cursor`. Returns the next cursor, or 0 at the end of the database. */
+  dropDeferred(database: number, cursor: number): number;
   /**
    * Returns the last position of a slice that takes about `work`: see
    * assembly/kernel/types/content-digest.ts.

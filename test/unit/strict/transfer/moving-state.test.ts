@@ -76,9 +76,7 @@ it("a snapshot is copied completely if it has more keys than a small index holds
     one.run(`MSET ${keys.map((key) => `${entry}:${key} x`).join(" ")}`);
   const all = [...one.machine.parts()].map((part) => part.slice());
   const standing = new Member();
-  const taker = standing.machine.restore(all);
-  for (const part of all) taker.take(part);
-  taker.finish(one.machine.index);
+  standing.machine.resume(all, one.machine.index);
   const state = one.machine.moving()!;
   const moved = new Member();
   const mover = moved.machine.restore();
