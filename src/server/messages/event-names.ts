@@ -244,6 +244,8 @@ export function eventsOf(name: string): EventsOf | undefined {
 
 /** Commands that send an event for each time that they name a key. */
 export const PER_ARGUMENT: ReadonlySet<string> = new Set(["mset", "msetex", "msetnx", "json.mset"]);
+/** Commands that send "new" even if they replace an existing key. */
+export const RECREATING: ReadonlySet<string> = new Set(["copy", "rename", "restore"]);
 /** Commands that send "new" for the destination before any event for the source. */
 export const NEW_FIRST: ReadonlySet<string> = new Set(["move", "rename", "renamenx"]);
 /** Commands that send the event for their second key before that for the first key. */

@@ -20,6 +20,7 @@ import {
   needsWords,
   ONLY_GONE,
   PER_ARGUMENT,
+  RECREATING,
   SAYS_GONE,
 } from "./event-names.ts";
 import { hasConsumer, MAKE_CONSUMERS } from "./new-consumers.ts";
@@ -86,8 +87,8 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
       names: events(words, position, store.now),
     }));
     if (LAST_FIRST.has(name)) perKey.reverse();
-    if (NEW_FIRST.has(name)) for (const { one } of perKey) this.#publishNew(one);
     const changed = perKey.filter(({ one, names }) => names.length > 0 && one.hasChanged);
+    if (NEW_FIRST.has(name)) for (const { one } of changed) this.#publishNew(name, one);
     for (const { one, names } of PER_ARGUMENT.has(name) ? changed : withoutRepeats(changed)) {
       this.#publishChange(name, one, names);
     }
@@ -150,14 +151,14 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
 
   /** Sends the events for a key that the command changed. */
   #publishChange(command: string, key: KeyChange, names: readonly string[]): void {
-    if (!NEW_FIRST.has(command)) this.#publishNew(key);
+    if (!NEW_FIRST.has(command)) this.#publishNew(command, key);
     const isGone = !key.exists;
     if (!isGone || !ONLY_GONE.has(command)) for (const name of names) this.#publish(name, key);
     if (isGone && !names.some((name) => SAYS_GONE.has(name))) this.#publish("gdel", key);
   }
 
-  #publishNew(key: KeyChange): void {
-    if (!key.existed && key.exists) this.#publish("nnew", key);
+  #publishNew(command: string, key: KeyChange): void {
+    if ((!key.existed || RECREATING.has(command)) && key.exists) this.#publish("nnew", key);
   }
 
   #publish(event: string, key: Pick<KeyChange, "database" | "key">): void {
