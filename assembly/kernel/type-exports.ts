@@ -26,7 +26,7 @@ export { hasUsedModules, settle as collectionSettle } from "./types/collection";
 export { moduleFind, moduleFoundLength, modulePut, moduleRemove } from "./types/modules";
 export { fieldExpire, fieldExpiry } from "./types/fields";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./types/streams";
-export { streamIsLarge, streamMergedFrom, streamRemovedAt } from "./types/streams";
+export { streamIsLarge, streamMergedFrom, streamRemovedAt, streamStamps } from "./types/streams";
 export { streamOrigin, streamSkip, streamWriter } from "./types/stream-origins";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./table/field-events";
 export { dirtyLength, dirtyPrefixes, dirtyTake, dirtyTakeStale } from "./table/dirty-keys";

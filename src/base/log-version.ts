@@ -33,6 +33,8 @@ export const LOG_VERSION = {
   waitInScripts: 6,
   /** An entry can set the time back, and the state includes the sum of these steps. */
   rewinds: 7,
+  /** Changes of consumer groups do not abort a transaction that watches their stream. */
+  watchIgnoresGroups: 7,
 } as const;
 
 /** The newest log version that this release can apply. */

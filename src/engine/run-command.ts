@@ -12,6 +12,7 @@ import type { LongReply } from "../store/slices/steps.ts";
 import { type LongWork, runNow } from "../store/slices/steps.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { CommandRow } from "./command-table.ts";
+import { runOnWatchedStreams } from "./group-changes.ts";
 import type { KernelDriver, LaterReply } from "./kernel-driver.ts";
 
 /** The parts of a command's row that are needed to run it. `keyspace` must be set. */
@@ -60,9 +61,11 @@ export function runCommand(
   store.countedArgument = 0;
   try {
     requireFormatOf(store, command);
-    if (store.watch === undefined || options.notifies !== true) command.run(call);
+    if (store.watch === undefined || options.notifies !== true) start(command, call);
     else
-      store.watch.around({ store, command, args, database, rest: call }, () => command.run(call));
+      store.watch.around({ store, command, args, database, rest: call }, () =>
+        start(command, call),
+      );
     // The steps of a long command look up keys that have already counted.
     store.countsHits = false;
     if (call.work !== undefined && onWork !== undefined) return onWork(call.work);
@@ -75,6 +78,11 @@ export function runCommand(
     store.countsHits = false;
   }
   return undefined;
+}
+
+function start(command: Command, call: Call): void {
+  if (call.store.watchedStreams.isEmpty || command.group !== "stream") command.run(call);
+  else runOnWatchedStreams(command, call);
 }
 
 /**

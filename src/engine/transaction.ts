@@ -13,7 +13,7 @@ import {
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/command.ts";
-import type { Key } from "../store/database.ts";
+import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { CommandRow } from "./command-table.ts";
 import { encodeRequest, type LateWrite } from "./kernel-driver.ts";
@@ -201,11 +201,13 @@ interface Seen {
   readonly key: string;
   readonly version: bigint | string | undefined;
   readonly made: number;
+  /** The name in the store's WatchedStreams, if the key held a stream. */
+  readonly stream: string | undefined;
 }
 
 /**
  * The keys that a client watches. The owner must call clear() before discarding this object,
- * because the kernel tracks the watched keys that do not exist.
+ * because the kernel tracks the watched keys that do not exist, and the store the watched streams.
  */
 export class WatchedKeys {
   /** Watched keys in this node's table, indexed by "database:key". */
@@ -243,7 +245,8 @@ export class WatchedKeys {
   }
 
   clear(): void {
-    for (const { database, key, version } of this.#seen.values()) {
+    for (const { database, key, version, stream } of this.#seen.values()) {
+      if (stream !== undefined) this.#store!.watchedStreams.end(stream);
       if (version !== undefined) continue;
       this.#store!.kernel.hostWatch(database, placed(this.#store!, key).pointer, key.length, -1);
     }
@@ -292,11 +295,15 @@ export class WatchedKeys {
     if (this.#seen.has(name)) return;
     this.#store = store;
     const key = { pointer: args.pointer(index), length: args.size(index) };
-    const version = versionOf(store, database, key);
+    const table = store.databases[database]!;
+    const entry = table.peek(key);
+    const stream = entry !== 0 && table.type(entry) === "stream" ? name : undefined;
+    if (stream !== undefined) store.watchedStreams.begin(stream);
+    const version = versionOf(store, table, entry, stream);
     const made =
       version === undefined ? store.kernel.hostWatch(database, key.pointer, key.length, 1) : 0;
     if (made < 0) throw store.outOfMemory();
-    this.#seen.set(name, { database, key: text, version, made });
+    this.#seen.set(name, { database, key: text, version, made, stream });
   }
 
   /**
@@ -306,9 +313,10 @@ export class WatchedKeys {
   haveChanged(): boolean {
     if (this.#isInvalid) return true;
     const store = this.#store!;
-    for (const { database, key: text, version, made } of this.#seen.values()) {
+    for (const { database, key: text, version, made, stream } of this.#seen.values()) {
       const key = placed(store, text);
-      if (versionOf(store, database, key) !== version) return true;
+      const table = store.databases[database]!;
+      if (versionOf(store, table, table.peek(key), stream) !== version) return true;
       if (version !== undefined) continue;
       if (store.kernel.hostWatch(database, key.pointer, key.length, 0) !== made) return true;
     }
@@ -323,8 +331,13 @@ function placed(store: EmbeddedStore, key: string): Key {
   return { pointer, length: key.length };
 }
 
-function versionOf(store: EmbeddedStore, index: number, key: Key): bigint | string | undefined {
-  const database = store.databases[index]!;
-  const entry = database.peek(key);
-  return entry === 0 ? undefined : database.version(entry);
+function versionOf(
+  store: EmbeddedStore,
+  table: Database,
+  entry: number,
+  stream: string | undefined,
+): Seen["version"] {
+  if (entry === 0) return undefined;
+  if (stream === undefined) return table.version(entry);
+  return store.watchedStreams.versionOf(stream, table.stamp(entry));
 }

@@ -347,6 +347,8 @@ export interface RingPort {
   readonly maxRelayedBytes: number;
   /** True if a connected member runs a release without PART_READS. */
   readonly hasOlderMembers?: boolean;
+  /** True if all connected members can compare the entries of a watched stream. */
+  readonly comparesEntries?: boolean;
   /** The ring format and the state of the switch. Undefined if the data is stored in backends. */
   readonly format?: FormatView | undefined;
   /** Returns the replicas of a key. */

@@ -463,6 +463,10 @@ export class Ring implements RingDriver {
     return this.#parts.server === undefined ? this.#own.format : undefined;
   }
 
+  get comparesEntries(): boolean {
+    return this.#states.comparesEntries;
+  }
+
   get hasOlderMembers(): boolean {
     return this.#states.hasOlderMembers;
   }

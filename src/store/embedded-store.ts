@@ -35,6 +35,7 @@ import type { Unfinished } from "./slices/steps.ts";
 import type { SweepStatistics } from "./sweep-statistics.ts";
 import { KeyWaits } from "./waits/key-waits.ts";
 import { Walker } from "./walker.ts";
+import { WatchedStreams } from "./watched-streams.ts";
 
 /** The limits of the embedded store. All are optional. */
 export interface EmbeddedStoreOptions {
@@ -106,6 +107,7 @@ export class EmbeddedStore implements Table {
   readonly #packed = new Map<number, PackedLimits>();
   /** The observer of the keys that commands read and write, if there is one. */
   watch: CommandWatch<EmbeddedStore> | undefined;
+  readonly watchedStreams = new WatchedStreams();
 
   /** Redis's list-max-listpack-size: the largest list that reports the "listpack" encoding. */
   listListpackSize = -2;

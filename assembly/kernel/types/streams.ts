@@ -7,12 +7,13 @@ import { STREAM } from "../collections/kinds";
 import { elementAt, leafCount } from "../collections/leaf";
 import { elementsBefore, leaf, leafEnd, nextLeaf } from "../collections/nodes";
 import { orderOf, sought } from "../collections/order";
-import { findRemoved } from "../collections/removed";
+import { elementWord, findRemoved } from "../collections/removed";
 import { SCORES_AT } from "../collections/shape";
 import { leafPlace, place, removeSeveral, seek } from "../collections/tree";
 import { isMerging } from "../disk/tracking";
 import { RING } from "../features";
-import { stateFloor, stateOf } from "../records/state";
+import { mix } from "../records/hash-bytes";
+import { stateExpiry, stateExpiryStamp, stateFloor, stateOf } from "../records/state";
 import { create, elementsGo, isLarge, record, removeSmall, root, rootEnd, size, tree } from "./collection";
 import { elementOf } from "./lists";
 import { overwrite } from "./named";
@@ -118,6 +119,14 @@ export function streamIsLarge(): bool {
 export function streamRemovedAt(name: u32, length: u32): u64 {
   if (!RING) return 0;
   return findRemoved(stateOf(record), name, length) ? elementStamp() : stateFloor(stateOf(record));
+}
+
+/** In a ring, returns a digest of the stamps of the stream's creation, its expiry and one entry. */
+export function streamStamps(id: u32): u64 {
+  if (!RING) return 0;
+  let digest = mix(stateExpiryStamp(stateOf(record))) ^ stateExpiry(stateOf(record));
+  if (findEntry(none, ID_BYTES)) digest = mix(digest) ^ elementWord();
+  return findEntry(id, ID_BYTES) ? mix(digest) ^ elementWord() : digest;
 }
 
 /** Returns the number of elements before an ID. */

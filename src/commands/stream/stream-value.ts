@@ -366,6 +366,13 @@ export class StreamValue {
     };
   }
 
+  /** In a ring, a text that changes with the entries and the expiry, but not with the groups. */
+  get entriesVersion(): string {
+    const { added, length, topId } = this.facts;
+    const stamps = this.#store.types.streamStamps(this.#place(topId).pointer);
+    return `${added}.${length}.${stamps}`;
+  }
+
   /** True if several members of a ring have removed entries, possibly the same ones. */
   get hasSeveralShares(): boolean {
     return this.rank(FACTS_END) > 2;

@@ -75,6 +75,10 @@ export class MemberStates {
     );
   }
 
+  get comparesEntries(): boolean {
+    return this.#peers.open.every(({ state }) => state?.comparesEntries === true);
+  }
+
   holdingOf(member: Member): string {
     const told = this.#isOwn(member) ? this.#own : this.#peers.of(member.index)?.state;
     return told === undefined ? "" : `${told.runId} ${told.epoch}`;

@@ -81,6 +81,8 @@ export interface NodeState {
   readonly postponesFormat: boolean;
   /** True if the node's runtime cannot run scripts. */
   readonly lacksLua: boolean;
+  /** True if EXEC can compare the entries of a watched stream. Undefined up to release 0.5.0. */
+  readonly comparesEntries?: true | undefined;
   /** The version of the ACL users that the node holds. Undefined if it has none. */
   readonly users?: number | undefined;
   /** The newest mark in the node's data directory. Undefined up to release 0.5.0. */
@@ -148,6 +150,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     format = RING_FORMAT.initial,
     postponesFormat,
     lacksLua,
+    comparesEntries,
     users,
     mark,
     slow,
@@ -189,6 +192,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     format: format as number,
     postponesFormat: postponesFormat === true,
     lacksLua: lacksLua === true,
+    comparesEntries: comparesEntries === true || undefined,
     users: Number.isSafeInteger(users) ? (users as number) : undefined,
     mark: isMark(mark) ? mark : undefined,
     slow: isListOf(slow, "number") ? (slow as number[]) : undefined,

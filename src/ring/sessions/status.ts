@@ -169,6 +169,7 @@ export class Status {
       format: this.#parts.format.current,
       postponesFormat: this.#parts.format.isPostponed,
       lacksLua: store.scripts === undefined,
+      comparesEntries: true,
       users: this.users,
       mark: this.#parts.mark(),
       slow: this.#parts.slowMembers.votes,

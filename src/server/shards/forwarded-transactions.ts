@@ -12,7 +12,7 @@ import { isError } from "../../engine/encoded-replies.ts";
 import { encodeRequest, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
 import type { EndedTransaction, RunQueued } from "../../engine/transaction.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
-import { execInLog, isThere } from "../../strict/clients/client-transactions.ts";
+import { execInLog, isUntracked } from "../../strict/clients/client-transactions.ts";
 import { StrictError } from "../../strict/error.ts";
 import type { StrictSeries } from "../../strict/keyspace.ts";
 import {
@@ -68,7 +68,7 @@ export class ForwardedTransactions implements StrictSeries {
       version: latin1(version),
     }));
     session.watched.addRemote(watched, undefined);
-    const release = watched.filter(({ version }) => !isThere(version));
+    const release = watched.filter(({ version }) => !isUntracked(version));
     if (release.length !== 0) {
       // EXEC clears the keys before it is sent, and must reach the shard before their release.
       session.watched.onceCleared(async () => {

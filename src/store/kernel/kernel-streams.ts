@@ -14,4 +14,6 @@ export interface StreamKernelExports {
   streamIsLarge(): number;
   /** Returns the stamp of the last known deletion of a missing element, or 0. */
   streamRemovedAt(name: number, length: number): bigint;
+  /** In a ring, returns a digest of the stamps of the stream's creation, expiry and one entry. */
+  streamStamps(id: number): bigint;
 }

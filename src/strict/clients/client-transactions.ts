@@ -72,7 +72,8 @@ export class ClientTransactions {
     if (!member.isLinearizable) return false;
     const watched = this.#versionsOf(session.database, names);
     // Check the lease again: the process may have paused, and another member may have become leader.
-    if (!watched.every(({ version }) => isThere(version)) || !member.isLinearizable) return false;
+    if (!watched.every(({ version }) => isUntracked(version)) || !member.isLinearizable)
+      return false;
     session.watched.addRemote(watched, undefined);
     return true;
   }
@@ -92,14 +93,14 @@ export class ClientTransactions {
         await this.#parts.proposals.catchUp();
         watched = versions();
       }
-      const missing = watched.filter(({ version }) => !isThere(version));
-      if (missing.length !== 0) {
-        // A missing key has no version, so every member must count how often it is created.
-        const made = await this.run(session, { watch: missing }, slot);
+      const tracked = watched.filter(({ version }) => !isUntracked(version));
+      if (tracked.length !== 0) {
+        // Every member must count how often a missing key is created, and observe a stream's groups.
+        const made = await this.run(session, { watch: tracked }, slot);
         const text = new TextDecoder();
-        const later = missing.map((key, at) => ({ ...key, version: text.decode(made![at]) }));
-        watched = [...watched.filter(({ version }) => isThere(version)), ...later];
-        session.watched.onceCleared(() => this.#release(session, missing));
+        const later = tracked.map((key, at) => ({ ...key, version: text.decode(made![at]) }));
+        watched = [...watched.filter(({ version }) => isUntracked(version)), ...later];
+        session.watched.onceCleared(() => this.#release(session, tracked));
       }
       session.watched.addRemote(watched, undefined);
       return (reply) => reply.ok();
@@ -125,7 +126,7 @@ export class ClientTransactions {
   }
 
   /**
-   * Stops tracking missing keys, in the background. The release is deferred so that it enters the
+   * Stops tracking keys, in the background. The release is deferred so that it enters the
    * log after the transaction that watched the keys.
    */
   #release(session: Client, release: readonly PlacedKey[]): void {
@@ -161,8 +162,8 @@ export class ClientTransactions {
   }
 }
 
-/** Returns true if a version belongs to an existing key. */
-export const isThere = (version: string): boolean => /^\d/.test(version);
+/** Returns true if a version needs no tracking, unlike that of a missing key or a stream. */
+export const isUntracked = (version: string): boolean => /^\d/.test(version);
 
 const KEYSPACE: ReadonlySet<string> = new Set(commands.map(({ name }) => name));
 /** Returns true if a queued command runs in the log, and not on the client's member. */

@@ -282,6 +282,10 @@ export class ProposalRunner {
     const { database, key } = placed;
     const table = this.#store.databases[database]!;
     const entry = table.peek(this.#store.place(key));
+    const ignoresGroups = this.#store.logVersion >= LOG_VERSION.watchIgnoresGroups;
+    if (entry !== 0 && ignoresGroups && table.type(entry) === "stream") {
+      return `stream ${this.watches.streamVersionOf(placed, table.stamp(entry))}`;
+    }
     if (entry !== 0) return String(table.version(entry));
     const made = this.watches.madeOf(placed);
     return made === undefined ? "" : `made ${made}`;

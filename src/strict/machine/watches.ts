@@ -1,7 +1,7 @@
 /**
  * Tracks missing keys that clients of any member WATCH. Every member counts how often each key is
- * created, so that a transaction detects a key that was created and deleted again. The counts are
- * part of the replicated state.
+ * created, so that a transaction detects a key that was created and deleted again. Watched streams
+ * are tracked as well (store/watched-streams.ts). Both are part of the replicated state.
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
@@ -53,6 +53,7 @@ export class Watches {
     }
     if (this.#made(name, 1) < 0) throw this.#store.outOfMemory();
     this.#watched.set(name, { clients: 1, madeBefore: 0, since: now });
+    this.#store.watchedStreams.begin(name);
   }
 
   end(placed: PlacedKey): void {
@@ -68,17 +69,27 @@ export class Watches {
     return watch && watch.madeBefore + this.#made(name, 0);
   }
 
+  /** Returns the version of a stream that has this stamp. */
+  streamVersionOf(placed: PlacedKey, stamp: bigint): bigint {
+    return this.#store.watchedStreams.versionOf(nameOf(placed), stamp);
+  }
+
   encode(): Uint8Array {
     const writer = new FieldWriter().u32(this.#watched.size);
     for (const [name, { clients, madeBefore, since }] of this.#watched) {
       writer.text(name).u32(clients).integer(since);
       writer.u32(madeBefore + this.#made(name, 0));
     }
+    // There are no aliases before log version 7.
+    for (const [name, { stamp, version }] of this.#store.watchedStreams.aliases) {
+      writer.text(name).u64(stamp).u64(version);
+    }
     return writer.done();
   }
 
   /** Loads the output of encode(). */
   restore(bytes: Uint8Array): void {
+    const { watchedStreams } = this.#store;
     const reader = new FieldReader(bytes);
     for (let left = reader.u32(); left > 0; left--) {
       const name = reader.text();
@@ -86,6 +97,10 @@ export class Watches {
       this.#oldest = Math.min(this.#oldest, watch.since);
       this.#made(name, 1);
       this.#watched.set(name, watch);
+      watchedStreams.begin(name);
+    }
+    while (!reader.isAtEnd) {
+      watchedStreams.aliases.set(reader.text(), { stamp: reader.u64(), version: reader.u64() });
     }
   }
 
@@ -100,6 +115,7 @@ export class Watches {
 
   #forget(name: string): void {
     this.#watched.delete(name);
+    this.#store.watchedStreams.end(name);
     this.#made(name, -1);
   }
 

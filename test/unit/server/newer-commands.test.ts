@@ -68,7 +68,8 @@ it("a command that changes nothing does not abort a transaction that watches its
     return watcher("EXEC") === null;
   };
   expect(["SET a 2 IFEQ 2", "XDELEX s ACKED IDS 1 1-1"].filter(abortedBy)).toEqual([]);
-  expect(abortedBy("XACKDEL s g ACKED IDS 1 1-1")).toBe(true);
+  expect(abortedBy("XACKDEL s g ACKED IDS 1 1-1")).toBe(false);
+  expect(abortedBy("XACKDEL s g IDS 1 2-1")).toBe(true);
 });
 
 it("at the memory limit, MSETEX writes nothing and the deletions work", () => {

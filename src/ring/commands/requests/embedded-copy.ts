@@ -6,7 +6,6 @@ import type { WatchedKey } from "../../../engine/transaction.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { effectOf } from "../../../store/replication/effect.ts";
 import { splitFrames } from "../../../store/replication/state-frames.ts";
-import { hasChanged, versionOf, versionToWatch } from "../../../store/replication/versions.ts";
 import { replyTooLong } from "../../../store/reply.ts";
 import type { Slicer } from "../../../store/slices/slicer.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
@@ -23,6 +22,7 @@ import type {
   Run,
   TransactionReplies,
 } from "./own-copy.ts";
+import { hasChangedSinceWatch, watchedVersion } from "./watched-versions.ts";
 
 export interface EmbeddedCopyParts {
   readonly port: RingPort;
@@ -125,14 +125,11 @@ export class EmbeddedCopy implements OwnCopy {
   /** Returns true if a key has been written or removed since WATCH. */
   haveChanged(watched: readonly WatchedKey[]): boolean {
     const { store } = this.#parts;
-    return watched.some(({ database, key, version }) =>
-      hasChanged(version, versionOf(store, database, store.place(key))),
-    );
+    return watched.some((key) => hasChangedSinceWatch(store, key));
   }
 
   versions(keys: readonly PlacedKey[]): readonly string[] {
-    const { store } = this.#parts;
-    return keys.map(({ database, key }) => versionToWatch(store, database, store.place(key)));
+    return keys.map(({ database, key }) => watchedVersion(this.#parts, database, key));
   }
 
   /** Runs work that may write, atomically. All its changes get the same stamp. */

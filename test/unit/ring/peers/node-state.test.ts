@@ -25,6 +25,7 @@ const STATE: NodeState = {
   format: 2,
   postponesFormat: true,
   lacksLua: true,
+  comparesEntries: true,
 };
 
 const asSent = (state: Record<string, unknown>): unknown => JSON.parse(JSON.stringify(state));
