@@ -37,7 +37,7 @@ it("a cache frees tombstones only after its replicas have really been connected 
   const settings = { cache: true, repairSettleMs: 60_000 };
   let realMs = 0;
   const retention = new Retention({
-    ring: { topology: { self } },
+    ring: { topology: { self }, onRequest: () => {} },
     runtime: { monotonic: () => realMs },
     store,
     settings: { get: (name) => settings[name] },
@@ -47,11 +47,12 @@ it("a cache frees tombstones only after its replicas have really been connected 
   });
   const ranges = [{ number: 0, members: [self, other] }];
   const records = { stepMs: 1, hasDead: true, horizon: () => 0n, follow: vi.fn(async () => {}) };
+  retention.setRanges(ranges, records);
   store.now += HOUR_MS;
-  retention.tick(ranges, records);
+  retention.tick();
   expect(records.follow).not.toHaveBeenCalled();
   store.now += 60_000;
   realMs += 60_000;
-  retention.tick(ranges, records);
+  retention.tick();
   expect(records.follow).toHaveBeenCalledOnce();
 });
