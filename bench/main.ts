@@ -8,6 +8,7 @@ import { adaptersBench } from "./adapters.ts";
 import { antiEntropyBench } from "./anti-entropy.ts";
 import { backupBench } from "./backup.ts";
 import { bucketBench } from "./bucket.ts";
+import { cacheBench } from "./cache.ts";
 import { cliffsBench } from "./cliffs.ts";
 import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
@@ -265,6 +266,9 @@ async function run(
     case "anti-entropy":
       say(name);
       return await antiEntropyBench();
+    case "cache":
+      say(name);
+      return cacheBench(processes);
     case "partition":
       return partitionBench(options, say);
     case "codec":

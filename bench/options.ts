@@ -57,6 +57,7 @@ export const SECTIONS = [
   "link-frames",
   "ring-kernel",
   "anti-entropy",
+  "cache",
   "partition",
   "codec",
   "resp",
