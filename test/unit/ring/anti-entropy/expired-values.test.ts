@@ -13,7 +13,12 @@ const storeOf = ({ served }: SimNode) => served!.node.store;
 const bytesPerKey = (node: SimNode) => storeOf(node).counter("usedBytes") / KEYS.length;
 
 it("expired sessions stay small and equal after a restart, hints and a copy, and are then freed", async () => {
-  const settings = { ...QUORUM, repairSettleMs: 40_000, repairIntervalMs: 5000 };
+  const settings = {
+    ...QUORUM,
+    maxStampAheadMs: 4000,
+    repairSettleMs: 16_000,
+    repairIntervalMs: 5000,
+  };
   const ring = await SimulatedRing.start(THREE, settings, { disks: true });
   const [first, second, away] = ring.executorFirst("k");
   const client = await ring.connect(first);
@@ -37,7 +42,7 @@ it("expired sessions stay small and equal after a restart, hints and a copy, and
     expect(bytesPerKey(node)).toBeLessThan(200);
     expect(replicaState(storeOf(node))).toEqual(state);
   }
-  await ring.settle(90_000);
+  await ring.settle(35_000);
   expect(ring.nodes.map((node) => replicaState(storeOf(node)).size)).toEqual([0, 0, 0]);
 });
 
