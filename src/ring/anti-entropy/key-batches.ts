@@ -3,17 +3,17 @@
  * request for each (reconciliation.ts) would cost far more than the command that reads them.
  *
  * The format of REQUEST_KIND.reconcileKeys:
- *   request    bytes: a key list with versions (commands/claims/key-lists.ts)
+ *   request    a list of keys with their versions (key-messages.ts)
  *              bytes: the sender's frames of those keys
  *   response   bytes: the receiver's frames of the keys that still differ
- *              u32* the offsets in the list of the keys whose frames did not fit
+ *              u32* the indexes in the list of the keys whose frames did not fit
  */
-import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { concat } from "../../codec/concat.ts";
-import { differingEntries, keyAt, keyListOf, withVersions } from "../commands/claims/key-lists.ts";
-import type { PlacedKey } from "../commands/requests/own-copy.ts";
+import { decodeKeyMessage, encodeKeyMessage } from "./key-messages.ts";
 import { KeyState, type KeyStateParts } from "./key-state.ts";
+
+export type PlacedKey = Pick<KeyState, "database" | "key">;
 
 /** The limit on the frames in a request, and in a response. */
 const BATCH_BYTES = 256 * 1024;
@@ -26,26 +26,31 @@ export async function reconcileBatch(
 ): Promise<PlacedKey[]> {
   const { frames, included, omitted } = pack(parts, keys);
   if (included.length === 0) return omitted;
-  const list = withVersions(parts.store, keyListOf(included), true);
-  const reader = new FieldReader(await send(new FieldWriter().bytes(list).bytes(frames).done()));
+  const list = included.map(({ database, key }) =>
+    encodeKeyMessage({ database, key, version: new KeyState(parts, database, key).version }),
+  );
+  const reader = new FieldReader(await send(new FieldWriter().list(list).bytes(frames).done()));
   parts.apply(reader.bytes());
-  while (!reader.isAtEnd) omitted.push(keyAt(list, reader.u32()));
-  return omitted;
+  const unsent = new Set<number>();
+  while (!reader.isAtEnd) unsent.add(reader.u32());
+  return [...omitted, ...included.filter((_, index) => unsent.has(index))];
 }
 
 /** Answers a request of reconcileBatch(). */
-export function answerBatch(parts: KeyStateParts, body: Uint8Array): Uint8Array {
+export function answerBatch(
+  parts: KeyStateParts,
+  body: Uint8Array,
+  stateOf: (database: number, key: Uint8Array) => KeyState,
+): Uint8Array {
   const reader = new FieldReader(body);
-  const list = reader.bytes();
+  const list = reader.list().map(decodeKeyMessage);
   parts.apply(reader.bytes());
-  const offsets = differingEntries(parts.store, list, true);
-  if (offsets === undefined) {
-    throw new RingletError("NOT_HERE", "the member is not a replica of all the keys");
-  }
-  const differing = offsets.map((offset) => ({ ...keyAt(list, offset), offset }));
+  const differing = list.flatMap(({ database, key, version }, index) =>
+    stateOf(database, key).version === version ? [] : [{ database, key, index }],
+  );
   const { frames, omitted } = pack(parts, differing);
   const writer = new FieldWriter().bytes(frames);
-  for (const { offset } of omitted) writer.u32(offset);
+  for (const { index } of omitted) writer.u32(index);
   return writer.done();
 }
 

@@ -7,12 +7,11 @@ import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { PlacedKey } from "../commands/requests/own-copy.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
-import { answerBatch, reconcileBatch } from "./key-batches.ts";
+import { answerBatch, type PlacedKey, reconcileBatch } from "./key-batches.ts";
 import { KeyState, type KeyStateParts } from "./key-state.ts";
 import { KeyAnswers, type KeyOutcome, type KeyPartner, reconcileKey } from "./reconciliation.ts";
 
@@ -62,7 +61,7 @@ export class Reconciler {
     );
     parts.ring.onRequest(REQUEST_KIND.reconcileKeys, ({ body }) => {
       this.#requireReadable();
-      return answerBatch(this.#stateParts, body);
+      return answerBatch(this.#stateParts, body, (database, key) => this.#stateOf(database, key));
     });
   }
 

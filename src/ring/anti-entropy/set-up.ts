@@ -1,7 +1,6 @@
 /** Creates and drives the parts that repair this node's replicas and free its tombstones. */
 import { RingletError } from "../../base/errors.ts";
 import type { RecordPages } from "../catch-up/copies.ts";
-import type { PlacedKey } from "../commands/requests/own-copy.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Placement } from "../placement/placement.ts";
 import { type Range, rangesOf } from "../placement/ranges.ts";
@@ -10,6 +9,7 @@ import type { RingPort } from "../ring-api.ts";
 import type { RingParts } from "../ring-parts.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
 import { AntiEntropy, type AntiEntropyParts, comparesRanges } from "./anti-entropy.ts";
+import type { PlacedKey } from "./key-batches.ts";
 import { Reconciler } from "./reconciler.ts";
 import { Retention, type RetentionParts, type TombstoneReport } from "./retention.ts";
 import { TableRecords } from "./table-records.ts";
