@@ -48,6 +48,7 @@ import { moment, resultsPage } from "./results.ts";
 import { ringCommandsBench } from "./ring-commands.ts";
 import { hopBench } from "./ring-hop.ts";
 import { ringKernelBench } from "./ring-kernel.ts";
+import { ringRemovalsBench } from "./ring-removals.ts";
 import { ringSizeBench } from "./ring-size.ts";
 import { ringBench } from "./ring-throughput.ts";
 import { roundTripsBench } from "./round-trips.ts";
@@ -189,6 +190,8 @@ async function run(
       return ringBench(processes, options, say, 1);
     case "strict":
       return strictBench(processes, options, say);
+    case "ring-removals":
+      return ringRemovalsBench(processes, say);
     case "strict-pause":
       return strictPauseBench(processes, options, say);
     case "strict-away":
