@@ -120,6 +120,11 @@ export class KeyState {
     };
   }
 
+  /** Yields to the event loop. Rejects if the reconciliation should stop. */
+  pause(): Promise<void> {
+    return this.#parts.pause();
+  }
+
   apply(frames: Uint8Array): AppliedRecords {
     return this.#parts.apply(frames);
   }

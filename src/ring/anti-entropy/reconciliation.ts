@@ -52,6 +52,8 @@ const FIRST_SYMBOLS = 96;
 const MAX_SYMBOLS = 131_072;
 /** The number of symbols that decoding needs per difference, with a margin. */
 const SYMBOLS_PER_DIFFERENCE = 1.5;
+/** Larger pages are merged in separate turns, even if they have arrived together. */
+const LARGE_PAGE_BYTES = 64 * 1024;
 
 /** This replica has received all the data of the other replica, which has no memory for the rest. */
 export class PartnerIsFull extends RingletError {
@@ -119,7 +121,10 @@ class Asker {
     let difference: Difference | undefined;
     for (let end = FIRST_SYMBOLS; ; ) {
       if (symbols.length !== end * SYMBOL_BYTES) throw malformedKeyMessage();
-      difference = sketch.difference(symbols);
+      const decoding = sketch.differenceInSteps(symbols);
+      let step = decoding.next();
+      for (; !step.done; step = decoding.next()) await this.#state.pause();
+      difference = step.value;
       if (difference !== undefined || end === size || needed > size) break;
       const first = end;
       end = Math.min(size, Math.max(needed, 3 * end));
@@ -161,6 +166,7 @@ class Asker {
         if (tombstones.length > 0) buried.push(tombstones);
         hasReceivedAll ||= isComplete;
         taken++;
+        if (payload.length > LARGE_PAGE_BYTES) await state.pause();
         return true;
       },
     });

@@ -10,7 +10,11 @@
  * Every number is in symbol 0, and in symbol i with a probability of about 1 / (1 + i / 2).
  */
 
+import { type Computation, resultOf } from "../../store/slices/computation.ts";
+
 export const SYMBOL_BYTES = 14;
+/** The number of differences that one step decodes. */
+const STEP_DIFFERENCES = 4096;
 
 /** A 64-bit number as its lower and upper half, each an int32. */
 export interface Element {
@@ -65,6 +69,10 @@ export class Sketch {
    * must not be more than this sketch has. Returns undefined if they are too few.
    */
   difference(symbols: Uint8Array): Difference | undefined {
+    return resultOf(this.differenceInSteps(symbols));
+  }
+
+  differenceInSteps(symbols: Uint8Array): Computation<Difference | undefined> {
     const length = Math.floor(symbols.length / SYMBOL_BYTES);
     const data = new DataView(symbols.buffer, symbols.byteOffset, symbols.length);
     const rest = new Sketch(length);
@@ -78,7 +86,7 @@ export class Sketch {
   }
 
   /** Repeatedly decodes and removes a number that is the only one left in a symbol. */
-  #peel(): Difference | undefined {
+  *#peel(): Computation<Difference | undefined> {
     const onlyHere: Element[] = [];
     const onlyThere: Element[] = [];
     const waiting = Array.from({ length: this.length }, (_, i) => this.length - 1 - i);
@@ -93,6 +101,7 @@ export class Sketch {
       // A valid sketch cannot yield more numbers than it has symbols.
       if (onlyHere.length + onlyThere.length > this.length) return undefined;
       this.#apply(low, high, this.#check[i]!, -count, waiting);
+      if ((onlyHere.length + onlyThere.length) % STEP_DIFFERENCES === 0) yield;
     }
     const isEmpty = this.length > 0 && this.#check[0] === 0 && this.#low[0] === 0;
     return isEmpty && this.#high[0] === 0 ? { onlyHere, onlyThere } : undefined;

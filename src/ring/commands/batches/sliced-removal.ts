@@ -86,6 +86,8 @@ export class SlicedRemoval {
     awaited.delete(port.topology.self);
     let previous: Promise<unknown> | undefined;
     while (frames.length > 0) {
+      // As during a script, the members that have forwarded writes renew their timeouts.
+      port.keepAlive?.(0);
       await local.inSlices(this.#round(frames, send));
       // Links deliver in order, so the response to any request follows the merge of the frames.
       const responses = [...awaited].map((member) =>

@@ -114,6 +114,13 @@ it("a write to the key waits for the removal, and other keys do not", async () =
   expect(await ring.finish(other(words("LPOP k")))).toEqual(["23999"]);
 });
 
+it("a removal that makes progress may outlast the request timeout", async () => {
+  const ring = await startRing({ latencyMs: () => 50, settings: { requestTimeoutMs: 800 } });
+  for (let i = 0; i < 4; i++) await ring.ask(ring.nodes[0], ...LIST.fill);
+  const { trimming } = await startTrim(ring, "LTRIM k -1 -1");
+  expect(await ring.finish(trimming)).toEqual(["OK"]);
+});
+
 it("a removal sends its keyspace notifications once", async () => {
   const ring = await startRing({ settings: { keyspaceEvents: "KA" } });
   const subscriber = await ring.connect(ring.nodes[0]);
