@@ -50,7 +50,11 @@ export async function takeHostSteps(): Promise<number> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const root = new URL("../../../", import.meta.url).href;
   return result
-    .filter(({ url }) => /^(src|dist)\/(?!sim\/|ring\/anti-entropy\/)/.test(url.replace(root, "")))
+    .filter(({ url }) =>
+      /^(src|dist)\/(?!sim\/|ring\/anti-entropy\/|ring\/placement\/leaf-set)/.test(
+        url.replace(root, ""),
+      ),
+    )
     .flatMap(({ functions }) => functions.flatMap(({ ranges }) => ranges))
     .reduce((sum, { count }) => sum + count, 0);
 }
