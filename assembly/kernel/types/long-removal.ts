@@ -1,15 +1,10 @@
 // Long removals in a ring, which need a tombstone for each of very many elements. The command only
 // selects the elements, and the host removes them in slices (src/store/slices/long-removal.ts).
 
-import { isItem, openElement } from "../collections/element";
-import { hasValues, LIST, SET } from "../collections/kinds";
-import { mergeName, mergeNameLength } from "../disk/tracking";
+import { SET } from "../collections/kinds";
 import { RING } from "../features";
-import { encodedLength, encodedTake } from "../merge/frame-writer";
-import { itemBytes, setItem, writeItem } from "../merge/state-format";
 import { replicatedRandom } from "../random";
 import { kind, size } from "./collection";
-import { elementOf } from "./lists";
 
 /** Up to this many elements are removed in a single step. */
 export const MAX_SHORT_REMOVAL: u32 = 20_000;
@@ -76,38 +71,4 @@ export function defersPop(rank: u32, count: u32, keyPosition: u32, what: u32): b
   store<u32>(selection, keyPosition, 8);
   store<u32>(selection, what, 12);
   return !declinesRemoval(count) && defersRemoval(kind == SET ? <u32>(replicatedRandom() % size()) : rank, count);
-}
-
-/** The most elements that one step examines, and the size at which its tombstones end. */
-const STEP_ELEMENTS: u32 = 4000;
-const STEP_BYTES: u32 = 56 * 1024;
-
-let tombstones: u32 = 0;
-
-/**
- * Encodes the next tombstones for a selection of the open collection at encodedStart(), as the elements
- * of a state frame. Takes and returns the number of ranks that are done. Unless `match` is 0, only list
- * elements with that value are included.
- */
-export function encodeRemoval(first: u32, count: u32, done: u32, stamp: u64, node: u32, match: u32, matchLength: u32): u32 {
-  const all = size();
-  // A list finds the elements at its ends fastest, so its tail is removed backwards.
-  const tail = kind == LIST && first != 0 && first + count >= all ? all - first : 0;
-  tombstones = 0;
-  for (const end = min(count, done + STEP_ELEMENTS); done < end && encodedLength() < STEP_BYTES; done++) {
-    const element = elementOf(done < tail ? all - 1 - done : (first + done) % all);
-    if (match != 0 && !isItem(element, match, matchLength)) continue;
-    openElement(element, hasValues(kind));
-    setItem(stamp, node, false, mergeName(kind), mergeNameLength(kind), 0);
-    const at = encodedTake(itemBytes());
-    if (at == 0) break;
-    writeItem(at);
-    tombstones++;
-  }
-  return done;
-}
-
-/** Returns the number of tombstones that encodeRemoval() has encoded. */
-export function encodedTombstones(): u32 {
-  return tombstones;
 }

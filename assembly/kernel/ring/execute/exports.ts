@@ -2,8 +2,9 @@
 // TypeScript interface.
 
 export { failCall } from "../../calls";
+export { encodedTombstones, encodeRemoval } from "../../merge/removal-tombstones";
 export { mayBeAwaited } from "../../table/awaited";
-export { defersPop, encodedTombstones, encodeRemoval, isSlicedPop, setRemovalMode } from "../../types/long-removal";
+export { defersPop, isSlicedPop, setRemovalMode } from "../../types/long-removal";
 export { observeWrites } from "../coordinate/client";
 export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, isWatchedRun, listRunGroups, returnRun } from "../coordinate/forward";
 export { crossTagCount, hasOnlyTagOf, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";
