@@ -76,6 +76,8 @@ export class Bucket {
     snapshots: 0,
     gaps: 0,
   };
+  /** True once a request has succeeded. */
+  hasAnswered = false;
   /** Set once the store has announced that it will delete an object. */
   expiryWarning: string | undefined;
   #expiryWarnedAt = Number.NEGATIVE_INFINITY;

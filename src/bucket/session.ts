@@ -32,6 +32,8 @@ export async function withSession<T>(
 
 const FIRST_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 2000;
+/** A store that has answered may only be slow, and its timeouts grow over this many attempts. */
+const MIN_ATTEMPTS = 4;
 /** Single failures are normal, so only this many in a row cause a warning. */
 export const FAILURES_TO_WARN = 3;
 /** Listings begin with a small page, because most readers need only the first objects. */
@@ -120,6 +122,7 @@ export class Session {
         () => controller.abort(),
       );
       this.bucket.counters.failuresInARow = 0;
+      this.bucket.hasAnswered = true;
       return result;
     } catch (error) {
       if (!this.isCancelled) this.bucket.noteFailure(error);
@@ -135,7 +138,9 @@ export class Session {
         return await task();
       } catch (error) {
         this.throwIfCancelled();
-        const mayPass = hasCode(error, "BUCKET_UNAVAILABLE") && runtime.monotonic() < deadline;
+        const mayBeSlow = this.bucket.hasAnswered && failures < MIN_ATTEMPTS;
+        const hasTime = mayBeSlow || runtime.monotonic() < deadline;
+        const mayPass = hasCode(error, "BUCKET_UNAVAILABLE") && hasTime;
         if (!mayPass && this.#repeats !== "all errors") throw error;
         if (failures >= FAILURES_TO_WARN) this.bucket.warnOfRetries(error);
       }

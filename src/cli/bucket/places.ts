@@ -31,7 +31,7 @@ export interface Place {
   readonly key: string | undefined;
 }
 
-/** How long a request is repeated while the store is unavailable, in ms. */
+/** How long a request is repeated while the store is unavailable, in ms. A slow store gets longer. */
 const RETRY_MS = 10_000;
 
 /** Throws RingletError BAD_SETTING. */

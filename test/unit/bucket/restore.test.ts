@@ -1,5 +1,7 @@
 // Restores, and buckets that are damaged, foreign or of another format.
 import { describe, expect, it } from "vitest";
+import { RingletError } from "../../../src/base/errors.ts";
+import { Bucket } from "../../../src/bucket/bucket.ts";
 import {
   decodeRecord,
   encodeFields,
@@ -9,6 +11,7 @@ import {
 import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { writeRestored } from "../../../src/bucket/restore.ts";
 import { verifyBucket } from "../../../src/bucket/verify.ts";
+import { S3Timeouts } from "../../../src/runtime/node/bucket/s3-timeouts.ts";
 import { PlainSealer } from "../../../src/sim/bucket/memory-store.ts";
 import { SimTable } from "../../../src/sim/bucket/table.ts";
 import { failure, Site } from "./site.ts";
@@ -258,6 +261,24 @@ it("lists a long log in parallel, and finds each missing record", async () => {
     damagedObjects: missing.map(recordName),
   });
   expect(most).toBe(5);
+});
+
+it("waits for a slow listing beyond the time for retries", async () => {
+  const site = new Site();
+  await site.result((await site.home()).home.release());
+  const machine = site.machine();
+  const { store } = machine;
+  const bucket = new Bucket({ ...machine.bucket, retryMs: 10_000 });
+  const timeouts = new S3Timeouts();
+  const list = store.list.bind(store);
+  store.list = async (prefix, options) => {
+    const ms = timeouts.of("list", prefix);
+    if (ms > 40_000) return list(prefix, options);
+    await machine.sleep(ms);
+    timeouts.noteTimeout("list", prefix, ms);
+    throw new RingletError("BUCKET_UNAVAILABLE", "The request timed out.");
+  };
+  expect(await site.result(inspectBucket(bucket))).toMatchObject({ isCurrent: true });
 });
 
 it("refuses a prefix with foreign objects, but not for hidden files or probes", async () => {
