@@ -8,6 +8,9 @@ export const timeText = (time: number): string => new Date(time).toISOString();
 
 const command = (verb: string, url: string) => `ringlet bucket ${verb} ${shellWord(url)}`;
 
+const verifyAdvice = (url: string) =>
+  `run \`${command("status", url)} --verify\`, and restore one of its periods`;
+
 export function damaged(
   url: string,
   name: string,
@@ -19,13 +22,17 @@ export function damaged(
     : " If the object belongs to a snapshot and an older snapshot exists, you can instead delete the damaged snapshot's object in manifests/, which loses no data unless a gap lies between the two.";
   return new RingletError(
     "BUCKET_DAMAGED",
-    `The object ${name} in ${url} ${problem}. Nothing was overwritten. If the bucket's writer is still running, it has the current data: keep it running, and send it BGSAVE to repair the latest state. Put the original back if you can, and remove any lifecycle rule that expires objects. Otherwise run \`${command("status", url)} --verify\`, and restore one of its periods into a new prefix with --at.${ofSnapshot}`,
+    `The object ${name} in ${url} ${problem}. Nothing was overwritten. If the bucket's writer is still running, it has the current data: keep it running, and send it BGSAVE to repair the latest state. Put the original back if you can, and remove any lifecycle rule that expires objects. Otherwise ${verifyAdvice(url)} into a new prefix with --at.${ofSnapshot}`,
     { cause },
   );
 }
 
 /** Returns the sentence of an error that names the damaged object, without the advice. */
 export const damageOf = (error: unknown): string => messageOf(error).split(". Nothing was")[0]!;
+
+/** Returns the message of damaged() for the output of a verification, which lists the periods. */
+export const verifiedDamage = (url: string, error: RingletError): string =>
+  error.message.replace(verifyAdvice(url), "restore one of the restorable times below");
 
 const LOSSES = {
   damaged: "objects in it were deleted or changed, and the repair did not finish",

@@ -43,6 +43,10 @@ export interface BucketReport {
   readonly recordBytes: number;
   /** Objects that are missing or changed. Only a load finds all changed objects. */
   readonly damagedObjects: readonly string[];
+  /** The last times of the periods that end at a missing record. */
+  readonly damagedAfter: readonly number[];
+  /** The time of the oldest snapshot, if it has replaced damaged objects. */
+  readonly repairTime: number | undefined;
 }
 
 /** Rejects with RingletError BUCKET_FOREIGN or BUCKET_NEWER, or an error of the store or sealer. */
@@ -77,6 +81,7 @@ class Inspection {
   readonly #damaged = new Set<string>();
   readonly #manifests: number[] = [];
   readonly #sizes = { snapshotBytes: 0, records: 0, recordBytes: 0 };
+  #repairTime: number | undefined;
 
   constructor(session: Session) {
     this.#session = session;
@@ -96,6 +101,9 @@ class Inspection {
     }
 
     const periods: Period[] = [];
+    const damagedAfter: number[] = [];
+    const [oldest] = this.#manifests;
+    const earlyHoles: { slot: number; after: number }[] = [];
     let head: RecordHeader | undefined;
     for (const run of runs) {
       const isLast = run.last === end.slot;
@@ -104,9 +112,19 @@ class Inspection {
       const last = await this.#lastReadable(run.first, run.last);
       if (isLast) head = last;
       periods.push(...(await this.#periodsUpTo(last, run.first)));
-      const oldest = this.#manifests[0];
-      const isRetained = oldest === undefined || (periods.length > 0 && run.last >= oldest);
-      if (!isLast && isRetained) this.#damaged.add(recordName(run.last + 1));
+      const period = periods.at(-1);
+      const isRetained = oldest === undefined || (period !== undefined && run.last >= oldest);
+      if (isLast ? end.isCutShort : isRetained) {
+        this.#damaged.add(recordName(run.last + 1));
+        if (period !== undefined) damagedAfter.push(period.to);
+      } else if (!isLast && period !== undefined) {
+        earlyHoles.push({ slot: run.last + 1, after: period.to });
+      }
+    }
+    // Holes before the oldest snapshot come from collection, unless that snapshot is a repair.
+    for (const { slot, after } of this.#repairTime === undefined ? [] : earlyHoles) {
+      this.#damaged.add(recordName(slot));
+      damagedAfter.push(after);
     }
     const newest = this.#manifests.at(-1) ?? 0;
     const snapshot = newest === 0 ? undefined : await this.#completeManifest(newest);
@@ -128,6 +146,8 @@ class Inspection {
       snapshots: this.#manifests.length,
       ...this.#sizes,
       damagedObjects: [...this.#damaged],
+      damagedAfter,
+      repairTime: this.#repairTime,
     };
   }
 
@@ -198,6 +218,7 @@ class Inspection {
   async #completeManifest(slot: number): Promise<Manifest | undefined> {
     const session = this.#session;
     const manifest = await this.#unlessDamaged(manifestName(slot), readManifest(session, slot));
+    if (manifest?.isRepair && slot === this.#manifests[0]) this.#repairTime = manifest.time;
     const missing = manifest && (await findMissingPart(session, manifest));
     if (missing === undefined) return manifest;
     // The snapshot may have been collected just now, or before a late request restored its manifest.

@@ -39,6 +39,11 @@ export interface GuardedWriter {
 const REPLACED_MS = 5000;
 /** A process that has not run for this long has missed a read of the ask, in ms. */
 const PAUSE_MS = 1.5 * RENEWAL_MS;
+/** The intervals between checks, in ms. A listing costs as much as an upload. */
+const BUSY_CHECK_MS = 60_000;
+const IDLE_CHECK_MS = 600_000;
+/** A busy writer spends at most this share of its time on checks, because listings can be slow. */
+const CHECK_SHARE = 0.1;
 
 export class LogGuard {
   readonly #session: Session;
@@ -51,6 +56,8 @@ export class LogGuard {
   #queued: { readMs: number } | undefined;
   #checks = Promise.resolve(true);
   #unfinishedChecks = 0;
+  /** The last slot when the latest check began, when it ended, and how long it took. */
+  #checked: { readonly slot: number; readonly at: number; readonly ms: number } | undefined;
   loss: Loss | undefined;
 
   constructor(bucket: Bucket, writer: GuardedWriter) {
@@ -79,6 +86,7 @@ export class LogGuard {
     const wasPaused = now - (this.#steppedAt ?? now) > PAUSE_MS;
     this.#steppedAt = now;
     if ((isStuck || wasPaused) && this.loss !== "replaced") void this.#confirm(false);
+    if (this.#isCheckDue(now)) void this.check(0);
     for (const resume of this.#waiting) resume();
     this.#waiting.clear();
   }
@@ -103,7 +111,12 @@ export class LogGuard {
       this.#unfinishedChecks++;
       this.#checks = this.#checks.then(async () => {
         this.#queued = undefined;
+        const { runtime } = this.#session.bucket;
+        const { slot } = this.#writer.last();
+        const began = runtime.monotonic();
         const isIntact = await this.#attempt(() => this.#checkAndRepair(queued.readMs));
+        const at = runtime.monotonic();
+        this.#checked = { slot, at, ms: at - began };
         this.#unfinishedChecks--;
         this.#writer.wake();
         return isIntact;
@@ -114,6 +127,14 @@ export class LogGuard {
 
   close(): void {
     this.#session.cancel();
+  }
+
+  #isCheckDue(now: number): boolean {
+    this.#checked ??= { slot: this.#writer.start.slot, at: now, ms: 0 };
+    const { slot, at, ms } = this.#checked;
+    if (now - at < Math.max(BUSY_CHECK_MS, Math.min(IDLE_CHECK_MS, ms / CHECK_SHARE))) return false;
+    if (this.isChecking || this.#writer.hasGap() || !this.#writer.lease.isValid) return false;
+    return this.#writer.last().slot > slot || now - at >= IDLE_CHECK_MS;
   }
 
   /** Holds all writes until the log is known to be this writer's. */

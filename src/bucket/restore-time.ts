@@ -1,6 +1,7 @@
 // Checks that a restore to a time has the writes that were acknowledged before that time.
 import { RingletError } from "../base/errors.ts";
 import { putAsk } from "./append.ts";
+import { askForRecord } from "./ask-for-repair.ts";
 import { timeText } from "./errors.ts";
 import type { RecordHeader } from "./format.ts";
 import { confirmEnd, findEnd, headerAt } from "./head.ts";
@@ -19,7 +20,12 @@ export async function headCovering(session: Session, at: number) {
   const { runtime, clock } = session.bucket;
   const { slot, isCutShort } = await findEnd(session);
   let head = await headerAt(session, slot);
-  if (head === undefined || isCutShort || !endsBefore(head, at) || at > clock.now()) return head;
+  if (head === undefined || isCutShort || head.kind === "release" || at > clock.now()) return head;
+  if (!endsBefore(head, at)) {
+    // No answer is required, but it would reveal deleted records.
+    if (at > head.time) await askForRecord(session);
+    return head;
+  }
   // With read-only credentials, only the writer's next upload can confirm the time.
   await putAsk(session, { slot }).catch(() => {});
   const deadline = runtime.monotonic() + ANSWER_MS;
@@ -35,8 +41,10 @@ export async function headCovering(session: Session, at: number) {
  * Returns true if the writer may have acknowledged writes before `at` that follow `head`. The terms
  * of release 0.5.0 have no properties, and get a warning in the summary instead.
  */
-function endsBefore({ kind, time, properties }: RecordHeader, at: number): boolean {
-  if (kind === "release" || properties === undefined || properties.isSynchronous) return false;
+function endsBefore({ kind, role, time, properties }: RecordHeader, at: number): boolean {
+  if (properties === undefined) return false;
+  // A node or cluster can accept writes while its backup is stopped.
+  if (role !== "backup" && (kind === "release" || properties.isSynchronous)) return false;
   return at - time > RESOLUTION_MS;
 }
 
@@ -52,6 +60,12 @@ export async function requireComplete(
       "BUCKET_TIME",
       `A restore of ${session.url} to ${timeText(at)} could lack writes that were acknowledged before that time, because ${reason}. Nothing was restored. ${remedy} To restore without those writes, add --allow-older`,
     );
+  if (endsBefore(last, at) && last.kind === "release") {
+    throw refusal(
+      `the backup stopped at ${timeText(last.time)}, and its node or cluster may have accepted writes since`,
+      "For the latest data in the bucket, omit --at.",
+    );
+  }
   if (endsBefore(last, at)) {
     throw refusal(
       `the log ends at ${timeText(last.time)}, and ${last.writer.description} has not confirmed that it has no later writes`,

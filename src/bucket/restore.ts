@@ -3,6 +3,7 @@
 import { hasCode, RingletError } from "../base/errors.ts";
 import { appendRecord, nextHeader, startHeader } from "./append.ts";
 import type { LoadedTable } from "./archived-table.ts";
+import { askForRecord, withRepair } from "./ask-for-repair.ts";
 import type { Bucket } from "./bucket.ts";
 import {
   damaged,
@@ -34,6 +35,8 @@ export interface LoadResult {
   readonly time: number;
   /** The last record that was read, with the role and the dataset. */
   readonly record: RecordHeader;
+  /** True if a running writer has confirmed the end of the log to loadConfirmed(). */
+  readonly isConfirmed?: boolean;
 }
 
 export interface LoadOptions {
@@ -62,6 +65,22 @@ export function loadAt(
   return withSession(bucket, signal, (session) =>
     at === undefined ? loadLatest(session, table) : loadUpTo(session, table, at, allowsOlder),
   );
+}
+
+/** Loads the latest state like loadAt(), but lets a running writer confirm or repair it first. */
+export function loadConfirmed(
+  bucket: Bucket,
+  table: LoadedTable,
+  signal?: AbortSignal,
+): Promise<LoadResult> {
+  return withSession(bucket, signal, async (session) => {
+    let isConfirmed = false;
+    const result = await withRepair(session, async () => {
+      isConfirmed ||= await askForRecord(session);
+      return loadLatest(session, table);
+    });
+    return { ...result, isConfirmed };
+  });
 }
 
 async function loadLatest(session: Session, table: LoadedTable): Promise<LoadResult> {

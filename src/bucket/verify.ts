@@ -4,7 +4,7 @@ import { hasCode, type RingletError } from "../base/errors.ts";
 import type { LoadedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
 import { damaged } from "./errors.ts";
-import { recordName } from "./format.ts";
+import { manifestName, recordName } from "./format.ts";
 import { listManifests, readManifest } from "./head.ts";
 import { type BucketReport, inspect, type Period } from "./inspect.ts";
 import { LogReader } from "./log-reader.ts";
@@ -18,7 +18,8 @@ export interface UnrestorablePeriod extends Period {
  * Resolves to the times up to the report's head that fail to load, oldest first. Times that the
  * writer collects meanwhile do not count. It writes nothing, and leaves the table undefined.
  *
- * Rejects with RingletError BUCKET_DAMAGED if a manifest has been changed, and with all other errors.
+ * Rejects with RingletError BUCKET_DAMAGED for a changed manifest that the report does not name, and
+ * with all other errors.
  */
 export function verifyBucket(
   bucket: Bucket,
@@ -52,9 +53,13 @@ export function verifyLatest(
   });
 }
 
-async function snapshotTimes(session: Session, { head }: BucketReport): Promise<number[]> {
+async function snapshotTimes(
+  session: Session,
+  { head, damagedObjects }: BucketReport,
+): Promise<number[]> {
   const times: number[] = [];
   for (const slot of await listManifests(session)) {
+    if (damagedObjects.includes(manifestName(slot))) continue;
     const manifest = slot <= (head?.slot ?? 0) ? await readManifest(session, slot) : undefined;
     if (manifest !== undefined) times.push(manifest.time);
   }

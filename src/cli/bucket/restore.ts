@@ -13,6 +13,7 @@ import {
   type LoadOptions,
   type LoadResult,
   loadAt,
+  loadConfirmed,
   requireUnused,
   writeRestored,
 } from "../../bucket/restore.ts";
@@ -75,6 +76,7 @@ interface Loaded extends LoadResult {
   readonly url: string;
   /** The time that the user has asked for, or else that of the latest data. */
   readonly at: number;
+  readonly isLatest: boolean;
   readonly data: LoadedData;
   /** The key counts at that time. */
   readonly counts: Awaited<ReturnType<typeof countKeys>>;
@@ -82,13 +84,24 @@ interface Loaded extends LoadResult {
 
 async function load(source: Place, wanted: LoadOptions, job: Job): Promise<Loaded> {
   const loader = newLoader();
+  const table = withProgress(loader, job, "loading");
+  const { signal } = job;
   const result = await withBucket(source, "must exist", job, (bucket) =>
-    loadAt(bucket, withProgress(loader, job, "loading"), { ...wanted, signal: job.signal }),
+    wanted.at === undefined
+      ? loadConfirmed(bucket, table, signal)
+      : loadAt(bucket, table, { ...wanted, signal }),
   );
   const data = loader.finish();
   const at = wanted.at ?? result.time;
   const counts = await countKeys(data.store, Math.min(at, Date.now()));
-  return { ...result, url: source.location.url, at, data, counts };
+  return {
+    ...result,
+    url: source.location.url,
+    at,
+    isLatest: wanted.at === undefined,
+    data,
+    counts,
+  };
 }
 
 async function fromFile(options: RestoreOptions, target: Place, job: Job): Promise<string[]> {
@@ -248,9 +261,7 @@ function summaryOf(loaded: Loaded, keys: number, to: string, others: readonly st
     `Restored ${count(keys, "key")} from ${url} to ${to}.`,
     `The data is as of ${timeText(at)}${time < at ? `, and was last written at ${timeText(time)}` : ""}.`,
   ];
-  if (record.time < at && record.kind !== "release") {
-    lines.push("The log ends there, so any changes that were not uploaded are missing.");
-  }
+  if (loaded.isLatest || record.time < at) lines.push(...endOfLog(loaded));
   const expired = counts.keys - keys;
   if (expired > 0) {
     lines.push(
@@ -259,6 +270,20 @@ function summaryOf(loaded: Loaded, keys: number, to: string, others: readonly st
   }
   if (others.length > 0) lines.push(`Also restored: ${listText(others)}.`);
   return lines;
+}
+
+/** Says which writes may have followed the last record. */
+function endOfLog({ record: { kind, role, time }, isConfirmed }: Loaded): string[] {
+  if (kind === "release") {
+    return role === "backup"
+      ? [`The backup stopped at ${timeText(time)}. Any later writes are missing.`]
+      : [];
+  }
+  return [
+    isConfirmed
+      ? "The writer is still running, so it may have later writes."
+      : `The log does not end with a clean stop, and its writer has not confirmed that it is complete. Any writes after the last upload at ${timeText(time)} are missing.`,
+  ];
 }
 
 function definitionsOf({ store, values }: LoadedData): string[] {

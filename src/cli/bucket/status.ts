@@ -3,13 +3,15 @@
 import { age } from "../../base/ages.ts";
 import { RingletError } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
+import { askForRecord, askForRepair } from "../../bucket/ask-for-repair.ts";
 import type { Bucket } from "../../bucket/bucket.ts";
-import { damaged, damageOf, timeText } from "../../bucket/errors.ts";
+import { damaged, damageOf, timeText, verifiedDamage } from "../../bucket/errors.ts";
 import type { RecordHeader } from "../../bucket/format.ts";
 import { type BucketReport, inspectBucket, type Period } from "../../bucket/inspect.ts";
 import { probeRecovery, probeStore } from "../../bucket/probe.ts";
 import { retentionText } from "../../bucket/properties.ts";
 import { isUnfinishedRestore } from "../../bucket/restore.ts";
+import { withSession } from "../../bucket/session.ts";
 import { type UnrestorablePeriod, verifyBucket, verifyLatest } from "../../bucket/verify.ts";
 import { newLoader, withProgress } from "../../migration/staged-data.ts";
 import type { Colour, Paint } from "../output/colours.ts";
@@ -30,6 +32,10 @@ interface Findings {
   readonly isLatestOnly: boolean;
   /** Undefined if the data was not loaded. */
   readonly failures: readonly UnrestorablePeriod[] | undefined;
+  /** True if the writer has answered, which proves that no records are missing at the end. */
+  readonly isConfirmed: boolean;
+  /** True if the writer has answered a request for a repair. */
+  readonly isRepairing?: boolean;
 }
 
 /** The verdicts. Only the first three have the exit code 0. */
@@ -50,6 +56,8 @@ type Verdict = readonly [name: keyof typeof COLOURS, explanation: string, errorC
 export async function status(options: StatusOptions, job: Job, paint: Paint) {
   const source = readSource(options.source, job.environment);
   const findings = await withBucket(source, "must exist", job, async (bucket) => {
+    const isConfirmed =
+      options.verifies !== "nothing" && (await withSession(bucket, job.signal, askForRecord));
     // The probe writes, so it comes after the check that the prefix is Ringlet's.
     const report = await inspectBucket(bucket, job.signal);
     const probed = await probe(bucket, job.signal);
@@ -60,7 +68,7 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
         ? undefined
         : await verify(bucket, report, withProgress(newLoader(), job, "verifying"), job.signal);
     const isEncrypted = source.key !== undefined;
-    return {
+    const found: Findings = {
       url: bucket.store.url,
       expiryWarning: bucket.expiryWarning,
       isEncrypted,
@@ -68,7 +76,12 @@ export async function status(options: StatusOptions, job: Job, paint: Paint) {
       ...probed,
       isLatestOnly,
       failures,
+      isConfirmed,
     };
+    // Release 0.5.0, which stores no properties, ignores the request.
+    const mayRepair = report.head?.properties !== undefined;
+    if (!mayRepair || damageIn(found) === undefined || isLatestIntact(found)) return found;
+    return { ...found, isRepairing: await withSession(bucket, job.signal, askForRepair) };
   });
   const [name, explanation, errorCode] = verdictOf(findings);
   const rows = rowsOf(findings);
@@ -97,22 +110,38 @@ const PROBE_MS = 20_000;
 
 const isReadOnly = (error: RingletError): boolean => error.code === "BUCKET_DENIED";
 
-function verdictOf({ url, report, probeError, isLatestOnly, failures }: Findings): Verdict {
-  const { head, periods, isCurrent, damagedObjects } = report;
-  const [object] = damagedObjects;
-  const error =
-    failures?.[0]?.error ?? (object && damaged(url, object, "is missing or has been changed"));
-  const { snapshotTime } = report;
-  const isLatestIntact =
-    isCurrent && snapshotTime !== undefined && failures?.every(({ to }) => to < snapshotTime);
-  if (error && isLatestIntact) {
-    return [
-      "Damaged",
-      `${damageOf(error)}. The latest data can be restored, but some earlier times cannot. To get those times back, put the original object back. Remove any lifecycle rule that expires objects.`,
-      error.code,
-    ];
+function damageIn({ url, report, failures }: Findings): RingletError | undefined {
+  const [object] = report.damagedObjects;
+  const listed =
+    object === undefined ? undefined : damaged(url, object, "is missing or has been changed");
+  return failures?.[0]?.error ?? listed;
+}
+
+/** Returns true if all the damage that was found lies before the newest snapshot. */
+function isLatestIntact({ report: { isCurrent, snapshotTime }, failures = [] }: Findings): boolean {
+  return isCurrent && snapshotTime !== undefined && failures.every(({ to }) => to < snapshotTime);
+}
+
+function damageText(findings: Findings, error: RingletError): string {
+  const { url, failures, isLatestOnly, isRepairing } = findings;
+  if (isLatestIntact(findings)) {
+    const extent =
+      failures === undefined
+        ? "The listing shows no damage to the latest data, but some earlier times cannot be restored"
+        : "The latest data can be restored, but some earlier times cannot";
+    return `${damageOf(error)}. ${extent}. To get those times back, put the original object back. Remove any lifecycle rule that expires objects.`;
   }
-  if (error) return ["Damaged", error.message, error.code];
+  if (isRepairing) {
+    return `${damageOf(error)}. The writer has the current data, and has been asked to upload it again. Keep it running until it has logged the repair. Remove any lifecycle rule that expires objects.`;
+  }
+  return failures === undefined || isLatestOnly ? error.message : verifiedDamage(url, error);
+}
+
+function verdictOf(findings: Findings): Verdict {
+  const { url, report, probeError, isLatestOnly, failures } = findings;
+  const { head, periods, isCurrent } = report;
+  const error = damageIn(findings);
+  if (error !== undefined) return ["Damaged", damageText(findings, error), error.code];
   if (head === undefined) {
     return [
       "Empty",
@@ -156,16 +185,12 @@ function verdictOf({ url, report, probeError, isLatestOnly, failures }: Findings
 
 const ROLES = { home: "home", backup: "backup", restore: "output of a restore" } as const;
 const LABEL_WIDTH = 13;
+const UNCONFIRMED =
+  "The writer has not confirmed the end of the log. Any writes after the last record are missing.";
 
-function rowsOf({
-  url,
-  isEncrypted,
-  report,
-  probeError,
-  storeWarning,
-  isLatestOnly,
-  failures,
-}: Findings): string[] {
+function rowsOf(findings: Findings): string[] {
+  const { url, isEncrypted, report, probeError, storeWarning, isLatestOnly, failures } = findings;
+  const isRunning = findings.isConfirmed || findings.isRepairing === true;
   const { head, snapshotTime, snapshots, records, damagedObjects } = report;
   const rows = [row("Bucket", url), row("Store", probeText(probeError))];
   if (storeWarning !== undefined) rows.push(row("Warning", storeWarning));
@@ -173,7 +198,7 @@ function rowsOf({
     const newest = snapshotTime === undefined ? "" : `, the newest ${agoText(snapshotTime)}`;
     rows.push(
       row("Role", ROLES[head.role]),
-      row("Writer", writerText(head)),
+      row("Writer", writerText(head, isRunning)),
       row("Last record", `${timeText(head.time)}, ${agoText(head.time)}`),
       row("Encryption", isEncrypted ? "AES-256-GCM" : "none"),
       row("Retention", head.properties ? retentionText(head.properties) : "not stored"),
@@ -183,12 +208,19 @@ function rowsOf({
     );
   }
   rows.push(...damagedObjects.map((name) => row("Damaged", name)));
+  if (report.repairTime !== undefined) {
+    rows.push(
+      row("Repaired", `${timeText(report.repairTime)}, after objects were deleted or changed`),
+    );
+  }
   if (failures !== undefined && report.periods.length > 0) {
-    const outcome = failures.length === 0 ? "all can be loaded" : "some cannot be loaded";
+    const isIntact = damageIn(findings) === undefined || (isLatestOnly && isLatestIntact(findings));
+    const outcome = isIntact ? "all can be loaded" : "some cannot be loaded";
     const checked = isLatestOnly
       ? "the newest snapshot and the records after it"
       : "the snapshots and records of each period";
     rows.push(row("Checked", `${checked}: ${outcome}`));
+    if (head?.kind !== "release" && !isRunning) rows.push(row("Warning", UNCONFIRMED));
   }
   return rows;
 }
@@ -205,15 +237,17 @@ function periodRows(report: BucketReport, failures: readonly Period[]): string[]
   const intact = (parts: readonly Period[]) => parts.flatMap((part) => without(part, failures));
   const complete = intact(periods).flatMap((part) => without(part, report.latePeriods));
   const late = intact(periods).flatMap((part) => without(part, complete));
+  const gapLabel = (from: number) => (report.damagedAfter.includes(from - 1) ? "Damaged" : "Gap");
   const rows = [
     ...labelled("Restorable", complete),
     ...labelled("Dated late", late),
-    ...labelled("Gap", intact(gaps)),
+    ...gaps.flatMap((gap) => labelled(gapLabel(gap.from), intact([gap]))),
     ...labelled("Damaged", failures),
   ]
     .sort((one, other) => one.from - other.from)
     .map(({ label, from, to }) => row(label, `${timeText(from)} to ${timeText(to)}`));
-  return isCurrent ? rows : [...rows, row("Gap", `since ${timeText(periods.at(-1)!.to + 1)}`)];
+  const since = periods.at(-1)!.to + 1;
+  return isCurrent ? rows : [...rows, row(gapLabel(since), `since ${timeText(since)}`)];
 }
 
 /** Returns the parts of a period that lie outside the failures, which are in ascending order. */
@@ -235,12 +269,14 @@ function probeText(error: RingletError | undefined): string {
     : `${error.code}: ${error.message}`;
 }
 
-function writerText({ writer: { description, address }, kind }: RecordHeader): string {
+function writerText(
+  { writer: { description, address }, kind }: RecordHeader,
+  isRunning: boolean,
+): string {
   const name = address === undefined ? description : `${description} at ${address}`;
-  const state =
-    kind === "release"
-      ? "has stopped"
-      : "is running or has crashed; an idle writer uploads nothing";
+  let state = "is running or has crashed; an idle writer uploads nothing";
+  if (kind === "release") state = "has stopped";
+  else if (isRunning) state = "is running";
   // The name comes from the bucket, and must not control the terminal.
   return `${name.replace(/\p{C}/gu, "?")}, which ${state}`;
 }

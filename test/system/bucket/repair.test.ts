@@ -18,6 +18,11 @@ const untilLogged = (lines: string[], text: string) =>
     () => lines.join("\n"),
   );
 
+async function run(site: Site, action: string, ...flags: string[]): Promise<string> {
+  const { stdout, stderr } = await site.spawn(["bucket", action, site.url, ...flags]).ended;
+  return (stdout + stderr).replace(/\s+/g, " ");
+}
+
 describe.concurrent("a damaged bucket", () => {
   it.for([
     ["deleted", rmSync],
@@ -39,21 +44,65 @@ describe.concurrent("a damaged bucket", () => {
     context.expect(await (await site.instance(ALWAYS)).get("key", TEXT)).toBe("value");
   });
 
-  it("is repaired by BGSAVE in a home, as a verification advises", async (context) => {
+  it.for([
+    ["deleted", rmSync],
+    ["changed", cutShort],
+  ] as const)(
+    "is repaired after a verification finds its last record %s",
+    async ([, damage], context) => {
+      const { expect } = context;
+      const site = new Site(context);
+      const lines: string[] = [];
+      const node = await site.node(ALWAYS, lines);
+      await node.set("first", "value");
+      await node.set("key", "value");
+      await node.execute(["SAVE"]);
+      damage(record(site, -1));
+      expect(await run(site, "status", "--verify-latest")).toMatch(/^Damaged/);
+      await untilLogged(lines, "has the current data again");
+      const report = await run(site, "status", "--verify");
+      expect(report).toMatch(
+        /^Damaged.*The latest data can be restored, but.* Damaged \S+ to .*Repaired/,
+      );
+      expect(report).not.toMatch(/Gap|all can be loaded/);
+    },
+  );
+
+  it("is repaired before a restore", async (context) => {
+    const site = new Site(context);
+    const node = await site.node(ALWAYS);
+    await node.set("key", "value");
+    await node.execute(["SAVE"]);
+    rmSync(record(site, -1));
+    const summary = await run(site, "restore", "--to", site.path("dump.rdb"));
+    context.expect(summary).toMatch(/^Restored 1 key .*The writer is still running/);
+  });
+
+  it("is described without a writer", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const node = await site.node(ALWAYS);
+    await node.set("key", "value");
+    await node.close();
+    rmSync(record(site, -1));
+    const report = await run(site, "status", "--verify");
+    expect(report).toMatch(/^Damaged.*restorable times below.*Damaged since/);
+    expect(report).not.toMatch(/--verify|all can be loaded/);
+    // Without the ask, the log looks like that of a writer that has crashed.
+    rmSync(site.path("my bucket/ask"));
+    const summary = await run(site, "restore", "--to", site.path("dump.rdb"));
+    expect(summary).toMatch(/not end with a clean stop.*after the last upload at \S+Z/);
+  });
+
+  it("is repaired by BGSAVE in a home", async (context) => {
     const site = new Site(context);
     const lines: string[] = [];
     const node = await site.node(ALWAYS, lines);
-    const verify = async () => {
-      const { stdout } = await site.spawn(["bucket", "status", site.url, "--verify"]).ended;
-      return stdout.replace(/\s+/g, " ");
-    };
     await node.set("key", "value");
     cutShort(record(site, -1));
-    context.expect(await verify()).toContain("send it BGSAVE");
     await node.execute(["BGSAVE"]);
     await untilLogged(lines, "has the current data again");
     context.expect(await healthOf(node)).toMatch(/^Healthy/);
-    context.expect(await verify()).toContain("The latest data can be restored, but");
   });
 
   it("is repaired by BGSAVE in a backup", async (context) => {

@@ -23,6 +23,8 @@ describe("uploads", () => {
     expect(counters.uploads - before).toBeGreaterThanOrEqual(19);
     expect(counters.uploads - before).toBeLessThanOrEqual(22);
 
+    // The writer checks its objects once after the last upload.
+    await site.world.advance(60_000);
     const { uploads, requests } = counters;
     await site.world.advance(100_000);
     expect(counters.uploads).toBe(uploads);
@@ -205,6 +207,23 @@ describe("takeover", () => {
     });
     expect(waits.length).toBeLessThanOrEqual(6);
     expect(machine.bucket.counters.uploads - before).toBeLessThan(30);
+  });
+
+  it("gets all data if it is still loading when the writer hands over", async () => {
+    const site = new Site();
+    const { home, table, store } = await site.home();
+    await store(1);
+    const slow = site.machine();
+    slow.store.intercept = (method, name) =>
+      method === "get" && name.startsWith("log/") ? 4000 : 0;
+    const successor = site.candidate({ mayAsk: () => false, rank: () => "successor" }, slow);
+    await site.world.advance(5000);
+    table.write([0], 2);
+    expect(await site.result(home.release(true))).toBe("handed over");
+    await site.world.advance(6000);
+    expect(successor.home).toBeUndefined();
+    await site.result(successor.opened);
+    expect(successor.table.values[0]).toBe(2);
   });
 
   it("replaces an idle writer within 28 s of a crash, however long it has waited", async () => {

@@ -1,7 +1,9 @@
 // A writer whose objects are deleted or changed.
 import { describe, expect, it } from "vitest";
+import { loadConfirmed } from "../../../src/bucket/restore.ts";
 import { bucketStatus } from "../../../src/bucket/status.ts";
-import { Site } from "./site.ts";
+import { SimTable } from "../../../src/sim/bucket/table.ts";
+import { failure, Site } from "./site.ts";
 
 const remove = (prefix: string, at?: number) => (site: Site) => {
   const names = site.names(prefix);
@@ -75,6 +77,36 @@ it("an intact home stops without a snapshot", async () => {
   await site.result(home.release());
   expect(site.names("manifests/")).toHaveLength(1);
 });
+
+it.each(DAMAGES)("a restore beside the writer gets all data despite %s", async (_, damage) => {
+  const { site } = await usedHome(true);
+  damage(site);
+  const reader = site.machine();
+  const table = new SimTable(reader);
+  const { isConfirmed } = await site.result(loadConfirmed(reader.bucket, table), 20_000);
+  expect([isConfirmed, ...table.values.slice(0, 2)]).toEqual([true, 2, 7]);
+});
+
+it("a restore to a time notices the deleted last record of a synchronous home", async () => {
+  const { site, machine } = await usedHome(true);
+  remove("log/", -1)(site);
+  await expect(site.restore(machine.now())).rejects.toMatchObject(failure("BUCKET_DAMAGED"));
+});
+
+it.each([
+  { idleMs: 0, withinMs: 65_000 },
+  { idleMs: 70_000, withinMs: 600_000 },
+])(
+  "a writer that was idle for $idleMs ms repairs a deletion within $withinMs ms",
+  async (given) => {
+    const { site, machine } = await usedHome(true);
+    await site.world.advance(given.idleMs);
+    remove("log/", -1)(site);
+    await site.world.advance(given.withinMs);
+    machine.process.kill();
+    expect(await site.restore()).toBe(2);
+  },
+);
 
 describe("an emptied prefix", () => {
   it("is repaired within the lease by conditional writes, and synchronous replies wait", async () => {

@@ -100,6 +100,23 @@ describe("a paused writer", () => {
   });
 });
 
+it("a stopped backup does not cover later times, even after it has resumed", async () => {
+  const site = new Site();
+  const { machine, table, backup } = site.backup();
+  table.write([0], 1);
+  await site.result(backup.release());
+  await site.world.advance(5000);
+  const time = machine.now();
+  const before = new Map(site.objects);
+  await expect(site.restore(time)).rejects.toMatchObject(
+    failure("BUCKET_TIME", /backup stopped at.*omit --at.*--allow-older/),
+  );
+  expect([await site.restore(time, true), await site.restore()]).toEqual([1, 1]);
+  expect(site.objects).toEqual(before);
+  await site.backup().reach("current");
+  await expect(site.restore(time)).rejects.toMatchObject(failure("BUCKET_TIME", "lies in a gap"));
+});
+
 describe("a wrong clock", () => {
   it.for([SKEW_MS, -SKEW_MS])("is corrected by the store's dates: %i ms", async (skewMs) => {
     const site = new Site();
