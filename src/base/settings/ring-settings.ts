@@ -263,6 +263,6 @@ export const RING_SETTINGS = {
     flag: "repair-settle-ms",
     atRunTime: false,
     description:
-      "Minimum time for which the tombstone of a deleted key or a removed element is retained. It is purged once all replicas are known to have it. Must be at least four times --max-stamp-ahead-ms. If members have different values, tombstones are not purged.",
+      "Minimum time for which the tombstone of a deleted key or a removed element is retained. It is purged once all replicas are known to have it. A cache that is short of memory does not wait for this time. Must be at least four times --max-stamp-ahead-ms. If members have different values, tombstones are not purged.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;
