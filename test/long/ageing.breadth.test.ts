@@ -12,10 +12,18 @@ const STEADY = Object.entries(WORKLOADS)
   .filter(([name]) => new RegExp(SELECTION ?? "").test(name))
   .map(([, workload]) => workload);
 
+/**
+ * Each member sweeps expired collections on its own 100 ms timer. A comparison between two members'
+ * sweeps finds a difference, and costs much more than others. The load makes keys expire every 500 ms,
+ * so at a multiple of that interval, many comparisons in a row would do so. At this interval, they
+ * pass through all phases of the load twice in each sample.
+ */
+const REPAIRED = { settings: { repairIntervalMs: 1600 }, samplePeriods: 2 } as const;
+
 const MODES = {
   "a standalone node": { members: { east: 1 } },
-  "a ring": { members: { east: 3 } },
-  "a ring in two datacenters": { members: { east: 2, west: 2 } },
+  "a ring": { members: { east: 3 }, ...REPAIRED },
+  "a ring in two datacenters": { members: { east: 2, west: 2 }, ...REPAIRED },
   "a ring cache": { members: { east: 3 }, settings: { cache: true } },
   "strict databases": { members: { east: 3 }, settings: { strictDatabases: "all" } },
   shards: { members: { east: 6 }, settings: { strictDatabases: "all", strictShards: true } },
@@ -55,27 +63,28 @@ async function growthOf(mode: Mode, workloads: readonly Workload[]): Promise<str
     }
   }
 
+  const { samplePeriods = 1 } = mode;
   const cluster = new AgedCluster(mode, workloads);
   try {
     await cluster.start();
     await cluster.run(1);
-    const young = await cluster.measure();
+    const young = await cluster.measure(samplePeriods);
 
     await cluster.killMember();
     if (mode.members.east !== 1) {
       await cluster.run(1);
-      const early = await cluster.measure();
-      await cluster.run(1);
+      const early = await cluster.measure(samplePeriods);
+      await cluster.run(2 - samplePeriods);
       // A ring must retain its tombstones and hints for the absent member.
       const measures = mode.settings?.strictDatabases ? ALL : WORK;
-      compare("during the outage", measures, early, await cluster.measure());
+      compare("during the outage", measures, early, await cluster.measure(samplePeriods));
     }
 
     await cluster.startStopped();
     await cluster.run(2);
-    const recovered = await cluster.measure();
-    await cluster.run(4);
-    const old = await cluster.measure();
+    const recovered = await cluster.measure(samplePeriods);
+    await cluster.run(5 - samplePeriods);
+    const old = await cluster.measure(samplePeriods);
     compare("after the outage", ALL, recovered, old);
     compare("over the whole run", ["memory", "disk", ...WORK], young, old);
   } finally {
@@ -94,7 +103,8 @@ describe("negative controls", () => {
   const measuresIn = (findings: string[]) => new Set(findings.map((line) => line.split(" ")[0]));
 
   it("detects a ring that does not free its tombstones", async () => {
-    const mode = { ...MODES["a ring"], settings: { repairSettleMs: 3_600_000 } };
+    const settings = { ...REPAIRED.settings, repairSettleMs: 3_600_000 };
+    const mode = { ...MODES["a ring"], settings };
     const measures = measuresIn(await growthOf(mode, [WORKLOADS.cache!]));
     expect(measures).toContain("memory");
     expect(measures).toContain("disk");

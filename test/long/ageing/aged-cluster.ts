@@ -21,6 +21,8 @@ export interface Mode {
   /** The number of members in each datacenter. */
   readonly members: Readonly<Record<string, number>>;
   readonly settings?: Partial<SettingValues>;
+  /** The number of periods that a sample spans. The default is 1. */
+  readonly samplePeriods?: 1 | 2;
 }
 
 export interface Sample {
@@ -28,7 +30,7 @@ export interface Sample {
   readonly memory: number;
   readonly pages: number;
   readonly disk: number;
-  /** The JavaScript memory of the whole process at the end of the period, in bytes. */
+  /** The JavaScript memory of the whole process at the end of the sample, in bytes. */
   readonly heap: number;
   readonly buffers: number;
   /** The work of all members per command, including background work. `traffic` is in bytes. */
@@ -37,7 +39,7 @@ export interface Sample {
   readonly traffic: number;
 }
 
-/** A period is longer than the life of a tombstone, and than the time between two rewrites. */
+/** A sample is longer than the life of a tombstone, and than the time between two rewrites. */
 const TICKS_PER_PERIOD = 16;
 const TICK_MS = 500;
 const ROUNDS_PER_TICK = 15;
@@ -125,14 +127,14 @@ export class AgedCluster {
     for (let tick = 0; tick < periods * TICKS_PER_PERIOD; tick++) await this.#tick();
   }
 
-  /** Runs the load for one period. */
-  async measure(): Promise<Sample> {
+  /** Runs the load for some periods, and returns one sample of them. */
+  async measure(periods: number): Promise<Sample> {
     takeKernelSteps();
     await takeHostSteps();
     this.#commands = 0;
     this.#traffic = 0;
     const peak = { memory: 0, pages: 0, disk: 0 };
-    for (let tick = 0; tick < TICKS_PER_PERIOD; tick++) {
+    for (let tick = 0; tick < periods * TICKS_PER_PERIOD; tick++) {
       await this.#tick(async () => {
         for (const [node, client] of this.#clients) {
           const info = String(await client.ask("INFO", "memory"));

@@ -41,20 +41,12 @@ session.connect();
 await session.post("Profiler.enable");
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
 
-/**
- * Returns the number of JavaScript blocks that the nodes have run since the last call. Repairs are
- * left out: a comparison that finds a difference has a large fixed cost, and the number of those in
- * a period varies by chance. The kernel's steps and the traffic include repairs.
- */
+/** Returns the number of JavaScript blocks that the nodes have run since the last call. */
 export async function takeHostSteps(): Promise<number> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const root = new URL("../../../", import.meta.url).href;
   return result
-    .filter(({ url }) =>
-      /^(src|dist)\/(?!sim\/|ring\/anti-entropy\/|ring\/placement\/leaf-set)/.test(
-        url.replace(root, ""),
-      ),
-    )
+    .filter(({ url }) => /^(src|dist)\/(?!sim\/)/.test(url.replace(root, "")))
     .flatMap(({ functions }) => functions.flatMap(({ ranges }) => ranges))
     .reduce((sum, { count }) => sum + count, 0);
 }
