@@ -19,7 +19,7 @@ export function leafSet(bits: number, leaves: readonly number[]): LeafSet {
   return { bits, bitmap, size: leaves.length };
 }
 
-export function encodeLeaves({ bits, bitmap, size }: LeafSet): Uint8Array {
+export function encodeLeaves({ bitmap, size }: LeafSet): Uint8Array {
   const isShorter = size < AS_BITMAP && 2 * size < bitmap.length;
   const bytes = new Uint8Array(2 + (isShorter ? 2 * size : bitmap.length));
   const data = new DataView(bytes.buffer);
@@ -29,10 +29,12 @@ export function encodeLeaves({ bits, bitmap, size }: LeafSet): Uint8Array {
     return bytes;
   }
   let at = 2;
-  for (let leaf = 0; leaf < 2 ** bits; leaf++) {
-    if ((bitmap[leaf >>> 3]! & (1 << (leaf & 7))) === 0) continue;
-    data.setUint16(at, leaf, true);
-    at += 2;
+  for (let index = 0; index < bitmap.length; index++) {
+    for (let rest = bitmap[index]!, leaf = 8 * index; rest !== 0; rest >>>= 1, leaf++) {
+      if ((rest & 1) === 0) continue;
+      data.setUint16(at, leaf, true);
+      at += 2;
+    }
   }
   return bytes;
 }
