@@ -106,6 +106,8 @@ export const REQUEST_KIND = {
   reconcile: 48,
   /** Makes two replicas equal at many small keys (anti-entropy/key-batches.ts). */
   reconcileKeys: 47,
+  /** Carries a copy of a long removal (commands/claims/held-removals.ts). */
+  removal: 46,
   /** Confirms and reports the writes that have arrived in a cache (anti-entropy/deliveries.ts). */
   deliveries: 51,
   /** Asks the receiver to compare ranges within its datacenter (catch-up/remote-comparisons.ts). */
@@ -172,7 +174,9 @@ export interface FormatView {
 /** The claims that let only one executor be acknowledged. See commands/claims.ts. */
 export interface ExecutorClaims {
   /** The keys to which a change is being applied in slices. See commands/claims/key-locks.ts. */
-  readonly locks: { readonly isEmpty: boolean; noteSlice(batch: Uint8Array): void };
+  readonly locks: { readonly isEmpty: boolean };
+  /** The long removals of other executors. See commands/claims/held-removals.ts. */
+  readonly removals: { noteSlice(batch: Uint8Array): void; stop(): void };
   /** True once executors use looks and claims. */
   readonly isOn: boolean;
   /** Returns true if the member, which may be this node, is shutting down. */
@@ -349,6 +353,8 @@ export interface RingPort {
   readonly hasOlderMembers?: boolean;
   /** True if all connected members can compare the entries of a watched stream. */
   readonly comparesEntries?: boolean;
+  /** Returns true if another member has reported that it can take a long removal in slices. */
+  holdsRemovals?(member: Member): boolean;
   /** The ring format and the state of the switch. Undefined if the data is stored in backends. */
   readonly format?: FormatView | undefined;
   /** Returns the replicas of a key. */

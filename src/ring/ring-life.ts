@@ -27,7 +27,7 @@ const GATHERING_MS = 5000;
 
 export class RingLife {
   readonly rest = new Rest();
-  readonly #ring: Pick<RingDriver, "epoch" | "topology">;
+  readonly #ring: Pick<RingDriver, "claims" | "epoch" | "topology">;
   readonly #parts: RingParts;
   readonly #own: RingAssembly;
   readonly #timers: Timer[] = [];
@@ -35,7 +35,11 @@ export class RingLife {
   #isClosed = false;
   #isFounding = false;
 
-  constructor(ring: Pick<RingDriver, "epoch" | "topology">, parts: RingParts, own: RingAssembly) {
+  constructor(
+    ring: Pick<RingDriver, "claims" | "epoch" | "topology">,
+    parts: RingParts,
+    own: RingAssembly,
+  ) {
     this.#ring = ring;
     this.#parts = parts;
     this.#own = own;
@@ -109,6 +113,7 @@ export class RingLife {
     despiteTrap(() => repairs.stop());
     despiteTrap(() => turns.flush());
     hints.stop();
+    this.#ring.claims?.removals.stop();
     this.#own.search?.stop();
     this.#own.duplicate.stop();
     this.#own.slowMembers.stop();

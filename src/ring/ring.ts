@@ -109,7 +109,12 @@ export class Ring implements RingDriver {
     this.heartbeats = own.heartbeats;
     this.antiEntropy = own.antiEntropy;
     this.#states = new MemberStates(this, own.peers, parts.server);
-    const claims = { ...parts, ring: this, waitMs: () => waitMs(parts.settings) };
+    const claims = {
+      ...parts,
+      ring: this,
+      waitMs: () => waitMs(parts.settings),
+      apply: (frame: Uint8Array) => own.frames.apply(frame),
+    };
     this.claims = parts.server === undefined ? new Claims(claims) : undefined;
     this.#life = new RingLife(this, parts, own);
     own.readiness.considerPeers();
@@ -465,6 +470,10 @@ export class Ring implements RingDriver {
 
   get comparesEntries(): boolean {
     return this.#states.comparesEntries;
+  }
+
+  holdsRemovals(member: Member): boolean {
+    return this.#own.peers.of(member.index)?.state?.holdsRemovals === true;
   }
 
   get hasOlderMembers(): boolean {

@@ -27,6 +27,14 @@ export interface ScriptReachParts {
   readonly isSole?: boolean;
 }
 
+/** Returns false if scripts can use only the keys that they are called with. */
+export function allowsUndeclaredKeys({
+  set,
+  level,
+}: Pick<ScriptReachParts, "set" | "level">): boolean {
+  return level === "DC_ONE" || set?.local.length === 1;
+}
+
 const MAX_COMPARED_KEYS = 8;
 
 export class ScriptReach {

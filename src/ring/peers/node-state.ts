@@ -83,6 +83,8 @@ export interface NodeState {
   readonly lacksLua: boolean;
   /** True if EXEC can compare the entries of a watched stream. Undefined up to release 0.5.0. */
   readonly comparesEntries?: true | undefined;
+  /** True if the node can take a long removal in slices. Undefined up to release 0.5.0. */
+  readonly holdsRemovals?: true | undefined;
   /** The version of the ACL users that the node holds. Undefined if it has none. */
   readonly users?: number | undefined;
   /** The newest mark in the node's data directory. Undefined up to release 0.5.0. */
@@ -151,6 +153,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat,
     lacksLua,
     comparesEntries,
+    holdsRemovals,
     users,
     mark,
     slow,
@@ -193,6 +196,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat: postponesFormat === true,
     lacksLua: lacksLua === true,
     comparesEntries: comparesEntries === true || undefined,
+    holdsRemovals: holdsRemovals === true || undefined,
     users: Number.isSafeInteger(users) ? (users as number) : undefined,
     mark: isMark(mark) ? mark : undefined,
     slow: isListOf(slow, "number") ? (slow as number[]) : undefined,

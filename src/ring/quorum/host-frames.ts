@@ -260,7 +260,7 @@ export class HostFrames {
       this.#answers.fail(link, FAIL_NO_VALUE);
       return;
     }
-    if (sliceOf(frame) !== SLICE.none) this.#ring.claims?.locks.noteSlice(frame);
+    if (sliceOf(frame) !== SLICE.none) this.#ring.claims?.removals.noteSlice(frame);
     const writes = frame.subarray(FRAME_BYTES.batch);
     const refusal = this.#applyInKernel(writes)
       ? undefined

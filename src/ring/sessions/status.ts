@@ -170,6 +170,7 @@ export class Status {
       postponesFormat: this.#parts.format.isPostponed,
       lacksLua: store.scripts === undefined,
       comparesEntries: true,
+      holdsRemovals: true,
       users: this.users,
       mark: this.#parts.mark(),
       slow: this.#parts.slowMembers.votes,

@@ -14,6 +14,7 @@ import { makeRoomForWrites } from "../../../store/write-memory.ts";
 import type { LocalCommand, RunOptions } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
 import type { ScriptReach } from "../script-reach.ts";
+import { allowsUndeclaredKeys } from "../script-reach.ts";
 import { FIRST_KEY_OF_SCRIPT } from "../script-words.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import type { BatchPlace } from "./entry-runner.ts";
@@ -109,12 +110,17 @@ export class KernelRuns {
       const next = context.field(CONTEXT.large);
       if (status === EXECUTE.returned) toHost = true;
       else if (status === EXECUTE.host) toHost = !this.#runOnHost(run, writes, output);
-      else if (this.#lacksScript()) toHost = true;
+      else if (this.#lacksScript() || this.#mayMeetLock(output)) toHost = true;
       else if (status === EXECUTE.script) toHost = !this.#script(run, writes, output);
       else toHost = !writes || !this.#transaction(run, output);
       if (!toHost) at = next;
     }
     endRunResult(result, header, at - start, toHost);
+  }
+
+  /** Returns true if a script, which may be in a transaction, could use a locked key that it has not declared. */
+  #mayMeetLock(output: RunOutput): boolean {
+    return this.#context.port.claims?.locks.isEmpty === false && allowsUndeclaredKeys(output);
   }
 
   /** Returns true if a batch has made some progress, and should now send its replies. */

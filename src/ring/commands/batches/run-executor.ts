@@ -16,6 +16,7 @@ import type { LookingExecutor } from "../claims/looking-executor.ts";
 import { isSameSet, ownersOfAll } from "../command-keys.ts";
 import type { RingContext } from "../ring-context.ts";
 import { crossOwnerTransaction, notHere } from "../ring-error.ts";
+import { allowsUndeclaredKeys } from "../script-reach.ts";
 import { BatchChanges } from "./batch-changes.ts";
 import type { HostEntry } from "./entries.ts";
 import { type BatchPlace, EntryRunner, limited } from "./entry-runner.ts";
@@ -117,7 +118,7 @@ export class RunExecutor {
     if (!set.local.includes(port.topology.self)) {
       throw notHere("the target node is not a replica of the keys");
     }
-    const lock = executor.claims.locks.on(keys);
+    const lock = this.#lockOn({ keys, entries, set, level });
     if (lock !== undefined) {
       // A command waits alone, so that it delays no other keys. It is then routed again.
       if (isAlone) await lock;
@@ -155,6 +156,18 @@ export class RunExecutor {
     );
   }
 
+  /** Returns the release of a lock that the batch must wait for. KernelRuns checks its own scripts. */
+  #lockOn(batch: Pick<Execution, "keys" | "entries" | "set" | "level">): Promise<void> | undefined {
+    const { locks } = this.#executor!.claims;
+    if (locks.isEmpty) return undefined;
+    const hasScript = batch.entries.flat().some((entry) => {
+      if (entry === undefined || entry.kind === "versions") return false;
+      const commands = entry.kind === "command" ? [entry] : entry.commands;
+      return commands.some(({ args }) => this.#context.local.find(args)?.isScript);
+    });
+    return locks.on(batch.keys, hasScript && allowsUndeclaredKeys(batch));
+  }
+
   #start(execution: Execution, reach: Reach, offer: RunBatch["offer"]) {
     const { port, sole } = this.#context;
     const { batch, runs, keys, set, writes } = execution;
@@ -187,7 +200,9 @@ export class RunExecutor {
     const executor = this.#executor!;
     const { locks } = executor.claims;
     const reply = await executor.write(keys, reach, () =>
-      locks.on(keys) === undefined ? removal.start(locks) : { result: undefined, changes: [] },
+      locks.on(keys) === undefined
+        ? removal.start(locks, reach.set)
+        : { result: undefined, changes: [] },
     );
     if (reply === undefined) return allReturned(runs, entries);
     const result = new GrowingBytes();
@@ -260,7 +275,7 @@ export class RunExecutor {
     const { runtime } = this.#context;
     const { batch, runs, entries, writes, set, level, maxResultBytes } = execution;
     // A key may have been locked during the look.
-    if (this.#executor!.claims.locks.on(execution.keys)) return allReturned(runs, entries);
+    if (this.#lockOn(execution)) return allReturned(runs, entries);
     const result = this.#spare ?? new GrowingBytes();
     this.#spare = undefined;
     result.length = 0;

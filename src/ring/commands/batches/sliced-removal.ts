@@ -1,9 +1,11 @@
 // Runs a command that removes very many elements, at its executor. The key stays locked while the
-// tombstones are merged and replicated in slices.
+// tombstones are encoded, copied to the replicas (claims/held-removals.ts), and merged in slices.
 
+import { concat } from "../../../codec/concat.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import { applyFrame } from "../../../store/replication/apply.ts";
+import { splitFrames } from "../../../store/replication/state-frames.ts";
 import {
   DECLINED,
   deferringRemoval,
@@ -11,11 +13,13 @@ import {
   unlessLongRemoval,
 } from "../../../store/slices/long-removal.ts";
 import type { Steps } from "../../../store/slices/steps.ts";
-import { takersOf } from "../../placement/topology.ts";
+import { type Member, type ReplicaSet, takersOf } from "../../placement/topology.ts";
+import { majority } from "../../quorum/levels.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";
+import { encodeCopy, type RemovalId } from "../claims/held-removals.ts";
 import type { KeyLocks } from "../claims/key-locks.ts";
 import type { SendSlice, Written } from "../claims/looking-executor.ts";
-import type { LocalCommand, RunOptions } from "../local-commands.ts";
+import { bytesOf, type LocalCommand, type RunOptions } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
 import { outcomeUnknown } from "../ring-error.ts";
 
@@ -23,6 +27,9 @@ import { outcomeUnknown } from "../ring-error.ts";
 const ROUND_FRAMES = 4;
 /** A replica that needs longer than this for a round is no longer waited for, in ms. */
 const ROUND_MS = 1000;
+/** A round of the copy ends after this many bytes, or this many steps of the encoder. */
+const COPY_BYTES = 384 * 1024;
+const COPY_STEPS = 256;
 const NO_BODY = new Uint8Array(0);
 
 export class SlicedRemoval {
@@ -42,41 +49,94 @@ export class SlicedRemoval {
    * Runs the command, as the work of LookingExecutor.write(). The result has the parts of the reply
    * once that write is complete.
    */
-  start(locks: KeyLocks): Written<readonly Uint8Array[]> {
-    const { embedded, local, store } = this.#context;
+  start(locks: KeyLocks, set: ReplicaSet): Written<readonly Uint8Array[]> {
+    const { embedded, port, store } = this.#context;
     const [found, args] = [this.#found, this.#args];
     const { database } = this.#options;
     const changes: Uint8Array[] = [];
     const add = (frames: Uint8Array) => changes.push(frames.slice());
-    const { result: head, selection } = embedded.record({ add }, () => this.#select()).result;
+    const others = [set.local, ...set.remote, ...(set.beside ?? [])]
+      .flat()
+      .filter((member) => member !== port.topology.self);
+    const { result: head, selection } = embedded.record({ add }, () => this.#select(others)).result;
     const reply = [head];
     if (selection === undefined) return { result: reply, changes };
     const key = args[keyIndexes(found.command, args)[selection.keyPosition]!]!;
     const match = found.name === "lrem" ? args[3] : undefined;
     const encoder = new RemovalEncoder(store, { ...selection, database, key, match });
-    const rest = async (send: SendSlice) => {
-      const unlock = locks.lock({ database, key });
+    const rest = async (send: SendSlice, since: bigint) => {
+      const lock = locks.lock({ database, key });
+      // The command's own changes, such as the entry of XADD, come first.
+      const slices = changes.flatMap((change) => splitFrames(change));
+      const holders = new Set(others);
       try {
-        await local.inSlices(encoder.steps()).finally(() => encoder.release());
-        await this.#remove(key, encoder.frames, send);
+        await this.#copy({ since, key: lock }, encoder, slices, holders).finally(() =>
+          encoder.release(),
+        );
+        lock.isMerging = true;
+        const copies = 1 + set.local.filter((member) => holders.has(member)).length;
+        // Slices are safe only if every quorum has a replica that can complete the removal.
+        const isSliced = copies >= majority(set.local.length);
+        if (!isSliced) send(concat(slices), true);
+        await this.#remove(key, slices, isSliced ? send : () => {});
         for (const part of encoder.popped) reply.push(part);
       } catch (error) {
         if (!(error instanceof OutOfMemory)) throw error;
         throw outcomeUnknown("the executor's memory or disk became full during the removal");
       } finally {
-        unlock();
+        lock.release();
       }
     };
-    return { result: reply, changes, rest };
+    return { result: reply, changes: [], rest };
   }
 
-  #select() {
-    const { local, store } = this.#context;
+  #select(others: readonly Member[]) {
+    const { local, port, store } = this.#context;
     const run = (options: RunOptions) => local.run(this.#found, this.#args, options);
+    if (!others.every((member) => port.holdsRemovals?.(member))) {
+      return { result: run(this.#options), selection: undefined };
+    }
     // The collection may have shrunk since the command was declined.
     const result = unlessLongRemoval(store, this.#found.name, () => run(this.#options));
     if (result !== DECLINED) return { result, selection: undefined };
     return deferringRemoval(store, () => run({ ...this.#options, isRepeat: true }));
+  }
+
+  /** Adds the tombstones to `slices`, and sends a copy to `holders`. Deletes the members that miss a part. */
+  async #copy(
+    id: RemovalId,
+    encoder: RemovalEncoder,
+    slices: Uint8Array[],
+    holders: Set<Member>,
+  ): Promise<void> {
+    const { local, port } = this.#context;
+    const steps = encoder.steps();
+    let isComplete = false;
+    function* encodeRound(): Steps {
+      for (let i = 0; i < COPY_STEPS && bytesOf(encoder.frames) < COPY_BYTES && !isComplete; i++) {
+        isComplete = steps.next().done === true;
+        yield;
+      }
+    }
+    // The first round has no tombstones, and locks the key on the replicas at once.
+    for (let sent = 0; ; ) {
+      port.keepAlive?.(0);
+      await this.#ask(holders, REQUEST_KIND.removal, encodeCopy(id, slices, sent, isComplete));
+      if (isComplete) return;
+      sent = slices.length;
+      await local.inSlices(encodeRound());
+      slices.push(...encoder.frames.splice(0));
+    }
+  }
+
+  /** Sends a request to all `members`, and deletes those that fail or are late. */
+  #ask(members: Set<Member>, kind: number, body: Uint8Array): Promise<unknown> {
+    const { port } = this.#context;
+    return Promise.all(
+      [...members].map((member) =>
+        port.request(member, kind, body, ROUND_MS).catch(() => members.delete(member)),
+      ),
+    );
   }
 
   /** Keeps pace with the replicas, which would otherwise receive and merge many frames in one step. */
@@ -90,13 +150,9 @@ export class SlicedRemoval {
       port.keepAlive?.(0);
       await local.inSlices(this.#round(frames, send));
       // Links deliver in order, so the response to any request follows the merge of the frames.
-      const responses = [...awaited].map((member) =>
-        port
-          .request(member, REQUEST_KIND.newestStamp, NO_BODY, ROUND_MS)
-          .catch(() => awaited.delete(member)),
-      );
+      const responses = this.#ask(awaited, REQUEST_KIND.newestStamp, NO_BODY);
       await previous;
-      previous = Promise.all(responses);
+      previous = responses;
     }
   }
 

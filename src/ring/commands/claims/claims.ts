@@ -22,6 +22,7 @@ import { QuorumFailure } from "../../quorum/quorum.ts";
 import { type ExecutorClaims, REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 import { observeStamp } from "../../stamps/stamp-limit.ts";
 import { HeldElsewhere, notHere } from "../ring-error.ts";
+import { HeldRemovals, type HeldRemovalsParts } from "./held-removals.ts";
 import { entryAt, groupsOfKeys, keysIn } from "./key-lists.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { Promises } from "./promises.ts";
@@ -76,7 +77,7 @@ interface Negotiation {
   yieldsTo: Member | undefined;
 }
 
-export interface ClaimsParts {
+export interface ClaimsParts extends Pick<HeldRemovalsParts, "apply"> {
   readonly ring: RingPort;
   readonly placement: Placement;
   readonly store: EmbeddedStore;
@@ -101,6 +102,7 @@ export class Claims implements ExecutorClaims {
   /** The promises that this node has made as a replica. */
   readonly promises: Promises;
   readonly locks: KeyLocks;
+  readonly removals: HeldRemovals;
   /** How often this node has applied hints, or the writes of a former executor. */
   lateWrites = 0;
   readonly #parts: ClaimsParts;
@@ -120,7 +122,8 @@ export class Claims implements ExecutorClaims {
 
   constructor(parts: ClaimsParts) {
     this.#parts = parts;
-    this.locks = new KeyLocks(parts.store, parts.runtime);
+    this.locks = new KeyLocks(parts.store);
+    this.removals = new HeldRemovals(parts, this.locks);
     this.#startedAt = parts.runtime.monotonic();
     this.promises = new Promises(
       parts.placement,

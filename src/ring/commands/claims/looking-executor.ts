@@ -42,12 +42,12 @@ export interface Written<T> {
   readonly result: T;
   /** Each element has the FLOOR and WRITE frames of a change that replicas apply in one step. */
   readonly changes: readonly Uint8Array[];
-  /** Completes a change to one key in slices, which have no later stamps than `changes`. */
-  readonly rest?: (send: SendSlice) => Promise<void>;
+  /** Replicates a change to one key in slices, whose BATCH frames have the stamp `since`. */
+  readonly rest?: (send: SendSlice, since: bigint) => Promise<void>;
 }
 
-/** Replicates the WRITE frame of a slice. */
-export type SendSlice = (frame: Uint8Array, isLast: boolean) => void;
+/** Replicates the WRITE frames of a slice. */
+export type SendSlice = (frames: Uint8Array, isLast: boolean) => void;
 
 type ChangeHeader = Pick<ExecutedHeader, "ballot" | "since">;
 
@@ -260,7 +260,7 @@ export class LookingExecutor {
     work: () => Written<T>,
   ): { result: T; sent: readonly Promise<void>[]; slices: Promise<void> | undefined } {
     const { result, changes, rest } = this.#timed(work);
-    const sent = this.#send(reach, header, changes, rest === undefined ? SLICE.none : SLICE.more);
+    const sent = this.#send(reach, header, changes, SLICE.none);
     return { result, sent, slices: rest && this.#sendSlices(reach, header, rest) };
   }
 
@@ -268,20 +268,21 @@ export class LookingExecutor {
   async #sendSlices(
     { set, level }: Reach,
     header: ChangeHeader,
-    rest: (send: SendSlice) => Promise<void>,
+    rest: (send: SendSlice, since: bigint) => Promise<void>,
   ): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#context;
     const all: Promise<unknown>[] = [];
-    await rest((frame, isLast) => {
+    const send: SendSlice = (frames, isLast) => {
       const deadline = runtime.monotonic() + requestTimeoutMs();
-      const reach = { set: this.#currentSet(frame, set), level, deadline };
+      const reach = { set: this.#currentSet(entryAt(frames, 0), set), level, deadline };
       const sent = Promise.all(
-        this.#send(reach, header, [frame], isLast ? SLICE.last : SLICE.more),
+        this.#send(reach, header, [frames], isLast ? SLICE.last : SLICE.more),
       );
       // A failure is reported after the last slice.
       sent.catch(() => {});
       all.push(sent);
-    });
+    };
+    await rest(send, header.since);
     await Promise.all(all);
   }
 

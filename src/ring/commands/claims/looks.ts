@@ -312,11 +312,17 @@ export class Looks {
     }
   }
 
-  #answer(link: number, body: Uint8Array): Uint8Array {
+  #answer(link: number, body: Uint8Array): Uint8Array | Promise<Uint8Array> {
     const { port, runtime, store } = this.#context;
     const reader = new FieldReader(body);
     const [withRemoved, ballot, list] = [reader.u8() === 1, reader.integer(), reader.bytes()];
-    const { promises } = this.#claims;
+    const { promises, locks } = this.#claims;
+    const merging = locks.merging(list);
+    if (merging !== undefined) {
+      // The asker would otherwise fetch a part of a long removal.
+      const copy = new Uint8Array(body);
+      return merging.then(() => this.#answer(link, copy));
+    }
     const groups = ballot === 0 ? [] : groupsOfKeys(store, list);
     const isPromised = promises.promise(groups, link, ballot);
     if (isPromised) promises.noteLook(groups, () => keysIn(list));

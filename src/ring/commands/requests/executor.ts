@@ -39,10 +39,20 @@ import { LookingExecutor } from "../claims/looking-executor.ts";
 import { elementsOf } from "../command-keys.ts";
 import type { DynomiteReplicas } from "../dynomite-replicas.ts";
 import type { RingContext } from "../ring-context.ts";
-import { outcomeUnknown, refusedByServer, refusedForMemory, saidByServer } from "../ring-error.ts";
+import {
+  outcomeUnknown,
+  refusedByServer,
+  refusedForMemory,
+  saidByServer,
+  tooLate,
+} from "../ring-error.ts";
+import { allowsUndeclaredKeys } from "../script-reach.ts";
 import type { OwnCopy, PlacedKey, ReplicaCommand, Run, TransactionCommand } from "./own-copy.ts";
 
 export type { Reach };
+
+/** The result of work that has not run, because a long removal has locked its key. */
+const TRY_LATER = Symbol("try later");
 
 export class Executor {
   readonly #context: RingContext;
@@ -75,8 +85,12 @@ export class Executor {
     const keys = placedKeys(command);
     const reach = reachOf(command);
     const looking = this.#lookingAt(reach.set);
-    if (looking !== undefined)
-      return looking.read(keyListOf(keys), reach, () => this.#own.read(command));
+    if (looking !== undefined) {
+      const list = keyListOf(keys);
+      const usesOthers = command.found.isScript === true && allowsUndeclaredKeys(reach);
+      const read = () => this.#own.read(command);
+      return looking.read(list, reach, () => looking.claims.locks.whenFree(list, usesOthers, read));
+    }
     for (;;) {
       await this.#askNewest(keys, reach);
       const read = this.#own.read(command);
@@ -167,10 +181,18 @@ export class Executor {
       const running = this.#runWithoutClaim(keys, reach, work);
       return this.looking?.claims.track(running) ?? running;
     }
-    return looking.write(keyListOf(keys), reach, () => {
+    const list = keyListOf(keys);
+    let lock: Promise<void> | undefined;
+    const outcome = await looking.write<T | typeof TRY_LATER>(list, reach, () => {
+      lock = looking.claims.locks.on(list);
+      if (lock !== undefined) return { result: TRY_LATER, changes: [] };
       const { result, effects } = work() as Run<T>;
       return { result, changes: [concat(effects.map((effect) => effectFrame(effect)))] };
     });
+    if (outcome !== TRY_LATER) return outcome;
+    await lock;
+    if (this.#context.runtime.monotonic() >= reach.deadline) throw tooLate();
+    return this.runOnce(keys, reach, work);
   }
 
   async #runWithoutClaim<T>(

@@ -1,6 +1,7 @@
 // Tests that removals of very many elements run in slices, and stay atomic for other clients.
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { RingletError } from "../../../../src/base/errors.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { Elements } from "../../../../src/store/elements.ts";
 import { applyFrame } from "../../../../src/store/replication/apply.ts";
@@ -132,16 +133,115 @@ it("a removal sends its keyspace notifications once", async () => {
   expect(await ring.finish(messages)).toEqual(events);
 });
 
-it("replicas unlock the key if the executor is cut off, and receive the rest later", async () => {
+it("the replicas complete a removal whose executor dies", async () => {
   const ring = await startRing();
-  const { executor, second, other, trimming } = await startTrim(ring, "LTRIM k -1 -1");
-  const others = ring.nodes.filter((node) => node !== executor);
+  const { executor, other } = await startTrim(ring, "LTRIM k -1 -1");
+  executor.die();
+  expect(await ring.finish(other(AT_ONE, words("LLEN k")))).toEqual(["OK", 1]);
+  await ring.until(() => ring.nodes.every((node) => node === executor || storedSize(node) === 1));
+});
+
+const ringOf = ({ served }: SimNode) => served!.node.ring!;
+
+/** Waits until one element is left on the nodes, and checks that each removed the others in one step. */
+async function expectOneStep(ring: SimulatedRing, nodes: SimNode[]) {
+  await ring.until(() => nodes.some(isPartial) || nodes.every((node) => storedSize(node) === 1));
+  expect(nodes.map(storedSize)).toEqual(nodes.map(() => 1));
+}
+
+/** Starts a removal, and returns when a replica has the first part of its copy. */
+async function startCopy(ring: SimulatedRing, fill: Command[], text: string) {
+  const [executor, ...others] = ring.replicasOf("k") as [SimNode, SimNode, SimNode];
+  await ring.ask(executor, ...fill);
+  const removing = (await ring.connect(executor))(words(text));
+  await ring.until(() => !ringOf(others[0]).claims!.locks.isEmpty);
+  return { executor, others, removing };
+}
+
+it("nothing changes if the executor dies before a replica has a complete copy", async () => {
+  const ring = await startRing();
+  const { executor, others } = await startCopy(ring, STREAM.fill, "XADD k MAXLEN 1 * a b");
+  executor.die();
+  expect(await ring.ask(others[0], AT_ONE, words("XLEN k"))).toEqual(["OK", SIZE]);
+});
+
+it("an executor that is cut off completes the removal, and the others receive it later", async () => {
+  const ring = await startRing();
+  const { executor, others, removing } = await startCopy(ring, LIST.fill, "LTRIM k -1 -1");
   const heal = others.map((node) => ring.separate(executor, node));
-  expect(await ring.finish(trimming)).not.toEqual(["OK"]);
-  expect(await ring.finish(other(words("RPUSH k new")))).toEqual([storedSize(second)]);
+  expect(await ring.finish(removing)).not.toEqual(["OK"]);
+  expect(await ring.ask(others[0], AT_ONE, words("LLEN k"))).toEqual(["OK", SIZE]);
+  expect(storedSize(executor)).toBe(1);
   for (const reconnect of heal) reconnect();
-  await ring.until(() => ring.nodes.every((node) => storedSize(node) === 2));
-  await expectEverywhere(ring, "LRANGE k 0 -1", ["23999", "new"]);
+  await ring.until(() => ring.nodes.every((node) => storedSize(node) === 1));
+});
+
+it("replicas merge a removal in one step if no majority has taken its copy", async () => {
+  const ring = await startRing();
+  const { executor, others, removing } = await startCopy(ring, LIST.fill, "LTRIM k -1 -1");
+  vi.spyOn(ringOf(executor), "request").mockRejectedValue(new RingletError("DEADLINE", "late"));
+  await expectOneStep(ring, others);
+  expect(await ring.finish(removing)).toEqual(["OK"]);
+});
+
+it("a quorum read on a replica without a copy waits for the replica that has one", async () => {
+  const ring = await startRing({ settings: { requestTimeoutMs: 10_000 } });
+  const [executor, , third] = ring.replicasOf("k") as [SimNode, SimNode, SimNode];
+  await ring.ask(executor, ...LIST.fill);
+  await ring.until(() => storedSize(third) === SIZE);
+  ring.separate(executor, third);
+  void (await ring.connect(executor))(words("LTRIM k -1 -1"));
+  await ring.until(() => ring.nodes.some((node) => node !== executor && isPartial(node)));
+  executor.die();
+  expect(await ring.ask(third, words("LLEN k"))).toEqual([1]);
+});
+
+it("a removal is one step if a replica cannot take slices", async () => {
+  const ring = await startRing();
+  const [executor, old] = ring.replicasOf("k") as [SimNode, SimNode];
+  await ring.ask(executor, ...LIST.fill);
+  vi.spyOn(ringOf(executor), "holdsRemovals").mockImplementation(
+    ({ address }) => address.host !== old.host,
+  );
+  const trimming = (await ring.connect(old))(words("LTRIM k -1 -1"));
+  await expectOneStep(ring, ring.nodes);
+  expect(await ring.finish(trimming)).toEqual(["OK"]);
+});
+
+it.each([
+  ["three replicas", places({ dc1: 3 })],
+  ["a sole replica", TWO_PER_RACK.slice(0, 2)],
+])("scripts with undeclared keys wait for a removal, with %s", async (_, members) => {
+  const ring = await startRing({ places: members });
+  const node = ring.replicasOf("k")[0]!;
+  const declared = ALL.find((key) => ring.replicasOf(key)[0] === node)!;
+  const script = ["return redis.call('LLEN', 'k')", "1", declared];
+  const calls = [
+    [["EVAL", ...script]],
+    [["EVAL_RO", ...script]],
+    [["MULTI"], ["EVAL", ...script], ["EXEC"]],
+  ];
+  const clients = [];
+  for (const call of calls) {
+    const send = await ring.connect(node);
+    await ring.finish(send(AT_ONE, ...call));
+    clients.push(async () => (await send(...call)).at(-1));
+  }
+  await ring.ask(node, ...LIST.fill, ...LIST.fill, ...LIST.fill);
+  void (await ring.connect(node))(words("LTRIM k -1 -1"));
+  await ring.until(() => storedSize(node) < 3 * SIZE);
+  expect(await ring.finish(Promise.all(clients.map((run) => run())))).toEqual([1, 1, [1]]);
+});
+
+it("members that are over their memory limit complete a removal", async () => {
+  const ring = await startRing();
+  await ring.ask(ring.nodes[0], ...LIST.fill);
+  await ring.until(() => ring.nodes.every((node) => storedSize(node) === SIZE));
+  for (const node of ring.nodes) {
+    expect(await ring.ask(node, words("CONFIG SET maxmemory 1"))).toEqual(["OK"]);
+  }
+  expect(await ring.ask(ring.nodes[0], words("LTRIM k -1 -1"))).toEqual(["OK"]);
+  await expectEverywhere(ring, "LLEN k", 1);
 });
 
 it("a transaction sees its own long removal", async () => {

@@ -26,6 +26,7 @@ const STATE: NodeState = {
   postponesFormat: true,
   lacksLua: true,
   comparesEntries: true,
+  holdsRemovals: true,
 };
 
 const asSent = (state: Record<string, unknown>): unknown => JSON.parse(JSON.stringify(state));

@@ -1,0 +1,136 @@
+// A replica's side of a long removal. The executor sends a copy of all slices before any is merged, so
+// that the replica can complete the removal alone. An incomplete copy is dropped.
+//
+//   request   u64 the stamp in the header of the removal's BATCH frames   bytes: a key list
+//             u32 number of slices sent before   u8 1 if the copy is complete   list of slices
+//   response  empty
+
+import { areEqualBytes } from "../../../base/compare-bytes.ts";
+import { FieldReader, FieldWriter } from "../../../base/fields.ts";
+import type { Runtime, Timer } from "../../../base/runtime.ts";
+import { FRAME_BYTES, view } from "../../../link/frame.ts";
+import type { EmbeddedStore } from "../../../store/embedded-store.ts";
+import { SLICE, sliceOf } from "../../quorum/executed-frames.ts";
+import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
+import type { PlacedKey } from "../requests/own-copy.ts";
+import { notHere } from "../ring-error.ts";
+import { keyAt, keyListOf } from "./key-lists.ts";
+import type { KeyLock, KeyLocks } from "./key-locks.ts";
+
+/** A replica stops waiting for an executor that has sent nothing for this many ms. */
+const LEASE_MS = 3000;
+
+interface Removal {
+  readonly lock: KeyLock;
+  /** The slices of the copy that have not been merged. */
+  readonly slices: Uint8Array[];
+  state: "copying" | "complete" | "finishing";
+  timer?: Timer;
+}
+
+export interface HeldRemovalsParts {
+  readonly ring: RingPort;
+  readonly store: EmbeddedStore;
+  readonly runtime: Runtime;
+  /** Applies a WRITE frame of another member, and reports a failure to the repair mechanisms. */
+  apply(frame: Uint8Array): void;
+}
+
+export interface RemovalId {
+  readonly since: bigint;
+  readonly key: PlacedKey;
+}
+
+/** Encodes a request with the slices from index `first` on. */
+export function encodeCopy(
+  { since, key }: RemovalId,
+  slices: readonly Uint8Array[],
+  first: number,
+  isComplete: boolean,
+): Uint8Array {
+  return new FieldWriter()
+    .u64(since)
+    .bytes(keyListOf([key]))
+    .u32(first)
+    .u8(isComplete ? 1 : 0)
+    .list(slices.slice(first))
+    .done();
+}
+
+export class HeldRemovals {
+  readonly #parts: HeldRemovalsParts;
+  readonly #locks: KeyLocks;
+  /** By the executor's index and the stamp. */
+  readonly #removals = new Map<string, Removal>();
+
+  constructor(parts: HeldRemovalsParts, locks: KeyLocks) {
+    this.#parts = parts;
+    this.#locks = locks;
+    parts.ring.onRequest(REQUEST_KIND.removal, ({ link, body }) => this.#hold(link, body));
+  }
+
+  /** Records a BATCH with a slice, which the caller merges in the same step. */
+  noteSlice(batch: Uint8Array): void {
+    const id = `${view(batch).getUint16(16, true)} ${view(batch).getBigUint64(8, true)}`;
+    const writes = batch.subarray(FRAME_BYTES.batch);
+    const removal = this.#removals.get(id) ?? this.#open(id, keyAt(writes, 0));
+    if (removal.state === "finishing") return;
+    const { lock, slices } = removal;
+    lock.isMerging = true;
+    if (slices[0] !== undefined && areEqualBytes(slices[0], writes)) slices.shift();
+    if (sliceOf(batch) === SLICE.last) this.#finish(id, removal);
+    else this.#renew(id, removal);
+  }
+
+  stop(): void {
+    for (const { timer } of this.#removals.values()) timer?.cancel();
+  }
+
+  #hold(link: number, body: Uint8Array): Uint8Array {
+    const reader = new FieldReader(body);
+    const id = `${link} ${reader.u64()}`;
+    const key = keyAt(reader.bytes(), 0);
+    const [first, isComplete, slices] = [reader.u32(), reader.u8() === 1, reader.list()];
+    const removal = this.#removals.get(id) ?? (first === 0 ? this.#open(id, key) : undefined);
+    if (removal?.state !== "copying" || removal.slices.length !== first) {
+      throw notHere("the target node lacks the earlier slices of the removal");
+    }
+    for (const slice of slices) removal.slices.push(slice);
+    if (isComplete) {
+      removal.state = "complete";
+      removal.lock.isMerging = true;
+    }
+    this.#renew(id, removal);
+    return new Uint8Array(0);
+  }
+
+  #open(id: string, key: PlacedKey): Removal {
+    const removal: Removal = { lock: this.#locks.lock(key), slices: [], state: "copying" };
+    this.#removals.set(id, removal);
+    return removal;
+  }
+
+  #renew(id: string, removal: Removal): void {
+    removal.timer?.cancel();
+    removal.timer = this.#parts.runtime.after(LEASE_MS, () => this.#finish(id, removal));
+  }
+
+  /** Merges the rest of a complete copy, one slice in each turn, and then unlocks the key. */
+  #finish(id: string, removal: Removal): void {
+    const { ring, runtime, store, apply } = this.#parts;
+    removal.timer?.cancel();
+    if (removal.state === "copying" || removal.slices.length === 0) {
+      this.#removals.delete(id);
+      removal.lock.release();
+      return;
+    }
+    removal.state = "finishing";
+    removal.timer = runtime.after(0, () => {
+      store.setNow(runtime.now());
+      apply(removal.slices.shift()!);
+      store.afterCommand();
+      ring.claims?.noteLateWrites();
+      this.#finish(id, removal);
+    });
+  }
+}
