@@ -191,7 +191,7 @@ async function run(
     case "strict":
       return strictBench(processes, options, say);
     case "ring-removals":
-      return ringRemovalsBench(processes, say);
+      return ringRemovalsBench(processes, options, say);
     case "strict-pause":
       return strictPauseBench(processes, options, say);
     case "strict-away":

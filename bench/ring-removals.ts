@@ -9,9 +9,10 @@ import { evenRacks, untilLatestFormat, withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { ask, type Server } from "./servers.ts";
 
-const ELEMENTS = 1_000_000;
 const ELEMENTS_PER_COMMAND = 2000;
 const LIMIT_MS = 100;
+/** On a busy machine, a removal can outlast the default timeout and its renewals. */
+const FLAGS = ["--request-timeout-ms", "60000"];
 
 const REMOVALS = [
   { add: "RPUSH list", element: (n: number) => `${n}`, remove: "LTRIM list -1 -1" },
@@ -20,16 +21,18 @@ const REMOVALS = [
 
 export async function ringRemovalsBench(
   processes: Processes,
+  { quick }: { readonly quick: boolean },
   say: (line: string) => void,
 ): Promise<BenchSection> {
+  const count = quick ? 200_000 : 1_000_000;
   const goals: Goal[] = [];
   const rows: string[][] = [];
   for (const removal of REMOVALS) {
     const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
     const dataOf = (node: number) => join(folder, String(node));
-    const shape = { racks: evenRacks(3), level: "dc_quorum", dataOf };
+    const shape = { racks: evenRacks(3), level: "dc_quorum", dataOf, flags: FLAGS };
     const { longestMs, seconds } = await withRing(processes, shape, (nodes) =>
-      measure(processes, nodes, removal),
+      measure(processes, nodes, removal, count),
     ).finally(() => rmSync(folder, { recursive: true, force: true }));
     const goal = {
       what: `longest pause of a ring member during ${removal.remove}`,
@@ -41,7 +44,7 @@ export async function ringRemovalsBench(
     goals.push(goal);
     rows.push([removal.remove, longestMs.toFixed(1), goalCell(goal), seconds.toFixed(1)]);
   }
-  const title = `Pauses of three members with --data while ${ELEMENTS} elements are removed`;
+  const title = `Pauses of three members with --data while ${count} elements are removed`;
   return {
     goals,
     tables: [{ title, columns: ["", "longest pause, ms", "goal", "command, s"], rows }],
@@ -53,13 +56,14 @@ async function measure(
   processes: Processes,
   nodes: readonly Server[],
   { add, element, remove }: (typeof REMOVALS)[number],
+  count: number,
 ): Promise<{ longestMs: number; seconds: number }> {
   const run = async (command: string) => {
     const reply = await ask(nodes[0]!.port, command);
     if (reply.startsWith("-")) throw new Error(`the ring answered ${reply}`);
   };
   await untilLatestFormat(nodes);
-  for (let first = 0; first < ELEMENTS; first += ELEMENTS_PER_COMMAND) {
+  for (let first = 0; first < count; first += ELEMENTS_PER_COMMAND) {
     const elements = Array.from({ length: ELEMENTS_PER_COMMAND }, (_, i) => element(first + i));
     await run(`${add} ${elements.join(" ")}`);
   }
