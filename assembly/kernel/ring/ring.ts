@@ -7,7 +7,8 @@ import { copyInit } from "./replica/copy";
 import { foreignInit } from "./replica/foreign";
 import { deadlinesInit } from "./waiting/deadlines";
 import { eventsInit } from "./waiting/events";
-import { counterOf } from "./counters";
+import { droppedValues } from "../table/expired-values";
+import { counterOf, DROPPED_VALUES } from "./counters";
 import { followInit } from "./waiting/superseded-writes";
 import { hintsInit } from "./links/hints";
 import { latencyInit } from "./latency";
@@ -84,5 +85,6 @@ export function ringCounter(index: u32): f64 {
     case FIRST_STATE + 3:
       return <f64>blockPages;
   }
+  if (index == DROPPED_VALUES) return <f64>droppedValues;
   return index < FIRST_STATE ? counterOf(index) : NaN;
 }

@@ -59,7 +59,7 @@ import {
 import { DIGEST_AT, STATE_BYTES, stateDigest, stateOf, stateRaiseFloor, stateSetExpiry } from "../records/state";
 import { hasAllTypes, separatesExpiry } from "../ring-format";
 import { countGone, recordDigestWith, recordWord } from "./digests";
-import { scheduleDrop } from "./expired-values";
+import { scheduleDrop } from "./drop-schedule";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { entryPutCalled, makePlain } from "./put";

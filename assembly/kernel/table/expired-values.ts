@@ -2,7 +2,7 @@
 // keeps its stamp and its digest, so this is no change for the disk, for clients or for other replicas.
 
 import { now } from "../clock";
-import { canDropValue, droppedBlockLength, dropValue, GRACE_MS, isPastGrace, placeholderLength } from "../counters/dropped";
+import { droppedBlockLength, dropValue, isPastGrace, placeholderLength } from "../counters/dropped";
 import { COUNTER_TAIL_BYTES, isCounterRecord, recordBlock, setRecordBlockLength } from "../counters/record";
 import { EMPTY_SKETCH } from "../counters/sketches";
 import { PAGE_BYTES } from "../memory/pages";
@@ -15,11 +15,10 @@ import {
   recordSetValueLength,
   recordSize,
   recordValue,
-  recordValueLength,
 } from "../records/record";
 import { stateOf } from "../records/state";
-import { DROPPED_VALUES, incrementCounter } from "../ring/counters";
 import { recordMoved } from "./detached";
+import { clearDropSchedule, dropDueAt, holdsValue, scheduleDrop } from "./drop-schedule";
 import { DATABASES, MARK_TOMBSTONE, slotMarks, slotRecord, tableTombstones } from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
@@ -28,34 +27,27 @@ const STEP_SLOTS: u32 = 32768;
 /** The least time between two passes over the table, in ms. */
 const PAUSE_MS: u64 = 1000;
 
-/** When the next pass has a value to drop, and when the last pass ended, in ms since the epoch. */
-let dueAt: u64 = 0;
+/** The number of values that all passes have dropped. */
+export let droppedValues: u64 = 0;
+/** When the last pass ended, in ms since the epoch. */
 let endedAt: u64 = 0;
 /** The position of the pass. Between passes, the database is DATABASES. */
 let database: u32 = 0;
 let position: u32 = 0;
 
 export function expiredValuesInit(): void {
-  dueAt = u64.MAX_VALUE;
+  clearDropSchedule();
+  droppedValues = 0;
   endedAt = 0;
   database = DATABASES;
   position = 0;
 }
 
-function holdsValue(record: u32): bool {
-  return canDropValue(recordBlock(record), recordValue(record), recordValueLength(record));
-}
-
-/** Schedules a pass for a hidden counter, if it still has its value. */
-export function scheduleDrop(record: u32): void {
-  if (holdsValue(record)) dueAt = min(dueAt, recordExpiry(record) + GRACE_MS);
-}
-
 /** Continues the pass over the table, or starts one if a value is due. */
 export function dropExpiredValues(): void {
   if (database == DATABASES) {
-    if (now < dueAt || now - endedAt < PAUSE_MS) return;
-    dueAt = u64.MAX_VALUE;
+    if (now < dropDueAt || now - endedAt < PAUSE_MS) return;
+    clearDropSchedule();
     database = 0;
   }
   for (let looked: u32 = 0; looked < STEP_SLOTS && database < DATABASES; looked += SWEEP_SLOTS) {
@@ -104,6 +96,6 @@ function shrink(record: u32): bool {
     recordSetSize(record + size, oldSize - size);
     arenaFree(record + size);
   }
-  incrementCounter(DROPPED_VALUES, 1);
+  droppedValues++;
   return true;
 }
