@@ -25,7 +25,7 @@ const isDown = ({ state }: MemberDescription): boolean => state === "down";
 
 const estimateText = (fullInMs: number): string =>
   fullInMs < 1000
-    ? "This member's memory is full."
+    ? "This member has reached its memory limit. A cache that evicts then also drops tombstones, so deleted data can reappear."
     : `At the current rate, this member's memory will be full in about ${age(fullInMs)}.`;
 
 function removalText({ members, self, autopilot, change }: RingDescription): string {
@@ -39,7 +39,7 @@ function removalText({ members, self, autopilot, change }: RingDescription): str
     return `If they are lost for good, plan their removal: \`ringlet recover --lost ${names}${node}\``;
   }
   const flags = lossFlags(down[0]!, members);
-  return `If it is lost for good, remove it: \`ringlet member remove ${names}${flags}${node}\``;
+  return `If the member that is down is lost for good, remove it: \`ringlet member remove ${names}${flags}${node}\``;
 }
 
 /** Returns the flags without which the removal of the only member that is down would be refused. */
