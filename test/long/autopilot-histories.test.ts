@@ -54,5 +54,5 @@ it("detects the writes that are lost if successors copy nothing", async () => {
   const sabotage: NodeSabotage = {
     ring: ({ keeper }) => Object.defineProperty(keeper.copies, "hasNewRanges", { value: true }),
   };
-  expect(await failingCheckers({ episodes, override: { sabotage } })).toContain("loss");
+  expect(await failingCheckers({ seed: "2", episodes, override: { sabotage } })).toContain("loss");
 });
