@@ -35,7 +35,7 @@ function changed(change: (ring: RingViewUnderTest) => void): Record<string, numb
  * Figures that other numbers show: bytes of frames (the links count them too), and what only tests
  * look at.
  */
-const SHOWN_ELSEWHERE = ["bytesIn", "bytesOut", "slotRoom", "replyPages"];
+const SHOWN_ELSEWHERE = ["bytesIn", "bytesOut", "slotRoom", "replyPages", "droppedValues"];
 
 describe("kernel counters", () => {
   it.each(
