@@ -1,5 +1,5 @@
 // The errors of the bucket protocol. Each one says what happened to the data, and what to do.
-import { messageOf, RingletError } from "../base/errors.ts";
+import { hasCode, messageOf, RingletError } from "../base/errors.ts";
 import { shellWord } from "../base/shell-word.ts";
 import { isImport, LOG, type RecordHeader } from "./format.ts";
 
@@ -26,6 +26,13 @@ export function damaged(
     { cause },
   );
 }
+
+/** Resolves to undefined for a damaged object, so that old history blocks no start or cleanup. */
+export const unlessDamaged = <T>(reading: Promise<T>): Promise<T | undefined> =>
+  reading.catch((error) => {
+    if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+    return undefined;
+  });
 
 /** Returns the sentence of an error that names the damaged object, without the advice. */
 export const damageOf = (error: unknown): string => messageOf(error).split(". Nothing was")[0]!;

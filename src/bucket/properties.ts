@@ -2,10 +2,10 @@
  * Chooses the properties that a new writer stores in its records, so that a start with a forgotten
  * option deletes no history, and does not lower the durability unnoticed.
  */
-import { hasCode } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import { SETTINGS } from "../base/settings/setting-table.ts";
 import { startRecordBytes } from "./append.ts";
+import { unlessDamaged } from "./errors.ts";
 import { decodeRecord, LOG, type Properties, type RecordHeader, recordName } from "./format.ts";
 import { listManifests, readManifest } from "./head.ts";
 import type { Session } from "./session.ts";
@@ -27,7 +27,7 @@ export interface ChosenProperties {
 const DAY_MS = 86_400_000;
 const DEFAULT_RETENTION_MS = SETTINGS.bucketRetentionDays.default * DAY_MS;
 const MAX_RETENTION_MS = SETTINGS.bucketRetentionDays.max * DAY_MS;
-/** Writers collect once an hour, so history that has only just expired proves nothing. */
+/** Expired history is deleted hourly, so it can exceed the retention by up to this time. */
 const COLLECTION_SLACK_MS = 2 * 3_600_000;
 /** The search for stored properties costs one request per term, during which nobody serves. */
 const MAX_SEARCHED_TERMS = 16;
@@ -115,10 +115,3 @@ async function oldestRecord(session: Session, lastSlot: number) {
 
 const readHeader = async (session: Session, slot: number) =>
   (await session.read(recordName(slot), decodeRecord))?.header;
-
-/** Damage to old history must not prevent a start. */
-const unlessDamaged = <T>(result: Promise<T>): Promise<T | undefined> =>
-  result.catch((error) => {
-    if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
-    return undefined;
-  });

@@ -1,6 +1,6 @@
 // Deletes old snapshots whose state can be rebuilt from a slightly older snapshot and the log.
-import { hasCode } from "../base/errors.ts";
 import { deleteAll, findMissingPart } from "./collect.ts";
+import { unlessDamaged } from "./errors.ts";
 import { decodeRecord, LOG, type Manifest, manifestName, partName, recordName } from "./format.ts";
 import { readManifest } from "./head.ts";
 import type { Session } from "./session.ts";
@@ -101,10 +101,3 @@ async function deleteSnapshot(session: Session, { until, folder, parts }: Manife
   const names = parts.map((_, part) => partName(folder, part));
   await deleteAll(session, names);
 }
-
-/** A changed object must not stop the collection that follows. */
-const unlessDamaged = <T>(reading: Promise<T>): Promise<T | undefined> =>
-  reading.catch((error) => {
-    if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
-    return undefined;
-  });

@@ -319,7 +319,7 @@ export class Looks {
     const { promises, locks } = this.#claims;
     const merging = locks.merging(list);
     if (merging !== undefined) {
-      // The asker would otherwise fetch a part of a long removal.
+      // Wait for the removal to finish, or the requesting member would copy a partly removed range.
       const copy = new Uint8Array(body);
       return merging.then(() => this.#answer(link, copy));
     }

@@ -20,7 +20,7 @@ function startInNext(given: NodeOptions, startNode: StartNode): Promise<Node> {
   const { settings, listeners, cluster } = given;
   const startStandIn = () =>
     startNode(readNodeOptions(standInOptions(settings, listeners.ports.length > 0)));
-  // A build may have production's variables, and must neither wait for its writer nor replace it.
+  // `next build` may run with the production bucket's URL, so it must not open the bucket.
   if (isNextHelper()) return startStandIn();
   const isLocal = process.env.NODE_ENV === "development";
   // Next.js evaluates a module again for each change and for each bundle.
