@@ -32,6 +32,7 @@ export const LAYERS = [
   "proxy",
   "doors",
   "autopilot",
+  "regions",
   "local",
   "conf",
   "sim",

@@ -1,0 +1,141 @@
+// Runs test/smoke/worker-regions in workerd: regions with delay, cuts, kills and counters.
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, type TestContext } from "vitest";
+import { freePorts } from "../../system/cluster-harness.ts";
+import type { RingletProcess } from "../../system/harness.ts";
+import { until } from "../../system/until.ts";
+import { NO_KEEP_ALIVE, workerStarter } from "../package/workerd.ts";
+
+export const PASSWORD = "sesame";
+/** The default regions. The first is the primary. Clients can also be in "oc" and "wnam". */
+export const REGIONS = ["enam", "weur", "apac"] as const;
+
+/** The conditions that a test sets. They persist across restarts. */
+export interface Conditions {
+  /** The one-way delay between two places. Default: 50. */
+  delayMs: number;
+  /** The places that reach no other place. Their own clients still reach them. */
+  cut: readonly string[];
+  /** True if calls and messages across a cut get no answer, instead of failing at once. */
+  hangs: boolean;
+  /** Options of regionalObject(). An object sees a change after its next reset or restart. */
+  options: object;
+  /** Further options for the Worker and the object of single places, as in a gradual deployment. */
+  optionsOf: Record<string, object>;
+}
+
+/** The activity since the last restart or zero(). */
+export interface Counters {
+  rows: number;
+  /** The messages on links. */
+  messages: number;
+  /** The requests and RPC calls between different places. */
+  calls: number;
+  alarms: number;
+  /** The number of open links. It is too high after reset(). */
+  links: number;
+  /** The number of requests and RPC calls that have reached each region. */
+  reached: Record<string, number>;
+  /** Lines of the form "weur warn text". */
+  log: string[];
+}
+
+const root = fileURLToPath(new URL("../../../", import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), "ringlet-regions-"));
+const running = new Set<RingletProcess>();
+
+async function stop(worker: RingletProcess): Promise<void> {
+  worker.process.kill("SIGKILL");
+  await worker.ended;
+  running.delete(worker);
+}
+
+afterAll(async () => {
+  await Promise.all([...running].map(stop));
+  rmSync(folder, { recursive: true });
+});
+
+export type Rig = Awaited<ReturnType<typeof startRegions>>;
+
+export async function startRegions(context: TestContext, initial: Partial<Conditions> = {}) {
+  const project = mkdtempSync(join(folder, "project-"));
+  cpSync(join(root, "test/smoke/worker-regions"), project, { recursive: true });
+  mkdirSync(join(project, "node_modules"));
+  symlinkSync(root, join(project, "node_modules/ringlet"));
+  const [port] = (await freePorts(1)) as [number];
+  const conditions = { ...initial };
+  const env = { STATE: "" };
+  const script = join(project, "worker.mjs");
+  const launch = await workerStarter(context, { script, port, folder: join(project, "out") }, env);
+
+  /** Returns the store's URL for a client in a place. */
+  const url = (place: string) => `http://127.0.0.1:${port}/${place}`;
+  /** Posts JSON with the password. `path` starts with the client's place. */
+  const post = (path: string, body: unknown, headers: Record<string, string> = {}) =>
+    fetch(url(path), {
+      method: "POST",
+      body: JSON.stringify(body),
+      headers: { ...NO_KEEP_ALIVE, authorization: `Bearer ${PASSWORD}`, ...headers },
+    });
+  const control = async <T>(name: string, body: unknown) =>
+    (await (await post(`rig/${name}`, body)).json()) as T;
+  const counters = () => control<Counters>("state", {});
+  const start = async () => {
+    env.STATE = JSON.stringify(conditions);
+    const started = launch();
+    running.add(started);
+    await until(
+      () => counters().then(Boolean, () => false),
+      () => started.stderr,
+    );
+    return started;
+  };
+  let worker = await start();
+
+  /** Resolves to the region that answers a read from a place. */
+  const servedBy = async (place: string) => {
+    const response = await post(place, ["EXISTS", "probe"]);
+    await response.arrayBuffer();
+    return response.ok ? response.headers.get("ringlet-region") : null;
+  };
+  return {
+    url,
+    post,
+    control,
+    counters,
+    servedBy,
+    stderr: () => worker.stderr,
+    stop: () => stop(worker),
+    /** Runs a command from a place, without a sync token. Rejects with its error. */
+    async at(place: string, ...command: unknown[]): Promise<unknown> {
+      const response = await post(place, command);
+      const { result, error } = (await response.json()) as { result: unknown; error?: string };
+      if (error !== undefined) throw new Error(error);
+      return result;
+    },
+    /** Waits until each region has joined, and answers its own clients. */
+    async formed(regions: readonly string[] = REGIONS) {
+      for (const region of regions) {
+        await until(
+          async () => (await servedBy(region)) === region,
+          () => `${region} has not joined. ${worker.stderr}`,
+        );
+      }
+    },
+    set: (change: Partial<Conditions>) => control("state", Object.assign(conditions, change)),
+    zero: () =>
+      control("state", { rows: 0, messages: 0, calls: 0, alarms: 0, reached: {}, log: [] }),
+    alarmOf: (region: string) => control<number | null>("alarm", region),
+    /** Kills the object of one region. */
+    reset: (region: string) => control("reset", region),
+    /** Kills workerd, and starts it again on the same storage. */
+    async restart(change: Partial<Conditions> = {}) {
+      await stop(worker);
+      Object.assign(conditions, change);
+      worker = await start();
+    },
+  };
+}
