@@ -102,7 +102,7 @@ class Probe {
     if (winner !== answers.lastIndexOf(true)) throw await this.#refuse(IGNORES);
 
     // A request without a reply may have won, so the object decides.
-    const stored = await store.get(name, options);
+    const stored = await this.retrying(() => store.get(name, options));
     if (stored === undefined && winner === -1 && errors.length > 0) throw errors[0];
     if (stored?.length !== 1) throw await this.#refuse(INCONSISTENT);
     if (winner !== -1 && stored[0] !== winner) throw await this.#refuse(IGNORES);

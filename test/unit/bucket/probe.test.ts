@@ -95,3 +95,14 @@ it("deletes the old objects of other probes, and nothing else", async () => {
   expect(await verdictOn(store)).toBe("safe");
   expect([...store.objects.keys()]).toEqual(kept);
 });
+
+it("accepts a store in which the first read of every object fails", async () => {
+  const store = storeOf("atomic");
+  const seen = new Set<string>();
+  const get = async (name: string) => {
+    if (seen.has(name)) return store.get(name);
+    seen.add(name);
+    throw new RingletError("BUCKET_UNAVAILABLE", "lost reply");
+  };
+  expect(await verdictOn({ ...store, get })).toBe("safe");
+});
