@@ -46,7 +46,8 @@ it("reports a full disk as such, and the other members stop counting on the vote
   const limited = ["-c", `trap '' XFSZ; ulimit -f 4096; exec "$0" "$@"`, process.execPath];
   const cluster = await startCluster({
     places: places(3),
-    flags: ["--strict", "all"],
+    // The default reserve exceeds the limit, so the disk would be full from the start.
+    flags: ["--strict", "all", "--disk-reserve", "1mb"],
     flagsOf: (index) => ["--data", join(folder, String(index))],
     runOf: (index) => (index === 2 ? { node: "sh", nodeFlags: limited } : {}),
   });
