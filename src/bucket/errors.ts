@@ -8,24 +8,38 @@ export const timeText = (time: number): string => new Date(time).toISOString();
 
 const command = (verb: string, url: string) => `ringlet bucket ${verb} ${shellWord(url)}`;
 
-const verifyAdvice = (url: string) =>
-  `run \`${command("status", url)} --verify\`, and restore one of its periods`;
+function damageAdvice(name: string, restore: string): string {
+  const ofSnapshot = name.startsWith(LOG)
+    ? ""
+    : " If the object belongs to a snapshot and an older snapshot exists, you can instead delete the damaged snapshot's object in manifests/, which loses no data unless a gap lies between the two.";
+  return `Nothing was overwritten. If the bucket's writer is still running, it has the current data: keep it running, and send it BGSAVE to repair the latest state. Put the original back if you can, and remove any lifecycle rule that expires objects. Otherwise ${restore} into a new prefix with --at.${ofSnapshot}`;
+}
 
-export function damaged(
+class DamagedObject extends RingletError {
+  readonly object: string;
+  /** The first sentence of the message. */
+  readonly finding: string;
+
+  constructor(url: string, object: string, problem: string, cause: unknown) {
+    const finding = `The object ${object} in ${url} ${problem}`;
+    const restore = `run \`${command("status", url)} --verify\`, and restore one of its periods`;
+    super("BUCKET_DAMAGED", `${finding}. ${damageAdvice(object, restore)}`, { cause });
+    this.object = object;
+    this.finding = finding;
+  }
+
+  /** Applications know this error by the name of the public class. */
+  override get name(): string {
+    return "RingletError";
+  }
+}
+
+export const damaged = (
   url: string,
   name: string,
   problem: "is missing" | "has been changed" | "is missing or has been changed",
   cause?: unknown,
-): RingletError {
-  const ofSnapshot = name.startsWith(LOG)
-    ? ""
-    : " If the object belongs to a snapshot and an older snapshot exists, you can instead delete the damaged snapshot's object in manifests/, which loses no data unless a gap lies between the two.";
-  return new RingletError(
-    "BUCKET_DAMAGED",
-    `The object ${name} in ${url} ${problem}. Nothing was overwritten. If the bucket's writer is still running, it has the current data: keep it running, and send it BGSAVE to repair the latest state. Put the original back if you can, and remove any lifecycle rule that expires objects. Otherwise ${verifyAdvice(url)} into a new prefix with --at.${ofSnapshot}`,
-    { cause },
-  );
-}
+): RingletError => new DamagedObject(url, name, problem, cause);
 
 /** Resolves to undefined for a damaged object, so that old history blocks no start or cleanup. */
 export const unlessDamaged = <T>(reading: Promise<T>): Promise<T | undefined> =>
@@ -35,11 +49,14 @@ export const unlessDamaged = <T>(reading: Promise<T>): Promise<T | undefined> =>
   });
 
 /** Returns the sentence of an error that names the damaged object, without the advice. */
-export const damageOf = (error: unknown): string => messageOf(error).split(". Nothing was")[0]!;
+export const damageOf = (error: unknown): string =>
+  error instanceof DamagedObject ? error.finding : messageOf(error).replace(/\.$/, "");
 
 /** Returns the message of damaged() for the output of a verification, which lists the periods. */
-export const verifiedDamage = (url: string, error: RingletError): string =>
-  error.message.replace(verifyAdvice(url), "restore one of the restorable times below");
+export const verifiedDamage = (error: RingletError): string =>
+  error instanceof DamagedObject
+    ? `${error.finding}. ${damageAdvice(error.object, "restore one of the restorable times below")}`
+    : error.message;
 
 const LOSSES = {
   damaged: "objects in it were deleted or changed, and the repair did not finish",

@@ -123,7 +123,7 @@ function isLatestIntact({ report: { isCurrent, snapshotTime }, failures = [] }: 
 }
 
 function damageText(findings: Findings, error: RingletError): string {
-  const { url, failures, isLatestOnly, isRepairing } = findings;
+  const { failures, isLatestOnly, isRepairing } = findings;
   if (isLatestIntact(findings)) {
     const extent =
       failures === undefined
@@ -134,7 +134,7 @@ function damageText(findings: Findings, error: RingletError): string {
   if (isRepairing) {
     return `${damageOf(error)}. The writer has the current data, and has been asked to upload it again. Keep it running until it has logged the repair. Remove any lifecycle rule that expires objects.`;
   }
-  return failures === undefined || isLatestOnly ? error.message : verifiedDamage(url, error);
+  return failures === undefined || isLatestOnly ? error.message : verifiedDamage(error);
 }
 
 function verdictOf(findings: Findings): Verdict {
