@@ -285,7 +285,7 @@ export class Home implements Settling {
   /**
    * Stores the remaining changes and ends the term. Output that is already held is sent when they are
    * stored, and later output is dropped. This waits for the bucket until close() is called.
-   * `hasSuccessor` reserves the bucket for the process with that Rank.
+   * `hasSuccessor` reserves the bucket for the process with that Rank, and needs an earlier check().
    */
   release(hasSuccessor = false, maxReadMs?: number): Promise<WriterEnd> {
     this.#writer.release(hasSuccessor ? "handed over" : "released", maxReadMs);

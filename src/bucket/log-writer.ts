@@ -242,11 +242,12 @@ export class LogWriter {
 
   /**
    * Stores the remaining changes, repairs the bucket if necessary, and lets a successor start without
-   * a wait. Before a handover, the successor reads the objects instead of this writer.
+   * a wait. Before a handover, the caller must call check(), and the successor reads the objects.
    */
   release(end: "released" | "handed over" = "released", maxReadMs = LAST_READ_MS): void {
-    const readMs = end === "released" ? Math.min(maxReadMs, LAST_READ_MS) : 0;
-    if (!this.isReleasing) void this.check(readMs);
+    // A backup with a gap is about to upload all its data, and needs the time for that.
+    const needsCheck = end === "released" && (this.#isHome || !this.hasGap);
+    if (needsCheck && !this.isReleasing) void this.check(Math.min(maxReadMs, LAST_READ_MS));
     this.#release ??= end;
     this.#snapshotNotBefore = 0;
     this.wake();
@@ -262,6 +263,7 @@ export class LogWriter {
     if (ask !== undefined) this.#guard.noteAsk(ask);
     const isHandover = typeof ask === "object" && ask.handover === this.#last.term;
     if (isHandover && this.loss !== "replaced" && !this.#options.refusesHandover()) {
+      if (!this.isReleasing) void this.check(0);
       this.release("handed over");
     }
     this.#step();

@@ -193,3 +193,33 @@ it("a writer notices that another process has taken the slot of its deleted star
   await site.home();
   expect(await site.result(home.ended, 10_000)).toBe("fenced");
 });
+
+it.each(["starting", "gap"] as const)(
+  "a backup that is stopped in the state %s does not read its new snapshot back",
+  async (state) => {
+    const site = new Site();
+    const { machine, table, backup, reach } = site.backup();
+    table.write([0], 5);
+    const read: string[] = [];
+    machine.store.intercept = (method, name) => {
+      if (method === "get" && name.startsWith("snapshots/")) read.push(name);
+      return 0;
+    };
+    await reach(state);
+    expect(await site.result(backup.release())).toBe(true);
+    expect(read).toEqual([]);
+    expect(await site.restore()).toBe(5);
+  },
+);
+
+it("a home that has checked its objects lists nothing while its successor waits", async () => {
+  const { site, machine, home } = await usedHome();
+  expect(await site.result(home.check(0))).toBe(true);
+  const methods: string[] = [];
+  machine.store.intercept = (method) => {
+    methods.push(method);
+    return 0;
+  };
+  expect(await site.result(home.release(true))).toBe("handed over");
+  expect(methods).not.toContain("list");
+});
