@@ -54,6 +54,8 @@ export class Access {
   readonly denials = new AclLog();
   /** Called when the users have changed. */
   readonly onUsers: (() => void)[] = [];
+  /** Called when a client has logged in with a password or a ticket. */
+  onLogin: (() => void) | undefined;
   /** Clients whose change of users is in progress. */
   readonly #changing = new Set<ClientState>();
   /** Set while the users are pending. The promise resolves when they are current. */
@@ -107,6 +109,7 @@ export class Access {
         throw wrongPassword();
       }
       this.admitAs(session, name);
+      this.onLogin?.();
       welcome(reply);
       return undefined;
     }
@@ -131,6 +134,7 @@ export class Access {
       return (reply) => reply.error(`WRONGPASS ${error.message}`);
     }
     this.tickets.accepted++;
+    this.onLogin?.();
     if (!session.mayContinue("monitor")) this.#parts.endMonitor(session);
     const handle = this.#parts.clients.get(session.facts.id);
     if (handle !== undefined) this.#holders.add(handle);

@@ -47,7 +47,8 @@ interface ErrorFields {
 
 /** The object that receives a call. */
 export interface Callee {
-  readonly shard: ShardRecord;
+  /** Undefined if the object cannot be a shard. */
+  readonly shard?: ShardRecord;
   run(method: Method, args: unknown[]): Promise<unknown>;
   isMember(): Promise<boolean>;
 }
@@ -71,8 +72,8 @@ export async function serveCall(callee: Callee, call: ObjectCall): Promise<CallO
 
 async function run(callee: Callee, call: ObjectCall): Promise<unknown> {
   const { method, layout, whenAbandoned } = call;
-  if (method === "claim") return callee.shard.claim(layout!, callee);
-  callee.shard.check(layout);
+  if (method === "claim") return callee.shard?.claim(layout!, callee);
+  callee.shard?.check(layout);
   const args = [...call.args];
   if (whenAbandoned !== undefined) {
     const controller = new AbortController();

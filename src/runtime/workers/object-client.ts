@@ -74,7 +74,13 @@ export function clientOver(
 }
 
 /** Sends a call to an object. The `signal` among its options cancels the command in the object. */
-export async function callObject(stub: NodeStub, call: ObjectCall): Promise<unknown> {
+export const callObject = (stub: NodeStub, call: ObjectCall): Promise<unknown> =>
+  callThrough((prepared) => sendTo(stub, prepared), call);
+
+type Send = (call: ObjectCall) => Promise<CallOutcome>;
+
+/** Like callObject(), but `send` delivers the call. */
+export async function callThrough(send: Send, call: ObjectCall): Promise<unknown> {
   const { method } = call;
   const args = [...call.args];
   const signal = method === "claim" ? undefined : takeSignal(args, OPTIONS_AT[method]);
@@ -98,8 +104,8 @@ export async function callObject(stub: NodeStub, call: ObjectCall): Promise<unkn
   const mayBlock = method === "execute" && wayOf(first as CommandArgument[]) !== "shared";
   const outcome =
     signal === undefined && !mayBlock
-      ? await send(stub, { ...call, args })
-      : await sendCancellable(stub, { ...call, args }, signal);
+      ? await send({ ...call, args })
+      : await sendCancellable(send, { ...call, args }, signal);
   if (ownError !== undefined) throw ownError.error;
   try {
     return resultOf(outcome);
@@ -122,7 +128,7 @@ function takeSignal(args: unknown[], at: number): AbortSignal | undefined {
  * the abort came in time, so that an element that BLPOP has already removed is still returned.
  */
 function sendCancellable(
-  stub: NodeStub,
+  send: Send,
   call: ObjectCall,
   signal: AbortSignal | undefined,
 ): Promise<CallOutcome> {
@@ -137,7 +143,7 @@ function sendCancellable(
       timer = realTimer(CONFIRM_MS, () => reject(aborted(signal!)));
     };
     signal?.addEventListener("abort", abort);
-    send(stub, { ...call, whenAbandoned: () => abandoned })
+    send({ ...call, whenAbandoned: () => abandoned })
       .finally(() => {
         signal?.removeEventListener("abort", abort);
         timer?.cancel();
@@ -150,16 +156,19 @@ function sendCancellable(
 const aborted = ({ reason: cause }: AbortSignal): RingletError =>
   new RingletError("ABORTED", "the command was aborted; it may have been run", { cause });
 
-async function send(stub: NodeStub, call: ObjectCall): Promise<CallOutcome> {
+async function sendTo(stub: NodeStub, call: ObjectCall): Promise<CallOutcome> {
   const callee = stub as unknown as { ringletCall(call: ObjectCall): Promise<CallOutcome> };
   try {
     return await callee.ringletCall(call);
   } catch (cause) {
-    if ((cause as Error).name === "DataCloneError") {
-      throw badArgument(`an argument cannot be sent to the object: ${cause}`, { cause });
-    }
-    throw callFailed(cause);
+    throw notCloned(cause) ?? callFailed(cause);
   }
+}
+
+/** Returns the error for a call whose arguments RPC cannot copy, or undefined for other failures. */
+export function notCloned(cause: unknown): RingletError | undefined {
+  if ((cause as Error).name !== "DataCloneError") return undefined;
+  return badArgument(`an argument cannot be sent to the object: ${cause}`, { cause });
 }
 
 /** Returns the error for a call that the platform has failed, for example by resetting the object. */

@@ -7,8 +7,7 @@ import { opened } from "./socket.ts";
 
 export async function answer(running: Running, request: Request): Promise<Response> {
   const { door, member, maxBodyBytes } = running;
-  // Without a proxy, the client can forge this header, so no client is treated as local.
-  const remoteAddress = `worker/${request.headers.get("cf-connecting-ip") ?? "unknown"}:0`;
+  const remoteAddress = remoteAddressOf(request);
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
     if (Number(request.headers.get("content-length") ?? 0) > maxBodyBytes()) {
       const reason = `the body is longer than ${maxBodyBytes()} bytes`;
@@ -26,6 +25,10 @@ export async function answer(running: Running, request: Request): Promise<Respon
   else door.acceptSocket(opened(ours, remoteAddress));
   return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
 }
+
+/** Without a proxy, the client can forge its address, so no client is treated as local. */
+export const remoteAddressOf = ({ headers }: Request): string =>
+  `worker/${headers.get("cf-connecting-ip") ?? "unknown"}:0`;
 
 /** A body up to this size does not count against the memory for the bodies of other requests. */
 const SMALL_BODY_BYTES = 1024 ** 2;

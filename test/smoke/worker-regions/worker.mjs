@@ -62,10 +62,23 @@ const CONTROLS = {
     for (const [method, ...args] of calls) results.push(await store[method](...args));
     return results;
   },
+  /** Returns the regions that a client reads from during and after a transaction's function. */
+  async readInTransaction(place, env) {
+    const ping = () => new Request("http://worker/ping?_token=sesame", { cf: CITIES[place] });
+    const store = Store.nearest(ping(), { ...env, place });
+    const region = async () => (await store.fetch(ping())).headers.get("ringlet-region");
+    let inside;
+    const commands = async () => {
+      inside = await region();
+      return [["DEL", "watched"]];
+    };
+    await store.transaction(commands, { watch: ["watched"] });
+    return { inside, after: await region() };
+  },
 };
 
 export default {
-  /** The first segment of the path is "rig", "single", or the place of the client. */
+  /** The first segment of the path is "rig", "single", "direct", or the place of the client. */
   async fetch(request, env) {
     const [, origin, place, path] = /^(\w+:\/\/[^/]+)\/(\w+)\/?(.*)$/.exec(request.url);
     if (place === "rig") {
@@ -77,6 +90,7 @@ export default {
     }
     const inner = new Request(new Request(`${origin}/${path}`, request), { cf: CITIES[place] });
     if (place === "single") return env.SINGLE.getByName("main").fetch(inner);
+    if (place === "direct") return env.STORE.getByName("weur").fetch(inner);
     return Store.fetch(inner, { ...env, place });
   },
 };
