@@ -139,6 +139,9 @@ async function storedTopology(
       `ringlet recover has removed this node from the cluster, and its data is no longer used: ${HOW_TO_JOIN}`,
     );
   }
+  if (stored?.hasLeft === true) {
+    throw new RingletError("LEFT_CLUSTER", `this node has left the cluster: ${HOW_TO_JOIN}`);
+  }
   if (stored === undefined || machine?.isAlone !== true) return stored;
   const { document, self } = stored;
   const distance = listen.port - document.members.find(({ index }) => index === self)!.address.port;
@@ -180,7 +183,7 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
       datacenter: options.datacenter,
       rack: options.rack,
       strict: given.strictDatabases === undefined ? undefined : strictNameOf(given.strictDatabases),
-      requiresAuth: requiresAuth(settings),
+      requiresAuth: parts.hasTickets === true || requiresAuth(settings),
       agreed,
       maxMemoryBytes: dataLimitBytes(settings),
     },

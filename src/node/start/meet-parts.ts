@@ -11,6 +11,8 @@ import type { ClusterParts } from "../membership.ts";
 export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
   /** The settings that the user has set explicitly. */
   readonly given: Partial<SettingValues>;
+  /** True if the node has ticket keys that come from no setting. */
+  readonly hasTickets?: boolean;
   readonly runtime: Runtime;
   readonly log: Logger;
   /** Reports a problem that the user must see even without a logger. The default is `log`. */

@@ -20,6 +20,8 @@ export interface PersistedTopology {
   readonly self: number;
   /** True if the member has learned that a forced recovery has removed it. */
   readonly isDeclaredLost?: boolean;
+  /** True if a Durable Object has left its cluster. Unlike a server, it starts at every request. */
+  readonly hasLeft?: boolean;
 }
 
 const DOCUMENT = Uint8Array.of(AREA.topology, 1);

@@ -3,18 +3,14 @@ import { RingletError } from "../../base/errors.ts";
 import { readOptions } from "../../base/options/options.ts";
 import type { AddressOption } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
-import { createRingCodec } from "../../codec/ring-codec.ts";
-import module from "../../codec.wasm";
-import { memberDoors } from "../../doors/member-doors.ts";
 import kernel from "../../kernel.wasm";
 import { capabilityList, type GivenCapability } from "../../link/given-capabilities.ts";
 import { collections, collectionsThatWarn } from "../../node/groups.ts";
-import { membership } from "../../node/membership.ts";
 import { CLUSTER_READERS, type GivenCluster } from "../../ring/placement/cluster-readers.ts";
-import { nodeLinkCrypto } from "../node/cluster/link-crypto.ts";
+import type { MemberParts } from "./member-parts.ts";
 import { objectClass } from "./node-object.ts";
 import type { AnyEnv, NodeObjectClass } from "./object-api.ts";
-import type { MemberParts } from "./object-node.ts";
+import { memberParts } from "./object-member.ts";
 import type { NodeObjectOptions } from "./object-options.ts";
 import { WorkerTransport } from "./transport.ts";
 
@@ -76,20 +72,11 @@ function join(given: unknown, capabilities: unknown): MemberParts {
       "set both tokens and advertise, which is the address at which other members reach this Worker",
     );
   }
-  const transport = new WorkerTransport();
-  const codec = createRingCodec(module);
-  return {
-    name: cluster.name,
-    cluster: membership({
-      options: { ...cluster, tokens, listen: advertise },
-      transport,
-      codec,
-      crypto: nodeLinkCrypto,
-      capabilities:
-        capabilities === undefined ? undefined : capabilityList(capabilities, "capabilities"),
-    }),
-    codec,
-    doors: memberDoors,
-    accept: (stream) => transport.accept(stream),
-  };
+  const { join: _join, peers: _peers, ...options } = cluster;
+  return memberParts({
+    options: { ...options, tokens, listen: advertise },
+    transport: new WorkerTransport(),
+    capabilities:
+      capabilities === undefined ? undefined : capabilityList(capabilities, "capabilities"),
+  });
 }

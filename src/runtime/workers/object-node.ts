@@ -7,9 +7,8 @@ import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { type MemoryShare, SharedMemory } from "../../base/shared-memory.ts";
 import { RINGLET_VERSION } from "../../base/version.ts";
 import { CommandClient } from "../../client/command-client.ts";
-import type { ClientCodec } from "../../codec/client-codec.ts";
 import { instantiate } from "../../codec/instance.ts";
-import { ServedNode, type ServedNodeParts } from "../../doors/served-node.ts";
+import { ServedNode } from "../../doors/served-node.ts";
 import type { WebDoor } from "../../doors/web/door.ts";
 import { listenWeb } from "../../doors/web/listen.ts";
 import { type NodeParts, RingletNode } from "../../node/node.ts";
@@ -24,7 +23,6 @@ import { Tickets } from "../../server/tickets/tickets.ts";
 import { sourceOfLines } from "../../server/users/acl-file.ts";
 import { usersOf } from "../../server/users/users.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
-import type { ByteStream } from "../../transport/stream.ts";
 import { fakeNow } from "../node/fake-timers.ts";
 import { unfaked } from "../web/real-time.ts";
 import { webRuntime } from "../web/web-runtime.ts";
@@ -33,6 +31,7 @@ import { loadClientCodec } from "./client-codec.ts";
 import type { Hibernation } from "./hibernation/hibernation.ts";
 import { prepareWake, type Waking } from "./hibernation/wake.ts";
 import { commandsWithLua } from "./lua.ts";
+import type { MemberParts, Stopped } from "./member-parts.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
 import { persistInObject } from "./sql-table.ts";
@@ -42,17 +41,6 @@ import { persistInObject } from "./sql-table.ts";
  * all of them if the isolate's limit is exceeded.
  */
 const ISOLATE = new SharedMemory();
-
-/** The additional parts of a ring member. */
-export interface MemberParts {
-  /** The name of the cluster. */
-  readonly name: string | undefined;
-  readonly cluster: NodeParts["cluster"];
-  readonly doors: ServedNodeParts["member"];
-  readonly codec: ClientCodec;
-  /** Accepts a connection from another member. */
-  readonly accept: (stream: ByteStream) => void;
-}
 
 /**
  * Defaults that differ from other runtimes, because an object has only 128 MB of memory and a
@@ -80,6 +68,7 @@ export interface ObjectParts {
 
 export interface Running {
   readonly member: MemberParts | undefined;
+  readonly served: ServedNode;
   readonly door: WebDoor;
   readonly client: CommandClient;
   readonly maxBodyBytes: () => number;
@@ -91,26 +80,29 @@ export interface Running {
 }
 
 /**
- * Starts the node. `stopped` is called if the node closes after a kernel trap, so that the next
- * request can restart it.
+ * Starts the node. `stopped` is called if the node closes after a kernel trap or a change of its
+ * membership, so that the next request can restart it.
  */
 export async function start(
   waking: Waking,
   { options, member, groups, kernel }: ObjectParts,
-  stopped: () => void,
+  stopped: Stopped,
 ): Promise<Running> {
   const { id, storage } = waking.state;
   const { ticketKeys, log, scripts, search, isolateMemoryBytes, settings } =
     readObjectOptions(options);
   const codec = member?.codec ?? loadClientCodec();
   const tickets =
-    ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.name, log);
+    ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.audiences, log);
   const persistence = new SqlPersistence(storage);
   const runtime = objectRuntime();
   const wake =
     member === undefined
       ? await prepareWake(waking, { runtime, persistence, settings, tickets, log })
       : undefined;
+  const given = { ...DEFAULTS, ...settings, ...wake?.changedSettings };
+  const hasTickets = tickets !== undefined;
+  const met = await member?.meet({ storage, persistence, given, hasTickets, runtime, log });
   const share = ISOLATE.join(isolateMemoryBytes, webRuntime.monotonic, id.toString());
   const make = () =>
     new RingletNode({
@@ -119,10 +111,11 @@ export async function start(
       log,
       share,
       groups,
-      settings: { ...DEFAULTS, ...settings, ...wake?.changedSettings },
+      settings: given,
+      defaults: met?.defaults,
       table: persistInObject(storage, wake?.reportedUpTo),
       persistence,
-      cluster: member?.cluster,
+      cluster: met?.cluster,
     });
   let node: RingletNode;
   try {
@@ -164,8 +157,10 @@ export async function start(
     const maxBodyBytes = () => node.settings.get("webMessageBytes");
     const hibernation = wake?.revive(served);
     const client = new CommandClient(served.clientParts(codec));
-    node.traps.onTrap(() => void served.close().then(stopped, stopped));
-    return { member, door, client, maxBodyBytes, largeBodyBytes: 0, share, hibernation };
+    const closed = () => stopped();
+    node.traps.onTrap(() => void served.close().then(closed, closed));
+    met?.follow(served, stopped);
+    return { member, served, door, client, maxBodyBytes, largeBodyBytes: 0, share, hibernation };
   } catch (error) {
     await served.close();
     throw node.traps.failure ?? error;
@@ -174,10 +169,10 @@ export async function start(
 
 async function ticketsOf(
   keys: string,
-  cluster = DEFAULT_CLUSTER_NAME,
+  audiences: readonly string[] = [DEFAULT_CLUSTER_NAME],
   log: Logger,
 ): Promise<Tickets> {
-  const tickets = new Tickets({ subtle: crypto.subtle, audiences: [cluster] });
+  const tickets = new Tickets({ subtle: crypto.subtle, audiences });
   logSkippedKeys(await tickets.useKeys(keys), log);
   return tickets;
 }

@@ -2,7 +2,8 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { CLIENT_PATH } from "./client-path.ts";
-import type { MemberParts, Running } from "./object-node.ts";
+import type { MemberParts } from "./member-parts.ts";
+import type { Running } from "./object-node.ts";
 import { opened } from "./socket.ts";
 
 export async function answer(running: Running, request: Request): Promise<Response> {
