@@ -65,6 +65,8 @@ export interface RingParts {
          * has not formed, and becomes undefined when it has.
          */
         readonly founding?: { readonly waitsFor: string | undefined } | undefined;
+        /** True if the node has founded its own ring, although its options name other members. */
+        readonly isSeparate?: boolean;
         readonly search?: AddressSearch | undefined;
       }
     | undefined;

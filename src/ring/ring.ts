@@ -173,6 +173,11 @@ export class Ring implements RingDriver {
     return this.#life.listener;
   }
 
+  /** True while the node is alone in its own ring, although its options name other members. */
+  get isSeparate(): boolean {
+    return this.#parts.persisted?.isSeparate === true && this.topology.members.length === 1;
+  }
+
   /** True while the node waits for the other nodes of `--peers` to form a cluster. */
   get isFounding(): boolean {
     return this.#parts.persisted?.founding?.waitsFor !== undefined;

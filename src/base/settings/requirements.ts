@@ -51,9 +51,11 @@ const ALSO_STANDALONE: readonly string[] = [
   "formatUpgrade",
 ] satisfies SettingName[];
 
-const CLUSTER_ONLY = Object.keys({ ...RING_SETTINGS, ...LINK_SETTINGS, ...MEMBER_SETTINGS }).filter(
-  (name) => !ALSO_STANDALONE.includes(name),
-) as SettingName[];
+export const CLUSTER_ONLY = Object.keys({
+  ...RING_SETTINGS,
+  ...LINK_SETTINGS,
+  ...MEMBER_SETTINGS,
+}).filter((name) => !ALSO_STANDALONE.includes(name)) as SettingName[];
 
 const IN_MEMORY =
   "the node has no data directory, so it writes nothing to disk. Set --data to persist the data";

@@ -34,7 +34,8 @@ export const SETTING_OF: ReadonlyMap<string, SettingName> = new Map(
   ),
 );
 
-function properName(name: SettingName): string {
+/** Returns the preferred name of the option for a setting. */
+export function properName(name: SettingName): string {
   const { flag }: Setting = SETTINGS[name];
   return flag === undefined ? name : optionOf(flag);
 }

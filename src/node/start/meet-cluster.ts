@@ -56,7 +56,7 @@ import {
 import { locate } from "./moved-directory.ts";
 
 export interface MetCluster {
-  readonly persisted: ClusterParts["persisted"];
+  readonly persisted: NonNullable<ClusterParts["persisted"]>;
   /** The values for the settings that the user has not set. */
   readonly defaults: SharedSettings;
   /** Deletes what this start has stored. Omitted if the membership was stored before. */
@@ -118,7 +118,7 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
 }
 
 /** Returns the addresses of members that the options name. */
-function listedAddresses(options: ClusterOptions): HostPort[] {
+export function listedAddresses(options: ClusterOptions): HostPort[] {
   if (options.peers !== undefined) return readPeerList(options).peers.map(({ address }) => address);
   const seeds = (options.seeds ?? []).map((seed) => parseSeed(seed).address);
   return [...seeds, ...(options.join ?? []).map(addressOf)];
@@ -178,6 +178,7 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
     previousSecret: options.previousSecret,
     requireEncryption: settings.get("requireEncryption"),
     members,
+    isObject: parts.isObject,
     joining: {
       address: await ownAddress(parts, members),
       datacenter: options.datacenter,

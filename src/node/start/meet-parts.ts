@@ -13,6 +13,8 @@ export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
   readonly given: Partial<SettingValues>;
   /** True if the node has ticket keys that come from no setting. */
   readonly hasTickets?: boolean;
+  /** True for a Durable Object, which cannot join a cluster that has strict databases. */
+  readonly isObject?: boolean;
   readonly runtime: Runtime;
   readonly log: Logger;
   /** Reports a problem that the user must see even without a logger. The default is `log`. */

@@ -9,6 +9,7 @@ import { LinkHub } from "../../link/hub.ts";
 import type { LinkHubOptions } from "../../link/hub-options.ts";
 import type { LinkSession } from "../../link/link.ts";
 import { LinkRequests } from "../../link/requests.ts";
+import { NO_STRICT_OBJECT } from "../peers/peer-admission.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { readDocument } from "./document.ts";
 import { REFUSED_FOR_NOW } from "./edits.ts";
@@ -34,6 +35,8 @@ export interface JoinerParts
   readonly cluster: string | undefined;
   /** The addresses of existing members. Any of them can admit this node. */
   readonly members: readonly HostPort[];
+  /** True for a Durable Object. */
+  readonly isObject?: boolean | undefined;
   /** If `strict` is undefined, the node takes the strict databases of the cluster. */
   readonly joining: JoinRequest;
 }
@@ -109,6 +112,9 @@ async function askOne(parts: JoinerParts, member: HostPort): Promise<Joined> {
     const link = await session;
     const { datacenter, state } = link.peer;
     const strict = typeof state.strict === "string" ? state.strict : "";
+    if (parts.isObject && (strict !== "" || state.isStrictStored === true)) {
+      throw new RingletError("RING_REFUSED", NO_STRICT_OBJECT);
+    }
     const body = encodeMessage({
       type: "join",
       ...joining,

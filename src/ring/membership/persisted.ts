@@ -4,7 +4,8 @@
  * missing. The document and the votes are then recovered from the other members.
  *
  *   key     0  u8   AREA.topology
- *           1  u8   1 for the document and the member's index, 2 for the votes, 3 for the settings
+ *           1  u8   1 for the document and the member's index, 2 for the votes, 3 for the settings,
+ *                   4 for the mark of a provisional topology
  *   value   0  u32  checksum of the JSON, little-endian
  *           4       JSON in UTF-8
  */
@@ -27,6 +28,7 @@ export interface PersistedTopology {
 const DOCUMENT = Uint8Array.of(AREA.topology, 1);
 export const VOTES = Uint8Array.of(AREA.topology, 2);
 const SETTINGS = Uint8Array.of(AREA.topology, 3);
+const PROVISIONAL = Uint8Array.of(AREA.topology, 4);
 
 /**
  * Reads the persisted topology. Returns undefined if it is missing or damaged. Rejects if
@@ -68,6 +70,16 @@ export const keepSharedSettings = (
   persistence: Persistence,
   settings: SharedSettings,
 ): Promise<void> => writeJson(persistence, SETTINGS, settings);
+
+/** Returns true if a Durable Object last started with a provisional topology. */
+export const isProvisional = async (persistence: Persistence): Promise<boolean> =>
+  (await readJson(persistence, PROVISIONAL)) === true;
+
+/** Writes the mark only if it changes. */
+export async function markProvisional(persistence: Persistence, value: boolean): Promise<void> {
+  if ((await isProvisional(persistence)) !== value)
+    await writeJson(persistence, PROVISIONAL, value);
+}
 
 /** Deletes the topology and the settings that the cluster supplied. */
 export const forgetTopology = (persistence: Persistence): Promise<void> =>

@@ -27,6 +27,9 @@ interface OwnState {
   readonly members?: AgreedMembers | undefined;
 }
 
+export const NO_STRICT_OBJECT =
+  "the cluster has strict databases, so a Durable Object cannot be a member";
+
 /**
  * Checks a peer's hello against this node's configuration. A refusal describes the difference, and
  * both nodes log it. `own` gives this node's time, the permitted clock skew, the storage kind and
@@ -153,7 +156,7 @@ function sameWay(facts: HelloFacts, own: OwnState): Admission | undefined {
   // A list in the topology document outranks --strict, and both nodes are about to have it.
   const isStored = own.isStrictStored === true || facts.state.isStrictStored === true;
   if (isStored && !(own.mayBeStrict === true && facts.state.mayBeStrict === true)) {
-    return { refusal: "the cluster has strict databases, so a Durable Object cannot be a member" };
+    return { refusal: NO_STRICT_OBJECT };
   }
   if (strictThere !== strictHere && !isStored) {
     return {

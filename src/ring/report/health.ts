@@ -222,6 +222,8 @@ function degraded(ring: RingDescription): Health | undefined {
       ? [`${share(refusing, members.length, "backend")} refusing commands`]
       : failures.map(({ member, text }) => `${member} ${text}`)),
     memoryClause(ring),
+    ring.separate &&
+      "this object has founded its own ring, and shares no data with the members in cluster.peers or cluster.join (its log has the remedy)",
     ring.autopilot?.conflict !== undefined && "discovery has found a second cluster",
     unsaved !== undefined && `${clientAddressOf(ring, unsaved.address)} ${SAVE_FAILED}`,
     ...certificateProblems(ring),

@@ -47,6 +47,7 @@ export interface ReportedRing {
   readonly isFenced: boolean;
   readonly isGathering: boolean;
   readonly awaitsLater: boolean;
+  readonly isSeparate?: boolean;
   readonly isFounding?: boolean;
   readonly autopilot?: AutopilotDescription | undefined;
   readonly isCutOff: boolean;
@@ -160,6 +161,10 @@ export class RingReport implements RingView {
 
   get autopilot(): AutopilotDescription | undefined {
     return this.#ring.autopilot;
+  }
+
+  get isSeparate(): boolean {
+    return this.#ring.isSeparate === true;
   }
 
   get isFounding(): boolean {

@@ -159,6 +159,8 @@ export interface RingView {
   readonly awaitsLater: boolean;
   /** True while the node waits for the other nodes of `--peers` to form a cluster. */
   readonly isFounding?: boolean;
+  /** True if the node has founded its own ring, although its options name other members. */
+  readonly isSeparate?: boolean;
   /** True if the node uses gossip and has not discovered another member yet. */
   readonly isJoining: boolean;
   /** True if the node cannot reach a quorum of replicas for any range. */
@@ -209,6 +211,8 @@ export interface RingDescription {
   readonly refusal: string;
   /** Present while the node waits for the other nodes of `--peers` to form a cluster. */
   readonly founding?: true;
+  /** Present if the node has founded its own ring, although its options name other members. */
+  readonly separate?: true;
   /**
    * The reason why the node rejects writes while still coordinating. Empty if it accepts writes.
    */
@@ -365,6 +369,7 @@ export function describeRing(view: RingView): RingDescription {
     coordinating: view.refusal === undefined,
     refusal: view.refusal ?? "",
     ...(view.isFounding && { founding: true }),
+    ...(view.isSeparate && { separate: true }),
     writeRefusal: view.writeRefusal ?? "",
     fenced: view.isFenced,
     withoutQuorum: shareOfKeys(view.placement, ({ local }) => {

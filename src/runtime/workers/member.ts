@@ -23,7 +23,7 @@ export interface MemberObjectOptions extends NodeObjectOptions {
   readonly capabilities?: readonly GivenCapability[] | undefined;
   /** The ring to join. Its members must use WebSocket links. */
   readonly cluster: Omit<GivenCluster, "listen" | "advertise"> & {
-    /** The address at which other members reach this Worker, as written in their seed lists. */
+    /** The address at which other members reach this Worker, as written in `peers` or `seeds`. */
     readonly advertise: AddressOption;
   };
 }
@@ -38,10 +38,8 @@ const { listen: _, ...READERS } = CLUSTER_READERS;
  * ```js
  * export const Member = memberObject((env) => ({
  *   cluster: {
- *     rack: "rack3",
- *     tokens: "0",
- *     advertise: { host: env.HOST, port: 443 },
- *     seeds: env.SEEDS.split(","),
+ *     peers: "db1.example.com,db2.example.com,edge.example.com:443",
+ *     advertise: "edge.example.com:443",
  *     secret: env.SECRET,
  *   },
  *   password: env.PASSWORD,
@@ -65,16 +63,21 @@ export const memberObject = <Env = AnyEnv>(
 
 function join(given: unknown, capabilities: unknown): MemberParts {
   const cluster = readOptions(READERS, given, { at: "cluster" });
-  const { advertise, tokens } = cluster;
-  if (advertise === undefined || tokens === undefined) {
+  const { advertise, tokens = [] } = cluster;
+  if (advertise === undefined) {
     throw new SettingError(
       "cluster",
-      "set both tokens and advertise, which is the address at which other members reach this Worker",
+      "set advertise, which is the address at which other members reach this Worker",
     );
   }
-  const { join: _join, peers: _peers, ...options } = cluster;
+  if (![tokens, cluster.peers, cluster.join].some((list) => list?.length)) {
+    throw new SettingError(
+      "cluster",
+      "list all members in peers, or name a running member in join, or set tokens",
+    );
+  }
   return memberParts({
-    options: { ...options, tokens, listen: advertise },
+    options: { ...cluster, tokens, listen: advertise },
     transport: new WorkerTransport(),
     capabilities:
       capabilities === undefined ? undefined : capabilityList(capabilities, "capabilities"),

@@ -8,6 +8,7 @@ import type { CommandMethods } from "../../client/command-client.ts";
 import { CLOSINGS } from "../../transport/closing.ts";
 import type { Hibernation, OwnHandlers } from "./hibernation/hibernation.ts";
 import { closeSocket } from "./hibernation/sleeping-socket.ts";
+import type { Stopped } from "./member-parts.ts";
 import type { NodeObject, NodeObjectClass } from "./object-api.ts";
 import { type CallOutcome, type ObjectCall, serveCall } from "./object-calls.ts";
 import { type ObjectParts, type Running, start } from "./object-node.ts";
@@ -113,8 +114,10 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
     #node(socket?: WorkerSocket): Promise<Running> {
       if (this.#running !== undefined) return this.#running;
       const waking = { state: this.ctx, handlers: this.#handlers, socket };
-      const stopped = () => {
+      const stopped: Stopped = (next) => {
         this.#running = undefined;
+        // If this start fails, the next request repeats it and receives the error.
+        if (next === "restart") this.#node().catch(() => {});
       };
       this.#running = start(waking, configure(this.env), stopped).catch((error) => {
         stopped();

@@ -12,13 +12,15 @@ import { requireMeansToEncrypt } from "../../node/encryption-rule.ts";
 import { type ClusterParts, membership } from "../../node/membership.ts";
 import { meetCluster } from "../../node/start/meet-cluster.ts";
 import type { PendingFounding } from "../../node/start/meet-parts.ts";
-import { keepTopology } from "../../ring/membership/persisted.ts";
+import { keepTopology, markProvisional } from "../../ring/membership/persisted.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { Transport } from "../../transport/transport.ts";
 import { nodeLinkCrypto } from "../node/cluster/link-crypto.ts";
+import { logForObject, rethrowForObject } from "./member-advice.ts";
 import type { MemberParts, MemberStart, Stopped } from "./member-parts.ts";
+import { ringOptions } from "./ring-options.ts";
 
 export interface ObjectMember extends Pick<ClusterParts, "options" | "capabilities"> {
   readonly transport: Transport & { accept(stream: ByteStream): void };
@@ -39,8 +41,8 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
     doors: memberDoors,
     accept: (stream) => member.transport.accept(stream),
     async meet(start) {
-      const { cluster, defaults, founding } = await meet(parts, start);
-      const document = cluster.persisted?.topology?.document;
+      const { cluster, defaults, founding } = await meet(parts, start).catch(rethrowForObject);
+      const document = cluster.persisted.topology?.document;
       if (document !== undefined) audiences[0] = document.cluster;
       return {
         cluster: membership(cluster),
@@ -55,6 +57,8 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
 async function meet(parts: ClusterParts, start: MemberStart) {
   const { security, secret = security?.key.secret } = parts.options;
   requireMeansToEncrypt(new Settings(start.given), secret, parts.crypto);
+  const log = logForObject(start.log);
+  const { options, isSeparate } = await ringOptions(parts.options, start, log.warn);
   const timeout = new AbortController();
   const timer = start.runtime.after(JOIN_MS, () =>
     timeout.abort(
@@ -72,11 +76,14 @@ async function meet(parts: ClusterParts, start: MemberStart) {
     const { persisted, defaults } = await meetCluster({
       ...parts,
       ...start,
-      // Otherwise a cluster with strict databases would admit an object, which cannot run them.
-      given: { ...start.given, strictDatabases: "" },
+      options,
+      log,
+      isObject: true,
       peersStart: { signal: timeout.signal, onFounding },
     });
-    return { cluster: { ...parts, persisted }, defaults, founding };
+    await markProvisional(start.persistence, founding !== undefined);
+    const cluster = { ...parts, options, persisted: { ...persisted, isSeparate } };
+    return { cluster, defaults, founding };
   } finally {
     timer.cancel();
   }
@@ -108,9 +115,12 @@ async function follow(served: ServedNode, following: Following, stopped: Stopped
     await keepTopology(persistence, { document: keeper.document, self, hasLeft: true });
     await onLeft?.();
   } catch (error) {
-    served.node.log.error("The member has stopped. The next request starts it again.", {
-      reason: messageOf(error),
-    });
+    logForObject(served.node.log).error(
+      "The member has stopped. The next request starts it again.",
+      {
+        reason: messageOf(error),
+      },
+    );
     await served.close().catch(() => {});
   }
   stopped();

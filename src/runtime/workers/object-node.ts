@@ -30,6 +30,7 @@ import { adviseInObject } from "./advice.ts";
 import { loadClientCodec } from "./client-codec.ts";
 import type { Hibernation } from "./hibernation/hibernation.ts";
 import { prepareWake, type Waking } from "./hibernation/wake.ts";
+import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { commandsWithLua } from "./lua.ts";
 import type { MemberParts, Stopped } from "./member-parts.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
@@ -146,6 +147,7 @@ export async function start(
       persistence,
       sourceOfLines(node.settings.get("aclUsers")),
     );
+    warnOfIneffectiveSettings(settings, node);
     await node.start();
     const door = await new Promise<WebDoor>((resolve, reject) => {
       const listen = async (opened: WebDoor) => {

@@ -47,7 +47,7 @@ const searchOption: OptionReader<SearchOption> = (value, at) => {
   throw wrongOption(at, 'the export `search` of "ringlet/search"', value);
 };
 
-const READERS = {
+export const OBJECT_READERS = {
   ...SETTING_READERS,
   ticketKeys: text,
   isolateMemoryBytes: size(16 * MIB, 4096 * MIB),
@@ -68,7 +68,7 @@ export function readObjectOptions(given: unknown) {
     search,
     isolateMemoryBytes = DEFAULT_ISOLATE_BYTES,
     ...others
-  } = readOptions(READERS, given);
+  } = readOptions(OBJECT_READERS, given);
   const settings = settingsAmong(others);
   const file = Object.keys(settings).find((name) => /(File|Folder)$/.test(name));
   if (file !== undefined) {

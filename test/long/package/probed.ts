@@ -66,6 +66,11 @@ export class ProbedWorker {
     return this.#running?.process.pid;
   }
 
+  /** The console output of the running Worker. */
+  get output(): string {
+    return `${this.#running?.stdout}${this.#running?.stderr}`;
+  }
+
   /** Kills the Worker if it is running, and starts `release` with the same storage. */
   async start(context: TestContext, release: Release | "this build" = "this build"): Promise<void> {
     await this.stop();

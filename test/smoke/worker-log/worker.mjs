@@ -50,10 +50,18 @@ const textOf = (reply) => {
 };
 const failed = ({ message }) => `-${message.includes("maxmemory") ? "OOM " : ""}${message}`;
 
+/** Passes the connection of a member to the newest object that advertises the requested host. */
+function link(request, env) {
+  const { host } = new URL(request.url);
+  const [id] = [...probes].findLast(([, probe]) => probe.options.cluster?.advertise === host) ?? [];
+  if (id === undefined) return new Response(null, { status: 404 });
+  return env.MEMBER.get(env.MEMBER.idFromString(id)).fetch(request);
+}
+
 export default {
   async fetch(request, env) {
     const name = new URL(request.url).searchParams.get("object");
-    if (name === null) return new Response(null, { status: 404 });
+    if (name === null) return link(request, env);
     const objects = name.startsWith("member") ? env.MEMBER : env.STANDALONE;
     const id = objects.idFromName(name);
     if (request.headers.has("upgrade")) return objects.get(id).fetch(request);
