@@ -87,6 +87,7 @@ export class Dialler {
     const { address } = peer;
     peer.wait = undefined;
     if (address === undefined || peer.session !== undefined || !this.#isDialling) return;
+    if (transport.mayDial?.() === false) return;
     if (isFormer(address)) {
       peer.failure = `the member was at ${formatHostPort(address)} before the data directories were moved or copied, and has not been found at a configured address`;
       return;

@@ -186,9 +186,9 @@ export class LinkHub {
     return this.#peers.sessions();
   }
 
-  /** True once every peer to be dialled is connected or has had a failed dial. */
+  /** True once every peer to be dialled at the start is connected or has had a failed dial. */
   get hasTriedAll(): boolean {
-    return this.#peers.hasTriedAll;
+    return this.#options.transport.mayDial !== undefined || this.#peers.hasTriedAll;
   }
 
   /** Returns the state of the link to every peer, for monitoring. */

@@ -272,7 +272,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     announce: () => status.sayToAll(),
   });
   const gossiping = dynomite?.gossipOf({ ...parts, codec: dynomite.codec }, peers, () => hub);
+  const linksOnDemand = parts.transport.mayDial !== undefined;
   const sessions = new PeerEvents({
+    linksOnDemand,
     rollback,
     ring,
     runtime,
@@ -347,6 +349,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     settings,
     log,
     capabilities: hub.capabilities.names,
+    linksOnDemand,
     persistence: parts.persistence,
     moved: ({ index, address }) => hub.moveTo(index, address),
     doubted: ({ index }) => {

@@ -40,7 +40,7 @@ import type { Placement } from "./placement/placement.ts";
 import { type Member, type ReplicaSet, type Topology, takersOf } from "./placement/topology.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
-import type { AutopilotDescription } from "./report/view.ts";
+import type { AutopilotDescription, RegionsDescription } from "./report/view.ts";
 import type { Rest } from "./rest.ts";
 import type { FormatView, MemberResponsiveness, SlowMembersView } from "./ring-api.ts";
 import {
@@ -85,6 +85,9 @@ export class Ring implements RingDriver {
   readonly retryHandler = () => this.onRetry;
   /** Set by the autopilot, if it runs this member. */
   autopilot: AutopilotDescription | undefined;
+  /** Both are set if this member is a region. */
+  describeRegions: (() => RegionsDescription) | undefined;
+  onBroadcast: (() => void) | undefined;
   /** Called whenever a member has reported its state. */
   onPeerState: (() => void) | undefined;
   /** Handlers for the requests of Dynomite peers. Set by the code that runs them for clients. */

@@ -99,6 +99,8 @@ export class Dispatcher implements CommandHost {
   conversions: StrictConverter | undefined;
   /** Set while a database is being made strict. */
   fence: DatabaseFence | undefined;
+  /** Set in a region. Returns a promise while a command must wait for the other regions to wake. */
+  untilLinked: ((command: string) => Promise<void> | undefined) | undefined;
   readonly clustering: Clustering;
   readonly keyOwners: CommandHost["keyOwners"];
   readonly monitors: Monitors;
@@ -307,6 +309,7 @@ export class Dispatcher implements CommandHost {
       this.#untilChecked(args) ??
       this.#untilLogVersion(session, args) ??
       (session.isTrusted ? undefined : this.access.untilCurrent()) ??
+      (session.authenticated ? this.untilLinked?.(this.#rowOf(args)?.fullName ?? "") : undefined) ??
       this.fence?.hold(session, this.#rowOf(args), args) ??
       session.tracker?.untilReady(() => this.#rowOf(args), args);
     if (missing !== undefined) return new ComesAgain(missing);

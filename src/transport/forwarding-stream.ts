@@ -70,6 +70,7 @@ export function wrapStreams(
 ): Transport {
   return {
     dial: async (address, timeoutMs) => wrap(await transport.dial(address, timeoutMs)),
+    mayDial: transport.mayDial,
     listen: (address, accept, refused) =>
       transport.listen(address, (stream) => accept(wrap(stream)), refused),
   };

@@ -16,6 +16,11 @@ export interface Transport {
    */
   dial(address: PeerAddress, timeoutMs: number): Promise<ByteStream>;
   /**
+   * Present if members connect only on demand, so that a missing link is no failure. Returns false
+   * while no link is needed. LinkHub.moveTo() resumes the dialling.
+   */
+  readonly mayDial?: (() => boolean) | undefined;
+  /**
    * Listens at an address. Port 0 selects a free port. `refused` is called for connections that the
    * transport rejects.
    */

@@ -23,6 +23,7 @@ import { healthText, toleranceTexts } from "./health.ts";
 import { nameOf, painted } from "./member-cells.ts";
 import { autopilotNote, changeNote, memberNote, shardOf } from "./notes.ts";
 import { shardedText } from "./objects.ts";
+import { regionsText } from "./regions.ts";
 import { shardsText } from "./shards.ts";
 import { standaloneText } from "./standalone.ts";
 import { strictText } from "./strict.ts";
@@ -46,6 +47,7 @@ export function statusText(
   paint: Paint = PLAIN,
   isVerbose = false,
 ): string {
+  if (ring.regions) return regionsText(ring, ring.regions, paint);
   const head = `${ring.cluster}, as seen by ${addressOf(ring, ring.self)}: ${coordination(ring)}\n`;
   const table = (ring.autopilot ? ownersTable : membersText)(ring, now, paint);
   const notes = ring.members.map((member) => noteOn(member, now)).join("");

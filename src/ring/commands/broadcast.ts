@@ -18,12 +18,13 @@ export function otherMembers(port: RingPort): Member[] {
  * without an error.
  */
 export async function broadcast(
-  port: RingPort,
+  port: RingPort & { readonly onBroadcast?: (() => void) | undefined },
   kind: number,
   body: Uint8Array,
   timeoutMs: number,
   { awaitsSlow = false } = {},
 ): Promise<Member[]> {
+  port.onBroadcast?.();
   const acknowledged: Member[] = [];
   const awaited = otherMembers(port).map((member) => {
     const response = port.request(member, kind, body, timeoutMs).then(

@@ -25,6 +25,8 @@ import type { Peer, Peers } from "./peers.ts";
 import { PersistedRecords } from "./persisted-records.ts";
 
 export interface MemberLinksParts {
+  /** True if members close their links when they are idle. See Transport.mayDial. */
+  readonly linksOnDemand?: boolean;
   readonly ring: Pick<RingPort, "topology" | "epoch" | "isFenced" | "refusal">;
   readonly peers: Peers;
   readonly runtime: Runtime;
@@ -333,7 +335,8 @@ export class MemberLinks {
     const { peers, log, doubted } = this.#parts;
     const reason = this.membership.find(id, this.#moment())?.reason ?? "";
     const node = memberName(member);
-    if (health === "dead") log.warn("A member is considered dead.", { node, reason });
+    const level = this.#parts.linksOnDemand ? "debug" : "warn";
+    if (health === "dead") log[level]("A member is considered dead.", { node, reason });
     else if (before === "dead")
       log.info("A member is no longer considered dead.", { node, reason });
     doubted(member);

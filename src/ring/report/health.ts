@@ -8,7 +8,7 @@ import { isLagging, lagClause } from "./lag-texts.ts";
 import { isInTransit, OUT_OF_MEMORY } from "./quorums.ts";
 import { standaloneTimeProblem, timeProblems } from "./strict-time.ts";
 import { type ToleranceReport, type Tolerances, unknownTolerance } from "./tolerance.ts";
-import type { MemberDescription, RingDescription } from "./view.ts";
+import type { MemberDescription, RegionsDescription, RingDescription } from "./view.ts";
 
 /** The first words of `ringlet status`, from best to worst, and their names in the API and metrics. */
 export const VERDICTS = {
@@ -81,6 +81,7 @@ export const neededMembers = ({ members }: RingDescription): MemberDescription[]
 /** Returns the most serious finding about the cluster, as the queried node sees it. */
 export function clusterHealth(ring: RingDescription): Health {
   if (ring.founding) return ["Unavailable", "the cluster has not formed yet"];
+  if (ring.regions) return unavailable(ring) ?? regionsHealth(ring, ring.regions);
   return (
     unavailable(ring) ??
     degraded(ring) ??
@@ -252,6 +253,38 @@ function memoryClause(ring: RingDescription): string | undefined {
   if (full.length === 0) return undefined;
   const who = `${full.join(", ")} ${full.length === 1 ? "is" : "are"}`;
   return `${who} out of memory (delete keys, or raise maxmemory or the memory ceiling)`;
+}
+
+/** Returns the state of a region, as `ringlet status` shows it. */
+export function regionState(member: MemberDescription, regions: RegionsDescription) {
+  const { datacenter, state, outOfMemory, diskFailed } = member;
+  if (regions.joining.includes(datacenter)) return "joining";
+  if (state === "down" || isSilent(member)) return "unreachable";
+  if (outOfMemory || diskFailed) return "full";
+  if (regions.retiring.includes(datacenter)) return "retiring";
+  return regions.behind.includes(datacenter) ? "behind" : "up";
+}
+
+/** Every region has a single copy by design, so the tolerance does not affect the verdict. */
+function regionsHealth({ members }: RingDescription, regions: RegionsDescription): Health {
+  const { primary, joining, retiring, problem } = regions;
+  const clause = (names: readonly string[], text: string) =>
+    names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${text}`];
+  const inState = (state: ReturnType<typeof regionState>) =>
+    members.filter((one) => regionState(one, regions) === state).map((one) => one.datacenter);
+  const faults = [
+    ...clause(inState("unreachable"), "unreachable"),
+    ...clause(inState("full"), "full (delete keys, or raise maxMemoryBytes or ceilingBytes)"),
+    ...(problem !== undefined && joining.length + retiring.length > 0 ? [problem] : []),
+  ];
+  if (faults.length > 0) return ["Degraded", listed(faults)];
+  const changes = [
+    ...clause(joining, "joining"),
+    ...clause(retiring, "being retired"),
+    ...clause(inState("behind"), "copying data"),
+  ];
+  if (changes.length > 0) return ["Catching up", listed(changes)];
+  return ["Healthy", `${clause(inState("up"), "up")}, and the primary is ${primary}`];
 }
 
 function handingOver({ autopilot, change }: RingDescription): Health | undefined {

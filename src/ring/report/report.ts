@@ -30,6 +30,7 @@ import type {
   LatencyView,
   MemberState,
   MemberView,
+  RegionsDescription,
   RepairView,
   RingView,
   TroubledServer,
@@ -50,6 +51,7 @@ export interface ReportedRing {
   readonly isSeparate?: boolean;
   readonly isFounding?: boolean;
   readonly autopilot?: AutopilotDescription | undefined;
+  readonly describeRegions?: (() => RegionsDescription) | undefined;
   readonly isCutOff: boolean;
   readonly gossip: Pick<Gossip, "isJoining" | "stateOf"> | undefined;
   /** True while the node copies writes that it may have missed, whether or not it is fenced. */
@@ -165,6 +167,10 @@ export class RingReport implements RingView {
 
   get isSeparate(): boolean {
     return this.#ring.isSeparate === true;
+  }
+
+  get regions(): RegionsDescription | undefined {
+    return this.#ring.describeRegions?.();
   }
 
   get isFounding(): boolean {

@@ -39,6 +39,18 @@ export interface AutopilotDescription {
   readonly namesMachines?: boolean;
 }
 
+/** The state of a ring whose members are the regions of regionalObject(). */
+export interface RegionsDescription {
+  readonly primary: string;
+  /** The regions that have not confirmed the writes of the reporting region. */
+  readonly behind: readonly string[];
+  /** The listed regions that are not members yet, and the retired regions that still are. */
+  readonly joining: readonly string[];
+  readonly retiring: readonly string[];
+  /** The reason why the last attempt to add or remove a region has failed. */
+  readonly problem?: string | undefined;
+}
+
 /**
  * The states of a member:
  * - "up": connected and current.
@@ -134,6 +146,8 @@ export interface TroubledServer extends ServerTrouble {
 export interface RingView {
   /** Set by the autopilot, if it runs this member. */
   autopilot?: AutopilotDescription | undefined;
+  /** Undefined unless the members are regions. */
+  readonly regions?: RegionsDescription | undefined;
   readonly placement: Placement;
   /** The reason why the node does not coordinate requests. Undefined if it does. */
   readonly refusal: string | undefined;
@@ -224,6 +238,8 @@ export interface RingDescription {
   readonly withoutQuorum: number;
   /** Omitted unless the autopilot runs the member. */
   readonly autopilot?: AutopilotDescription | undefined;
+  /** Omitted unless the members are regions. */
+  readonly regions?: RegionsDescription | undefined;
   /** The failures that the cluster survives. Omitted by older releases. */
   readonly tolerance?: ToleranceReport | undefined;
   /** The index of the reporting node. */
@@ -352,7 +368,7 @@ export function describeRing(view: RingView): RingDescription {
   const { topology } = view.placement;
   const shares = sharesOf(view.placement);
   const repairs = view.repairs();
-  const { tombstones, datacenterLags = [] } = view;
+  const { tombstones, regions, datacenterLags = [] } = view;
   // An owner that has handed over keeps its link for a moment, and must not count as down afterwards.
   const members = view
     .members()
@@ -433,7 +449,8 @@ export function describeRing(view: RingView): RingDescription {
         hintsFull: hints?.isFull ?? null,
       }),
     ),
-    ...(datacenterLags.length > 0 && { datacenters: datacenterLags }),
+    // The lag would count the time in which the regions slept.
+    ...(regions ? { regions } : datacenterLags.length > 0 && { datacenters: datacenterLags }),
     ...(view.change && { change: view.change }),
     ...(view.format && { format: describeFormat(view.format) }),
     ...(tombstones !== undefined &&

@@ -54,6 +54,8 @@ import type { Readiness } from "./readiness.ts";
 import { readStatus, type Status } from "./status.ts";
 
 export interface PeerEventsParts {
+  /** True if members close their links when they are idle. See Transport.mayDial. */
+  readonly linksOnDemand?: boolean;
   /** The ring. Once `isClosed` is true, new sessions are rejected. */
   readonly ring: {
     readonly placement: Placement;
@@ -277,6 +279,8 @@ export class PeerEvents implements LinkEvents {
     if (peer === undefined) return;
     peer.heardAt = runtime.monotonic();
     this.#parts.responsiveness.heard(session.link);
+    // A merge must not hide a local write to the same key from regions/own-writes.ts.
+    if (this.#parts.linksOnDemand) this.#parts.store.changes.report();
     if (!this.#driver.feed(session.link, bytes))
       session.reject("it sent something that is not a frame");
     // Discard bytes that arrived after the session closed, so that they do not corrupt the next
@@ -306,7 +310,8 @@ export class PeerEvents implements LinkEvents {
     this.#chooseReceivers();
     this.#parts.touch();
     if (ring.isClosed) return;
-    log.warn("A node of the cluster is down.", { node: memberName(peer.member), reason });
+    const level = this.#parts.linksOnDemand ? "debug" : "warn";
+    log[level]("A node of the cluster is down.", { node: memberName(peer.member), reason });
     peers.tell("down", peer.member);
   }
 
