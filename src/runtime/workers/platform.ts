@@ -23,6 +23,8 @@ export interface ObjectStorage {
   getAlarm(): Promise<number | null>;
   setAlarm(time: number): Promise<void>;
   deleteAlarm(): Promise<void>;
+  /** Optional, because only regions use it. */
+  deleteAll?(): Promise<void>;
 }
 
 export interface SqlStorage {

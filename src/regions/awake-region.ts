@@ -1,0 +1,224 @@
+/**
+ * Decides, from the start of a region's node until it closes, when the region contacts the others
+ * and when it may sleep.
+ *
+ * A region is *working* while it needs the others: to deliver writes, to change the membership, or
+ * for a client's command. It then dials them and keeps them awake. Work that makes no progress is
+ * left to the alarm. A region that only serves reads never works.
+ */
+import { sleep } from "../base/sleep.ts";
+import type { ServedNode } from "../doors/served-node.ts";
+import type { Member } from "../ring/placement/topology.ts";
+import type { RegionsDescription } from "../ring/report/view.ts";
+import type { Ring } from "../ring/ring.ts";
+import { Delivery } from "./delivery.ts";
+import type { Ledger } from "./ledger.ts";
+import { memberIn, othersIn, regionOf } from "./members.ts";
+import { watchOwnWrites } from "./own-writes.ts";
+import type { RegionName } from "./places.ts";
+import { type RegionLists, Roster, type RosterParts } from "./roster.ts";
+
+export interface AwakeRegionParts extends Pick<RosterParts, "invite"> {
+  readonly served: ServedNode;
+  readonly ledger: Ledger;
+  readonly config: RegionLists & {
+    readonly idleMs: number;
+    readonly writes: "primary" | "nearest";
+  };
+}
+
+/** Work ends after `idleMs` without progress, but not before this time, in ms. */
+const MIN_ATTEMPT_MS = 10_000;
+/** The interval at which a working region keeps the others awake, in ms. */
+const KEEP_AWAKE_MS = 500;
+/** How long a message from another region, or a client's command, keeps the links open, in ms. */
+const LINKED_MS = 1500;
+/** The longest time that a command waits for the other regions, in ms. */
+const MAX_HOLD_MS = 8000;
+const POLL_MS = 20;
+
+/** The commands that reach only the connected regions. */
+const NEED_LINKS = /^(s?publish|pubsub\|.*|script\|(load|flush)|wait|waitaof)$/;
+/** The commands that report on all regions, or change them. */
+const NEED_STATE = /^ringlet\|(describe|status|members?|growth|repair)$/;
+const SUBSCRIBES = /^[ps]?subscribe$/;
+
+const NO_USERS =
+  "is a region, which must authenticate clients while the others sleep. Use the options password and ticketKeys";
+
+export class AwakeRegion {
+  /** True while the links to the other regions should be opened. */
+  mayDial = false;
+  readonly delivery: Delivery;
+  readonly roster: Roster;
+  readonly #parts: AwakeRegionParts;
+  readonly #ring: Ring;
+  /** The regions to which a dial has failed since the dialling began. */
+  readonly #unreachable = new Set<RegionName>();
+  /** The times below are in ms of Runtime.monotonic(). */
+  #activeAt: number;
+  #heardAt = Number.NEGATIVE_INFINITY;
+  #commandAt = Number.NEGATIVE_INFINITY;
+  #keptAwakeAt = Number.NEGATIVE_INFINITY;
+  #attemptAt: number | undefined;
+  #workingSince: number | undefined;
+  #lastProgress: string;
+
+  constructor(parts: AwakeRegionParts) {
+    const { served, ledger, config, invite } = parts;
+    const { node, dispatcher } = served;
+    this.#parts = parts;
+    this.#ring = node.ring!;
+    this.#activeAt = this.#now;
+    this.#lastProgress = this.#progress;
+    ledger.open(node.store.newestStamp);
+    const heard = () => {
+      this.#heardAt = this.#now;
+    };
+    this.delivery = new Delivery({ node, ledger, heard });
+    this.roster = new Roster({ node, primary: ledger.primary, lists: config, invite });
+    watchOwnWrites(node, (mark) => {
+      ledger.noteWrite(mark);
+      this.#attemptAt = this.#now;
+    });
+    this.#ring.keeper.onChange(() => ledger.notePending());
+    this.#ring.describeRegions = () => this.#describe();
+    dispatcher.access.users!.veto = NO_USERS;
+    dispatcher.untilLinked = (command) => this.#untilLinked(command);
+    node.onTick(() => this.#tick());
+  }
+
+  /** False if the region is joining or leaving, or lacks data that it could not store. */
+  get canServe(): boolean {
+    const ring = this.#ring;
+    const { comes = [], goes = [] } = ring.keeper.document.change ?? {};
+    if ([...comes, ...goes].includes(ring.topology.self.index)) return false;
+    if (ring.refusal !== undefined || ring.isFenced) return false;
+    return !this.#parts.ledger.lacking.some((origin) => memberIn(ring, origin));
+  }
+
+  /** True if nothing remains for an alarm to do. */
+  get isDone(): boolean {
+    const { keeper, isFenced } = this.#ring;
+    const isChanging = keeper.document.change !== undefined || keeper.isOut || isFenced;
+    return this.delivery.isComplete && !isChanging && !this.roster.hasWork;
+  }
+
+  /** The time since the region last had a request, a client or any work, in ms. */
+  get idleForMs(): number {
+    return this.#now - this.#activeAt;
+  }
+
+  /** Keeps the region awake. `forMs` postpones the start of its idle time. */
+  touch(forMs = 0): void {
+    this.#activeAt = Math.max(this.#activeAt, this.#now + forMs);
+  }
+
+  /** Starts on unfinished work, unless that has been tried since the node started. */
+  resume(): void {
+    if (this.#attemptAt === undefined) this.attempt();
+  }
+
+  /** Starts on unfinished work. */
+  attempt(): void {
+    this.#attemptAt = this.#now;
+    this.#tick();
+  }
+
+  /** Contacts the other regions, even without unfinished work. */
+  openLinks(): void {
+    this.#commandAt = this.#now;
+    if (this.#workingSince === undefined) this.#updateLinks();
+  }
+
+  dialFailed(region: RegionName): void {
+    this.#unreachable.add(region);
+  }
+
+  get #now(): number {
+    return this.#parts.served.node.runtime.monotonic();
+  }
+
+  /** A value that changes while a membership change advances. */
+  get #progress(): string {
+    const { keeper, servedPages } = this.#ring;
+    const isCopying = keeper.document.change?.step === "copying";
+    return `${keeper.version} ${isCopying && servedPages + keeper.copies.records}`;
+  }
+
+  get #isAttempting(): boolean {
+    if (this.#attemptAt === undefined) return false;
+    const limitMs = Math.max(this.#parts.config.idleMs, MIN_ATTEMPT_MS);
+    return this.#now - this.#attemptAt < limitMs && !this.isDone;
+  }
+
+  /** True if scripts and keyspace notifications of other regions can publish messages. */
+  get #hasRemotePublishers(): boolean {
+    const { config, ledger } = this.#parts;
+    return config.writes === "nearest" || regionOf(this.#ring.topology.self) !== ledger.primary;
+  }
+
+  #tick(): void {
+    const { served, ledger } = this.#parts;
+    if (this.#ring.isClosed) return;
+    const progress = this.#progress;
+    if (progress !== this.#lastProgress) this.#attemptAt = this.#now;
+    this.#lastProgress = progress;
+    if (this.#isAttempting) {
+      ledger.notePending();
+      this.roster.tick();
+    }
+    this.#updateLinks();
+    const isWorking = this.#workingSince !== undefined;
+    this.delivery.tick(isWorking);
+    if (isWorking && this.#now - this.#keptAwakeAt >= KEEP_AWAKE_MS) {
+      this.#keptAwakeAt = this.#now;
+      this.delivery.keepAwake();
+    }
+    const { clients } = served.dispatcher;
+    if (this.mayDial || [...clients].some(({ role }) => role === undefined)) this.touch();
+  }
+
+  #updateLinks(): void {
+    const ring = this.#ring;
+    const now = this.#now;
+    const { subscribers } = this.#parts.served.dispatcher.channels.counters;
+    const isListening = subscribers > 0 && this.#hasRemotePublishers;
+    const isWorking = this.#isAttempting || isListening || now - this.#commandAt < LINKED_MS;
+    this.#workingSince = isWorking ? (this.#workingSince ?? now) : undefined;
+    // The other regions stay ready to dial for this long, and must not wake this one again.
+    if (isWorking) this.touch(LINKED_MS);
+    const wasDialling = this.mayDial;
+    // Votes and the freeing of tombstones also need links between the regions that were woken.
+    this.mayDial = (isWorking || now - this.#heardAt < LINKED_MS) && !ring.keeper.isOut;
+    if (wasDialling || !this.mayDial) return;
+    this.#unreachable.clear();
+    for (const { index, address } of othersIn(ring)) ring.hub.moveTo(index, address);
+  }
+
+  /** Implements Dispatcher.untilLinked. */
+  #untilLinked(command: string): Promise<void> | undefined {
+    const needsState = NEED_STATE.test(command);
+    const listens = SUBSCRIBES.test(command) && this.#hasRemotePublishers;
+    if (!needsState && !listens && !NEED_LINKS.test(command)) return undefined;
+    this.openLinks();
+    const isAwaited = (member: Member) =>
+      this.#ring.isUp(member)
+        ? (needsState || listens) && !this.delivery.isCurrent(member) && !this.#isFull(member)
+        : !this.#unreachable.has(regionOf(member));
+    const mayWait = this.#now - this.#workingSince! < MAX_HOLD_MS;
+    if (!mayWait || !othersIn(this.#ring).some(isAwaited)) return undefined;
+    return sleep(this.#parts.served.node.runtime, POLL_MS);
+  }
+
+  #isFull(member: Member): boolean {
+    return this.#ring.members.of(member).condition?.isOutOfMemory === true;
+  }
+
+  #describe(): RegionsDescription {
+    const { joining, retiring, problem } = this.roster;
+    const behind = othersIn(this.#ring).filter((member) => !this.delivery.isCurrent(member));
+    const { primary } = this.#parts.ledger;
+    return { primary, behind: behind.map(regionOf), joining, retiring, problem };
+  }
+}

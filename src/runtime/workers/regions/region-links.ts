@@ -1,0 +1,102 @@
+/**
+ * Calls and links between regions. A link is a WebSocket over a stub. It needs a single-use ticket
+ * from an RPC call, which only code with the binding can make, so no forwarded request opens one.
+ */
+import { messageOf, RingletError } from "../../../base/errors.ts";
+import { memberNameOf } from "../../../regions/members.ts";
+import type { RegionName } from "../../../regions/places.ts";
+import { withTimeout } from "../../../regions/timeout.ts";
+import type { ByteStream } from "../../../transport/stream.ts";
+import { webRuntime } from "../../web/web-runtime.ts";
+import type { WorkerResponse } from "../platform.ts";
+import { opened } from "../socket.ts";
+import type { RegionalConfig } from "./options.ts";
+
+/** The result of each kind of call. */
+export interface RegionReplies {
+  /** The receiver's primary, if it belongs to a ring. The receiver does not wake. */
+  primary: RegionName | undefined;
+  /** Wakes the receiver, and returns a ticket for one link. */
+  ticket: string;
+  /** Invites the receiver to the ring of the sender. */
+  join: undefined;
+  /** Makes the primary compare the members with its lists. */
+  resume: undefined;
+  /** Starts a delivery. Returns the receiver's mark, and the mark that the sender has confirmed. */
+  deliver: { readonly written: bigint; readonly confirmed: bigint };
+}
+
+export interface RegionCall {
+  readonly kind: keyof RegionReplies;
+  readonly from: RegionName;
+}
+
+interface RegionStub {
+  ringletRegion(call: RegionCall): Promise<unknown>;
+  fetch(request: Request): Promise<WorkerResponse>;
+}
+
+const TICKET_HEADER = "ringlet-link-ticket";
+const CALL_TIMEOUT_MS = 10_000;
+/** Tickets of failed dials are never used, so the oldest ones are discarded. */
+const MAX_TICKETS = 32;
+
+export class RegionLinks {
+  readonly #self: RegionName;
+  readonly #config: Pick<RegionalConfig, "stub">;
+  readonly #tickets = new Map<string, RegionName>();
+
+  constructor(self: RegionName, config: Pick<RegionalConfig, "stub">) {
+    this.#self = self;
+    this.#config = config;
+  }
+
+  call<Kind extends RegionCall["kind"]>(to: RegionName, kind: Kind) {
+    const call = async () => this.#stub(to).ringletRegion({ kind, from: this.#self });
+    return withTimeout(webRuntime, CALL_TIMEOUT_MS, call()) as Promise<RegionReplies[Kind]>;
+  }
+
+  /** Opens a link, and wakes the other region. Rejects with RingletError DIAL_FAILED. */
+  async dial(to: RegionName, timeoutMs: number): Promise<ByteStream> {
+    const dialled = this.#dial(to);
+    try {
+      return await withTimeout(webRuntime, timeoutMs, dialled);
+    } catch (cause) {
+      dialled.then((late) => late.destroy()).catch(() => {});
+      const message = `The region ${to} is unreachable: ${messageOf(cause)}`;
+      throw new RingletError("DIAL_FAILED", message, { cause });
+    }
+  }
+
+  issueTicket(to: RegionName): string {
+    const ticket = crypto.randomUUID();
+    this.#tickets.set(ticket, to);
+    if (this.#tickets.size > MAX_TICKETS) this.#tickets.delete(this.#tickets.keys().next().value!);
+    return ticket;
+  }
+
+  /** Answers a request for a link. Returns undefined if the request has no valid ticket. */
+  answer(request: Request, accept: (stream: ByteStream) => void): Response | undefined {
+    const ticket = request.headers.get(TICKET_HEADER) ?? "";
+    const from = this.#tickets.get(ticket);
+    if (from === undefined) return undefined;
+    this.#tickets.delete(ticket);
+    const { 0: theirs, 1: ours } = new WebSocketPair();
+    accept(opened(ours, memberNameOf(from)));
+    return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
+  }
+
+  async #dial(to: RegionName): Promise<ByteStream> {
+    const ticket = await this.call(to, "ticket");
+    const headers = { upgrade: "websocket", [TICKET_HEADER]: ticket };
+    const { status, webSocket } = await this.#stub(to).fetch(
+      new Request("http://region/", { headers }),
+    );
+    if (webSocket === null) throw new Error(`it refused the link (HTTP status ${status})`);
+    return opened(webSocket, memberNameOf(to));
+  }
+
+  #stub(region: RegionName): RegionStub {
+    return this.#config.stub(region) as unknown as RegionStub;
+  }
+}
