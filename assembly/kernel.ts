@@ -116,7 +116,7 @@ export { setSeparateExpiry } from "./kernel/table/counter-strings";
 export { setRingFormat } from "./kernel/ring-format";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";
-export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, takePages } from "./kernel/memory/pages";
+export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, startSmall, takePages } from "./kernel/memory/pages";
 export { ringSetCounters } from "./kernel/ring/coordinate/counters";
 export { slotsDoubt } from "./kernel/ring/waiting/ended-epochs";
 export { nextEvent } from "./kernel/ring/waiting/events";

@@ -181,7 +181,7 @@ export class EmbeddedStore implements Table {
     this.#share = options.share;
     this.replicated = options.tombstones === true;
     const seed = new DataView(secret.buffer, secret.byteOffset, 16);
-    this.isSmall = this.#share !== undefined && !this.hasRingKernel;
+    this.isSmall = this.#share !== undefined;
     if (this.isSmall) this.types.startSmall();
     kernel.reset(
       this.#ceilingBytes,

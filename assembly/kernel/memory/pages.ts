@@ -58,7 +58,7 @@ let inputPages: u32 = 0;
 let hasStartedSmall: bool = false;
 
 /**
- * Makes a standalone kernel use as little memory as its data allows, because it shares an isolate
+ * Makes a kernel use as little memory as its data allows, because it shares an isolate
  * with many others. Its buffers and its first segment are smaller, and its memory grows in small
  * steps. Call this before pagesInit().
  */
@@ -69,7 +69,7 @@ export function startSmall(): void {
 // @ts-ignore: decorator
 @inline
 export function isSmall(): bool {
-  return !RING && hasStartedSmall;
+  return hasStartedSmall;
 }
 
 /** Initializes the allocator with all memory after the static data, up to `ceilingBytes`. */
