@@ -63,13 +63,24 @@ export class SqlPersistence implements Persistence {
       );
       return;
     }
-    run(storage, "DELETE FROM ringlet_entries WHERE key = ?", change.key);
-    if (change.kind === "delete") return;
-    const { key, value } = change;
-    for (let part = 0; part === 0 || part * ROW_BYTES < value.length; part++) {
-      const bytes = value.subarray(part * ROW_BYTES, (part + 1) * ROW_BYTES);
-      run(storage, "INSERT INTO ringlet_entries VALUES (?, ?, ?)", key, part, bytes);
+    const parts = change.kind === "put" ? this.#put(change) : 0;
+    run(storage, "DELETE FROM ringlet_entries WHERE key = ? AND part >= ?", change.key, parts);
+  }
+
+  /**
+   * Writes the parts of a value that have changed, and returns the number of all parts. Rows are
+   * updated in place, because deletions and index entries are billed too.
+   */
+  #put({ key, value }: Entry): number {
+    const parts = Math.max(1, Math.ceil(value.length / ROW_BYTES));
+    for (let part = 0; part < parts; part++) {
+      run(
+        this.#storage,
+        "INSERT INTO ringlet_entries VALUES (?, ?, ?) ON CONFLICT (key, part) DO UPDATE SET value = excluded.value WHERE value IS NOT excluded.value",
+        ...[key, part, value.subarray(part * ROW_BYTES, (part + 1) * ROW_BYTES)],
+      );
     }
+    return parts;
   }
 
   readonly sync = HELD_BACK;

@@ -19,6 +19,13 @@ import { PAGE_BYTES, tablePages } from "./table-writer.ts";
 /** The name under which the disk lists the single file. */
 export const SINGLE_FILE = fileName("changes", 1);
 
+/**
+ * A member's resume point advances after every write, and storing it costs an append. It is stored
+ * only after this many appends or bytes, which a restarted member may therefore copy again.
+ */
+const RESUME_APPENDS = 16;
+const RESUME_BYTES = 256 * 1024;
+
 /** A disk that can hold the single file beside ordinary files. */
 export interface SingleFileDisk extends Disk {
   readonly hasSingleFile: boolean;
@@ -56,7 +63,7 @@ export class SingleFile {
     mustSync: false,
     written: 0,
     synced: 0,
-    append: (entry: Uint8Array): void => this.#parts.disk.appendToSingleFile(entry),
+    append: (entry: Uint8Array): void => this.#append(entry),
     sync: async (): Promise<void> => {},
   };
   readonly #parts: SingleFileParts;
@@ -67,6 +74,8 @@ export class SingleFile {
   #hasModules: boolean;
   /** The newest stamp that the file is known to cover. */
   #storedStamp: bigint;
+  /** The appends since the metadata was last stored. Undefined if an earlier run has stored it. */
+  #sinceFacts: { appends: number; bytes: number } | undefined;
 
   constructor(parts: SingleFileParts, restored: Restored, member: MemberFacts) {
     const { disk, owner, store } = parts;
@@ -103,13 +112,28 @@ export class SingleFile {
 
   /** Records the metadata if it differs from that of the previous run. */
   begin(): void {
-    if (this.#hasNewFacts && !this.needsSnapshot) this.note(this.#facts);
+    if (this.#hasNewFacts && !this.needsSnapshot) this.#putFacts();
   }
 
   /** Records a ring member's new state. */
   note(member: MemberFacts): void {
+    const { appends = RESUME_APPENDS, bytes = 0 } = this.#sinceFacts ?? {};
+    const isDue = appends >= RESUME_APPENDS || bytes >= RESUME_BYTES;
+    if (!isDue && onlyAdvances(this.#facts, member)) return;
     this.#facts = { ...this.#facts, ...member };
+    this.#putFacts();
+  }
+
+  #putFacts(): void {
     this.#parts.store.changes.put(factsFrame(this.#facts));
+    this.#sinceFacts = { appends: 0, bytes: 0 };
+  }
+
+  #append(entry: Uint8Array): void {
+    this.#parts.disk.appendToSingleFile(entry);
+    if (this.#sinceFacts === undefined) return;
+    this.#sinceFacts.appends++;
+    this.#sinceFacts.bytes += entry.length;
   }
 
   /** Writes the ring format to the manifest. Rejects with RingletError DISK_FULL or DISK_FAILED. */
@@ -201,6 +225,13 @@ export class SingleFile {
   }
 
   async close(): Promise<void> {}
+}
+
+/** Returns true if it is still safe to resume from `stored`, because `next` is only more recent. */
+function onlyAdvances(stored: MemberFacts, next: MemberFacts): boolean {
+  if (stored.epoch !== next.epoch || stored.ranges !== next.ranges) return false;
+  if (stored.since === undefined || next.since === undefined) return false;
+  return BigInt(stored.since) <= BigInt(next.since);
 }
 
 function sizeOf(store: EmbeddedStore): { usedBytes: number; keys: number } {
