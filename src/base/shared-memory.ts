@@ -3,10 +3,12 @@
  * node checks the budget before doing any work, so two nodes never claim the same bytes. A node
  * that stops reporting is assumed to have exited.
  *
- * The Lua interpreters of other nodes do not limit a node, because an idle interpreter can be
- * rebuilt. They are released, least recently used first, when the total exceeds the budget.
+ * Idle nodes and the Lua interpreters of other nodes do not limit a node, because both can be
+ * rebuilt. They are released, least recently used first, when the total nears the budget.
  */
 import { RingletError } from "./errors.ts";
+import type { Runtime } from "./runtime.ts";
+import { sleep } from "./sleep.ts";
 
 /** The memory that a node needs to start, to run a script, and to accept its first writes. */
 const FIRST_BYTES = 8 * 1024 * 1024;
@@ -15,11 +17,57 @@ const FIRST_BYTES = 8 * 1024 * 1024;
  * idle Durable Object after 10 s without telling it, and an object that stays awake reports often.
  */
 const SILENT_MS = 15_000;
+/** The size to which a node grows with its first keys. */
+const SMALL_BYTES = 3 * 1024 * 1024;
+/** For this many ms after its start, a busy node is expected to grow to SMALL_BYTES. */
+const NEW_MS = 1000;
+/**
+ * A node that waits for memory polls, because one Durable Object cannot resume another. The wait is
+ * counted in polls, so it is longer while the isolate works through many starts.
+ */
+const POLL_MS = 20;
+const MAX_POLLS = 250;
+/** How long after a poll the other nodes are asked to close, in ms. */
+const WANTED_MS = 10 * POLL_MS;
 
 export class SharedMemory {
   readonly #shares = new Map<string | symbol, MemoryShare>();
   /** Identifies this budget by the first node that has joined it. */
   #id: string | undefined;
+  /** The last time at which a node waited for memory. */
+  #wantedAt = Number.NEGATIVE_INFINITY;
+
+  /**
+   * Like join(), and returns the result of `load`, which loads the node's data. If busy nodes hold
+   * the memory, waits for them, and may call `load` again after it has thrown RingletError OOM.
+   */
+  async admit<T>(
+    limitBytes: number,
+    runtime: Pick<Runtime, "monotonic" | "after">,
+    id: string,
+    load: (share: MemoryShare) => T,
+  ): Promise<T> {
+    const now = () => runtime.monotonic();
+    this.#shares.delete(id);
+    let neededBytes = FIRST_BYTES;
+    for (let polls = 0; ; polls++) {
+      const isLast = polls === MAX_POLLS;
+      const taken = this.#busyBytes(undefined, now(), isLast ? 0 : SMALL_BYTES);
+      if (taken === 0 || taken + neededBytes <= limitBytes) {
+        const share = this.join(limitBytes, now, id);
+        try {
+          return load(share);
+        } catch (error) {
+          share.leave();
+          if (taken === 0 || !(error instanceof RingletError) || error.code !== "OOM") throw error;
+          neededBytes = limitBytes - taken + FIRST_BYTES;
+        }
+      }
+      if (isLast) throw refusal(taken, limitBytes);
+      this.#wantedAt = now();
+      await sleep(runtime, POLL_MS);
+    }
+  }
 
   /**
    * Adds a node. `limitBytes` is the total budget as this node sees it, and `now` is a monotonic
@@ -33,9 +81,12 @@ export class SharedMemory {
     let hasLeft = false;
     const share = new MemoryShare(limitBytes, now, {
       id: this.#id,
-      others: () => this.#bytesBeside(share, now()),
-      report: () => {
-        if (!hasLeft && !shares.has(id)) shares.set(id, share);
+      others: () => this.#busyBytes(share, now()),
+      isWaiting: () => now() - this.#wantedAt < WANTED_MS,
+      report: (extraBytes) => {
+        if (hasLeft) return;
+        if (!shares.has(id)) shares.set(id, share);
+        this.#unloadIdle(share, extraBytes);
         this.#releaseInterpreters(share);
       },
       leave: () => {
@@ -43,25 +94,45 @@ export class SharedMemory {
         if (shares.get(id) === share) shares.delete(id);
       },
     });
-    const taken = this.#bytesBeside(share, now());
-    if (taken + FIRST_BYTES > limitBytes) {
-      throw new RingletError(
-        "MEMORY_SHARED",
-        `nothing was started: ${shares.size} nodes share the memory of this isolate and use ${taken} of ${limitBytes} bytes (isolateMemoryBytes). Try again after some have stopped, or lower maxMemoryBytes`,
-      );
-    }
+    const taken = this.#busyBytes(share, now());
+    if (taken + FIRST_BYTES > limitBytes) throw refusal(taken, limitBytes);
     shares.set(id, share);
     return share;
   }
 
-  #bytesBeside(share: MemoryShare, now: number): number {
+  /**
+   * Returns the memory of the busy nodes other than `share`, and removes the silent nodes. A new
+   * node counts as at least `newBytes`.
+   */
+  #busyBytes(share: MemoryShare | undefined, now: number, newBytes = 0): number {
     let bytes = 0;
     for (const [id, other] of this.#shares) {
       if (other === share) continue;
-      if (now - other.heardAt > SILENT_MS) this.#shares.delete(id);
-      else bytes += other.bytes;
+      if (now - other.heardAt > SILENT_MS) {
+        // The object may still exist, and must not hold memory that is no longer counted.
+        if (other.isIdle) other.unload();
+        this.#shares.delete(id);
+      } else if (!other.isIdle) {
+        bytes += Math.max(other.bytes, now - other.joinedAt < NEW_MS ? newBytes : 0);
+      }
     }
     return bytes;
+  }
+
+  /**
+   * Unloads idle nodes other than `share`, until `extraBytes` fit its budget. The remaining nodes
+   * could still write if all of them became busy at once.
+   */
+  #unloadIdle(share: MemoryShare, extraBytes: number): void {
+    let excess = extraBytes + share.interpreterBytes + FIRST_BYTES - share.limitBytes;
+    for (const each of this.#shares.values()) excess += Math.max(each.bytes, SMALL_BYTES);
+    if (excess <= 0) return;
+    const idle = [...this.#shares.values()].filter((each) => each !== share && each.isIdle);
+    for (const each of idle.sort((one, other) => one.heardAt - other.heardAt)) {
+      excess -= Math.max(each.bytes, SMALL_BYTES);
+      each.unload();
+      if (excess <= 0) return;
+    }
   }
 
   /** Frees other nodes' Lua interpreters until the total memory is within the budget of `share`. */
@@ -81,11 +152,29 @@ export class SharedMemory {
   }
 }
 
+const refusal = (takenBytes: number, limitBytes: number): RingletError =>
+  new RingletError(
+    "MEMORY_SHARED",
+    `nothing was started, and the stored data is unchanged: other nodes of this isolate are busy, and use ${takenBytes} of ${limitBytes} bytes (isolateMemoryBytes). Try again after some have become idle, or lower maxMemoryBytes`,
+  );
+
 interface Neighbours {
   readonly id: string;
+  /** Returns the memory that the other nodes cannot release. */
   others(): number;
-  report(): void;
+  /** Returns true if a node waits for memory to start. */
+  isWaiting(): boolean;
+  /** Releases memory of the other nodes, until this node and `extraBytes` fit the budget. */
+  report(extraBytes: number): void;
   leave(): void;
+}
+
+/** A node that can be loaded again. Other nodes use this interface, so it must do no I/O. */
+export interface Unloadable {
+  /** True if the node has stored all its state, and has no work in progress. */
+  isIdle(): boolean;
+  /** Drops all references to the idle node, which never runs again. */
+  unload(): void;
 }
 
 /** The memory of a node's scripts. No other node may run while one of these scripts is running. */
@@ -109,6 +198,9 @@ export class MemoryShare {
   #valueBytes = 0;
   #clientBytes = 0;
   #scripts: ScriptMemory | undefined;
+  #node: Unloadable | undefined;
+  #isReportDue = false;
+  readonly joinedAt: number;
   heardAt: number;
 
   /** Use SharedMemory.join() instead. */
@@ -116,7 +208,8 @@ export class MemoryShare {
     this.limitBytes = limitBytes;
     this.#now = now;
     this.#neighbours = neighbours;
-    this.heardAt = now();
+    this.joinedAt = now();
+    this.heardAt = this.joinedAt;
   }
 
   /**
@@ -127,7 +220,7 @@ export class MemoryShare {
     return Math.floor(this.limitBytes / 6);
   }
 
-  /** The memory that the node cannot release, which is everything except its interpreter. */
+  /** The memory that a busy node cannot release, which is everything except its interpreter. */
   get bytes(): number {
     const codeBytes = this.#scripts?.codeBytes ?? 0;
     return this.#linearBytes() + this.#valueBytes + this.#clientBytes + codeBytes;
@@ -154,8 +247,23 @@ export class MemoryShare {
     this.heardAt = this.#now();
     this.#valueBytes = valueBytes;
     const budget = Math.max(0, this.#left + this.#linearBytes());
-    this.#neighbours.report();
+    this.#neighbours.report(0);
+    if (!this.#isReportDue) void this.#reportGrowth();
     return budget;
+  }
+
+  /** Unloads the idle nodes whose memory this node is about to take, before they can wake. */
+  async #reportGrowth(): Promise<void> {
+    const before = this.#linearBytes();
+    this.#isReportDue = true;
+    await Promise.resolve();
+    this.#isReportDue = false;
+    if (this.#linearBytes() > before) this.#neighbours.report(0);
+  }
+
+  /** Frees memory of the other nodes for `bytes` that the share does not count. */
+  makeRoom(bytes: number): void {
+    this.#neighbours.report(bytes);
   }
 
   /** Records the total size of the node's client buffers. */
@@ -184,6 +292,27 @@ export class MemoryShare {
 
   releaseInterpreter(): void {
     this.#scripts?.releaseInterpreter();
+  }
+
+  /** Lets the other nodes unload this node while it is idle. */
+  allowUnloading(node: Unloadable): void {
+    this.#node = node;
+  }
+
+  get isIdle(): boolean {
+    return this.#node?.isIdle() === true;
+  }
+
+  /** True if other nodes are short of memory. An idle ring member should then close itself. */
+  get isWanted(): boolean {
+    const neighbours = this.#neighbours;
+    return neighbours.isWaiting() || (this.#left < FIRST_BYTES && neighbours.others() > 0);
+  }
+
+  /** Unloads the node, which must be idle. */
+  unload(): void {
+    this.leave();
+    this.#node!.unload();
   }
 
   /** Releases the share when the node closes. */

@@ -127,15 +127,21 @@ export async function restoreNote(nodes: readonly NodeConnection[]): Promise<str
 /** Checks the memory that Durable Objects share because they run in the same isolate. */
 function requireIsolates(memories: readonly NodeMemory[], growths: readonly number[]): void {
   const needed = new Map<string, number>();
+  const reserved = new Map<string, number>();
   for (const [index, { isolate, usedBytes, reservedBytes }] of memories.entries()) {
     if (isolate === undefined) continue;
     const added = Math.max(0, usedBytes + growths[index]! - reservedBytes);
     needed.set(isolate.id, (needed.get(isolate.id) ?? 0) + added);
+    reserved.set(isolate.id, (reserved.get(isolate.id) ?? 0) + reservedBytes);
   }
   for (const { isolate } of memories) {
-    if (isolate === undefined || needed.get(isolate.id)! <= isolate.freeBytes) continue;
+    if (isolate === undefined) continue;
+    // The memory of idle objects is reported as free, but the import keeps all shards busy.
+    const unreserved = Math.max(0, isolate.limitBytes - reserved.get(isolate.id)!);
+    const freeBytes = Math.min(isolate.freeBytes, unreserved);
+    if (needed.get(isolate.id)! <= freeBytes) continue;
     throw misfit(
-      `it needs at least ${mebibytes(needed.get(isolate.id)!)} more in an isolate whose objects have ${mebibytes(isolate.freeBytes)} left to share: raise the option isolateMemoryBytes if the runtime has that much memory, as wrangler dev does, or import less data`,
+      `it needs at least ${mebibytes(needed.get(isolate.id)!)} more in an isolate whose objects have ${mebibytes(freeBytes)} left to share: raise the option isolateMemoryBytes if the runtime has that much memory, as wrangler dev does, or import less data`,
     );
   }
 }
@@ -205,7 +211,9 @@ interface NodeMemory extends MemoryState {
   /** The memory that the node has taken from its runtime, which it does not give back. */
   readonly reservedBytes: number;
   /** For a Durable Object: the isolate whose memory it shares with other objects. */
-  readonly isolate: { readonly id: string; readonly freeBytes: number } | undefined;
+  readonly isolate:
+    | { readonly id: string; readonly freeBytes: number; readonly limitBytes: number }
+    | undefined;
 }
 
 async function memoryOf(node: NodeConnection): Promise<NodeMemory> {
@@ -217,7 +225,14 @@ async function memoryOf(node: NodeConnection): Promise<NodeMemory> {
   const id = info.get("isolate_id");
   return {
     reservedBytes: number("kernel_memory_bytes"),
-    isolate: id === undefined ? undefined : { id, freeBytes: number("isolate_free_bytes") },
+    isolate:
+      id === undefined
+        ? undefined
+        : {
+            id,
+            freeBytes: number("isolate_free_bytes"),
+            limitBytes: number("total_system_memory"),
+          },
     usedBytes: number("used_memory"),
     maxMemoryBytes: number("maxmemory"),
     ceilingBytes: hasBackend ? 0 : number("kernel_memory_ceiling_bytes"),

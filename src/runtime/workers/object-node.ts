@@ -82,7 +82,7 @@ export interface Running {
 
 /**
  * Starts the node. `stopped` is called if the node closes after a kernel trap or a change of its
- * membership, so that the next request can restart it.
+ * membership, or is unloaded, so that the next request can restart it.
  */
 export async function start(
   waking: Waking,
@@ -104,8 +104,7 @@ export async function start(
   const given = { ...DEFAULTS, ...settings, ...wake?.changedSettings };
   const hasTickets = tickets !== undefined;
   const met = await member?.meet({ storage, persistence, given, hasTickets, runtime, log });
-  const share = ISOLATE.join(isolateMemoryBytes, webRuntime.monotonic, id.toString());
-  const make = () =>
+  const make = (share: MemoryShare) =>
     new RingletNode({
       runtime: wake?.runtime ?? runtime,
       kernel: instantiate<KernelExports>(kernel),
@@ -118,13 +117,8 @@ export async function start(
       persistence,
       cluster: met?.cluster,
     });
-  let node: RingletNode;
-  try {
-    node = make();
-  } catch (error) {
-    share.leave();
-    throw error;
-  }
+  const node = await ISOLATE.admit(isolateMemoryBytes, runtime, id.toString(), make);
+  const share = node.share!;
   node.store.valueFormat = redisValues;
   const served = new ServedNode({
     node,
@@ -161,6 +155,7 @@ export async function start(
     const client = new CommandClient(served.clientParts(codec));
     const closed = () => stopped();
     node.traps.onTrap(() => void served.close().then(closed, closed));
+    hibernation?.allowUnloading(closed);
     met?.follow(served, stopped);
     return { member, served, door, client, maxBodyBytes, largeBodyBytes: 0, share, hibernation };
   } catch (error) {

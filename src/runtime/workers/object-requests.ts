@@ -49,6 +49,7 @@ async function answerHttp(running: Running, request: Request, remoteAddress: str
     if (!isLarge) return;
     running.largeBodyBytes += bytes - charged;
     charged = bytes;
+    share.makeRoom(running.largeBodyBytes);
   };
   try {
     return await door.answer(request, { isLocal: false, remoteAddress, openPipe, chargeBody });

@@ -111,6 +111,8 @@ export class EntryTaker {
     this.#uncheckedBytes += entryBytes;
     if (this.#uncheckedBytes < CHECK_BYTES) return;
     this.#uncheckedBytes = 0;
+    // Idle nodes that share the memory are unloaded as this table grows.
+    this.#store.takeShare();
     const { kernel } = this.#store;
     const { usualBytes, maxBytes } = this.#limits;
     if (kernel.shrinkTo(usualBytes) !== 0 || kernel.heldBytes() <= maxBytes) return;

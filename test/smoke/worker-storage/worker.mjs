@@ -41,7 +41,12 @@ export default {
     const [, kind, name] = new URL(request.url).pathname.split("/");
     if (kind === "kept") return env.KEPT.getByName(name).fetch(request);
     if (kind === "sharing") {
-      // Fill two objects alternately until both refuse writes.
+      // Fill two objects alternately until both refuse writes. A blocked client keeps each loaded.
+      for (const name of ["sharing-0", "sharing-1"]) {
+        env.SHARING.getByName(name)
+          .execute(["BLPOP", "never", 0])
+          .catch(() => {});
+      }
       const refused = new Map();
       let bytes = 0;
       for (let i = 0; refused.size < 2; i++) {

@@ -3,6 +3,8 @@
  * connection in its socket's attachment, sets an alarm for the next deadline, and pauses the node's
  * periodic timers. The platform may then drop the object at any time, without notice. A new
  * instance revives all connections before it runs a command or removes an expired key.
+ *
+ * Another object of the isolate may drop the node in the same way, to use its memory.
  */
 import type { Timer } from "../../../base/runtime.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
@@ -167,6 +169,31 @@ export class Hibernation implements SocketOwner {
     timers.resume();
   }
 
+  // ---- Unloading ----
+
+  /** Lets other objects drop the node while it is idle, and then calls `unloaded`. */
+  allowUnloading(unloaded: () => void): void {
+    const { served, timers } = this.#parts;
+    served.node.share!.allowUnloading({
+      isIdle: () => this.#isIdle,
+      unload() {
+        timers.abandon();
+        unloaded();
+      },
+    });
+  }
+
+  get #isIdle(): boolean {
+    const { served, timers } = this.#parts;
+    const isAsleep = this.#check === undefined;
+    if (this.#openRequests !== 0 || timers.pendingTasks > (isAsleep ? 0 : 1)) return false;
+    if (served.isDraining || !served.node.persisted!.isSaved) return false;
+    // Without sockets, the pending check has nothing to save and no alarm to set.
+    return (
+      isAsleep || (this.#sockets.size === 0 && !this.#hasOtherState(served.node.runtime.now()))
+    );
+  }
+
   // ---- Falling asleep ----
 
   #scheduleCheck(isHeldAwake: boolean): void {
@@ -174,7 +201,8 @@ export class Hibernation implements SocketOwner {
     this.#isHeldAwake = isHeldAwake;
     const delayMs = isHeldAwake ? TICK_MS : QUIET_MS;
     this.#check = this.#parts.served.node.runtime.after(delayMs, () => {
-      if (this.#wasActive) this.#scheduleCheck(false);
+      if (this.#parts.timers.isAbandoned) this.#parts.timers.pause();
+      else if (this.#wasActive) this.#scheduleCheck(false);
       else if (!this.#prepareToSleep()) this.#scheduleCheck(true);
       else {
         this.#check = undefined;

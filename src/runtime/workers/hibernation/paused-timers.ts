@@ -21,18 +21,38 @@ export class PausedTimers {
   readonly #base: Runtime;
   readonly #all = new Set<Periodic>();
   #isPaused = false;
+  #isAbandoned = false;
+  #pendingTasks = 0;
 
   constructor(base: Runtime) {
     this.#base = base;
-    const { application } = base;
+    const { application, endOfTurn, nextTurn } = base;
     this.runtime = {
       ...base,
+      after: (delayMs, task) => this.#after(base, delayMs, task),
+      endOfTurn: (task) => endOfTurn(this.#counted(task)),
+      ...(nextTurn && { nextTurn: (task) => nextTurn(this.#counted(task)) }),
       every: (periodMs, task) => this.#add(base, periodMs, task),
       application: application && {
         ...application,
+        after: (delayMs, task) => this.#after(application, delayMs, task),
         every: (periodMs, task) => this.#add(application, periodMs, task),
       },
     };
+  }
+
+  /** The number of one-shot tasks that have neither run nor been cancelled. */
+  get pendingTasks(): number {
+    return this.#pendingTasks;
+  }
+
+  /** Stops the periodic tasks for good. It cancels no timer, so another object may call it. */
+  abandon(): void {
+    this.#isAbandoned = true;
+  }
+
+  get isAbandoned(): boolean {
+    return this.#isAbandoned;
   }
 
   pause(): void {
@@ -54,6 +74,33 @@ export class PausedTimers {
     }
   }
 
+  #counted(task: () => void): () => void {
+    this.#pendingTasks++;
+    return () => {
+      this.#pendingTasks--;
+      task();
+    };
+  }
+
+  #after(timers: Timers, delayMs: number, task: () => void): Timer {
+    let isPending = true;
+    const finish = () => {
+      if (isPending) this.#pendingTasks--;
+      isPending = false;
+    };
+    this.#pendingTasks++;
+    const timer = timers.after(delayMs, () => {
+      finish();
+      task();
+    });
+    return {
+      cancel() {
+        finish();
+        timer.cancel();
+      },
+    };
+  }
+
   #add(timers: Timers, periodMs: number, task: () => void): Timer {
     const dueAt = this.#base.now() + periodMs;
     const periodic: Periodic = { timers, periodMs, task, dueAt, timer: undefined };
@@ -73,6 +120,7 @@ export class PausedTimers {
   }
 
   #run(periodic: Periodic): void {
+    if (this.#isAbandoned) return;
     periodic.dueAt = this.#base.now() + periodic.periodMs;
     this.#schedule(periodic, periodic.periodMs);
     periodic.task();
