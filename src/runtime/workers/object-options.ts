@@ -21,8 +21,8 @@ export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
   readonly ticketKeys?: string | undefined;
   /**
    * The total memory that all objects in one isolate may use for tables, values and client buffers,
-   * in bytes. They share the isolate's 128 MB. At the limit, writes are rejected and no further
-   * object starts. Default: 96 MiB.
+   * in bytes. They share the isolate's 128 MB. Near the limit, idle objects are unloaded. If busy
+   * objects reach it, writes are rejected and no further object starts. Default: 96 MiB.
    */
   readonly isolateMemoryBytes?: SizeOption | undefined;
   /** Whether the object runs Lua scripts and functions. Default: true. */
