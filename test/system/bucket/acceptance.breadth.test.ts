@@ -111,11 +111,6 @@ const DEPLOYMENTS: readonly Deployment[] = [
   },
 ];
 
-function groupOf({ instances, isBackup }: Deployment) {
-  if (instances === 1) return "one instance";
-  return isBackup ? "a cluster" : "several instances";
-}
-
 // ---- Scenarios ----
 
 type Scenario = (platform: Platform, context: TestContext) => Promise<void>;
@@ -300,9 +295,8 @@ const uploads: Scenario = async (platform, { expect }) => {
   expect(proxy.counts.PUT - before.uploads).toBe(count);
 };
 
-/** `phase` is the delay of the first test, as a fraction of STAGGER_MS. */
-function testDeployment(deployment: Deployment, phase: number): void {
-  let turns = phase;
+function testDeployment(deployment: Deployment): void {
+  let turns = 0;
   const test = (
     title: string,
     scenario: Scenario,
@@ -331,7 +325,7 @@ function testDeployment(deployment: Deployment, phase: number): void {
   test("keeps its promise when all instances are killed, with a faulty bucket", kills(KILLS));
   test("keeps its promise when all instances are killed", kills(KILLS), { isFaulty: false });
   test("gets its data back after a release that crashes in a loop", crashLoop);
-  if (groupOf(deployment) === "a cluster") {
+  if (deployment.isBackup && deployment.instances > 1) {
     test("continues its backup when the uploading member is killed", killedWriter);
     // The remaining scenarios concern the writer and the store, which a standalone node shares.
     return;
@@ -354,14 +348,10 @@ function testDeployment(deployment: Deployment, phase: number): void {
   test("loses nothing in a deployment, on SeaweedFS", deployments(1), { store: "seaweedfs" });
 }
 
-// The groups run one after the other, because together they saturate two cores.
-for (const name of new Set(DEPLOYMENTS.map(groupOf))) {
-  describe(name, () => {
-    const group = DEPLOYMENTS.filter((each) => groupOf(each) === name);
-    // describe.concurrent.for() would run the tests one at a time.
-    for (const [at, each] of group.entries()) {
-      describe.concurrent(each.name, () => testDeployment(each, at / group.length));
-    }
+// The deployments run one after the other, because two of them saturate two slow cores.
+for (const deployment of DEPLOYMENTS) {
+  describe(deployment.name, () => {
+    describe.concurrent("under load", () => testDeployment(deployment));
   });
 }
 
