@@ -156,7 +156,7 @@ const CONTROLS: Record<string, Control> = {
     to: "MAX_LAG_MS = 1e9",
     also: { file: "sim/bucket/scene.ts", from: "random.pick(kinds)", to: '"outage of writes"' },
     checker: "bounded loss",
-    seed: 54,
+    seed: 267,
   },
   "a synchronous home replies before the upload": {
     file: "bucket/home.ts",
@@ -191,7 +191,7 @@ const CONTROLS: Record<string, Control> = {
     from: "head.dataset !== dataset && !isAdopted",
     to: "false",
     checker: "durable",
-    seed: 20,
+    seed: 5,
   },
   "times in the log follow a clock that is set back": {
     file: "bucket/pending-changes.ts",
