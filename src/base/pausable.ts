@@ -1,4 +1,4 @@
-// Runs long synchronous work either at once, or in slices between which the event loop runs.
+// Runs long synchronous work in slices between which the event loop runs.
 
 import { nextTurn } from "./next-turn.ts";
 import type { Runtime } from "./runtime.ts";
@@ -7,13 +7,6 @@ import type { Runtime } from "./runtime.ts";
 export type Pausable<Result> = Generator<void, Result, void>;
 
 const SLICE_MS = 15;
-
-export function runAtOnce<Result>(work: Pausable<Result>): Result {
-  for (;;) {
-    const step = work.next();
-    if (step.done) return step.value;
-  }
-}
 
 /** Pauses after each slice. Work that fits into one slice does not wait for the event loop. */
 export async function runInSlices<Result>(

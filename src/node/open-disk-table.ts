@@ -1,7 +1,7 @@
 /** Loads a node's table from disk at startup, and persists it from then on. */
 
 import type { Logger } from "../base/logger.ts";
-import { type Pausable, runAtOnce, runInSlices } from "../base/pausable.ts";
+import { type Pausable, runInSlices } from "../base/pausable.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
@@ -16,6 +16,7 @@ import { PersistedTable, type PersistedTableParts } from "../store/disk/persiste
 import type { Restored } from "../store/disk/restore.ts";
 import type { MemberFacts } from "../store/disk/table-files.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { resultOf } from "../store/slices/computation.ts";
 import { restoredTable } from "./restored-table.ts";
 
 /** The parts of a node that are needed to load and persist its table. */
@@ -69,7 +70,7 @@ export interface TableOptions extends Pick<PersistedTableParts, "singleFile"> {
 
 /** Loads the table, and persists it from then on. Throws as the factory of persistOn() does. */
 export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}): PersistedStore {
-  return runAtOnce(openingTable(disk, parts, options));
+  return resultOf(openingTable(disk, parts, options));
 }
 
 /** Like openTable(), but lets the event loop run while the table loads. */

@@ -12,7 +12,6 @@
  */
 import { messageOf, RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
-import { runAtOnce } from "../../base/pausable.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { FRAME, FRAME_BYTES, frameLength } from "../../link/frame.ts";
@@ -24,6 +23,7 @@ import { EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { TrapGuard } from "../../store/kernel/trap-guard.ts";
 import { CATALOG_FRAME } from "../../store/search/index-catalog.ts";
+import { resultOf } from "../../store/slices/computation.ts";
 import type { LoadedTable } from "../archived-table.ts";
 import { WRITE_AT } from "./compact-frames.ts";
 import { type ServerValues, takeValue, VALUE_FRAME } from "./server-values.ts";
@@ -94,7 +94,7 @@ export class TableLoader implements LoadedTable {
     this.#isFinished = true;
     store.setNow(this.#parts.runtime.now());
     loadWithoutCeiling(this.#kernel, () => {
-      runAtOnce(taker.endFiles());
+      resultOf(taker.endFiles());
       room.release();
     });
     return { kernel: this.#parts.kernel, store, traps: this.#traps, values };

@@ -1,5 +1,7 @@
 // Long computations in steps.
 
+import type { Pausable } from "../../base/pausable.ts";
+
 /**
  * A computation that runs in steps of well under a millisecond. Other commands may run whenever it
  * yields.
@@ -10,7 +12,7 @@
 export type Computation<Result> = Generator<undefined, Result, void>;
 
 /** Runs all steps without interruption, and returns the result. */
-export function resultOf<Result>(computation: Computation<Result>): Result {
+export function resultOf<Result>(computation: Pausable<Result>): Result {
   for (;;) {
     const { done, value } = computation.next();
     if (done) return value;

@@ -9,7 +9,7 @@ import { Copies } from "../../base/copies.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Logger } from "../../base/logger.ts";
-import { type Pausable, runAtOnce } from "../../base/pausable.ts";
+import type { Pausable } from "../../base/pausable.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import type { FeedOutcome } from "../../engine/kernel-driver.ts";
 import { DedupTable, type Turn } from "../../group/requests/dedup-table.ts";
@@ -22,6 +22,7 @@ import { ANY_LINK, LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import { splitFrames } from "../../store/replication/state-frames.ts";
 import { TablePages } from "../../store/replication/table-pages.ts";
 import { catalogOf, IndexCatalog } from "../../store/search/index-catalog.ts";
+import { resultOf } from "../../store/slices/computation.ts";
 import {
   type Batch,
   type BatchPlace,
@@ -471,7 +472,7 @@ export class StrictMachine {
 
   /** Loads a persisted state. Without parts, the state at `index` is empty. */
   resume(parts: readonly Uint8Array[], index: LogIndex): void {
-    runAtOnce(this.load(parts, index))();
+    resultOf(this.load(parts, index))();
   }
 
   /** Like resume(), but the current state stays until the returned function is called. */

@@ -6,9 +6,9 @@
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../../../src/base/crc32.ts";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
-import { runAtOnce } from "../../../../src/base/pausable.ts";
 import type { SimDisk } from "../../../../src/sim/disk.ts";
 import { salvageTable } from "../../../../src/store/disk/salvage.ts";
+import { resultOf } from "../../../../src/store/slices/computation.ts";
 import { Harness } from "../harness.ts";
 import { RandomSource } from "../random-source.ts";
 import { newDisk, OWNER, PersistedStore } from "./persisted.ts";
@@ -137,7 +137,7 @@ test("salvaging a damaged data directory loads the readable keys and reports the
   disk.damage(name, disk.files()[name]!.length >> 1);
   const { store } = new Harness();
   const before = disk.files();
-  const { restored, losses } = runAtOnce(
+  const { restored, losses } = resultOf(
     salvageTable(() => store, disk.lend(new PersistedStore().runtime), OWNER),
   );
   expect(disk.files()).toEqual(before);

@@ -2,7 +2,6 @@
 
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
-import { runAtOnce } from "../../../../src/base/pausable.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import type { Owner } from "../../../../src/store/disk/files.ts";
@@ -15,6 +14,7 @@ import { type Restored, restoreTable } from "../../../../src/store/disk/restore.
 import { Elements } from "../../../../src/store/elements.ts";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
 import { KIND } from "../../../../src/store/kernel/kernel-types.ts";
+import { resultOf } from "../../../../src/store/slices/computation.ts";
 import { TestRuntime } from "../../server/node-under-test.ts";
 import { Harness, type HarnessOptions } from "../harness.ts";
 
@@ -46,7 +46,7 @@ export class PersistedStore {
     const { store } = this.harness;
     const disk = this.disk.lend(this.runtime, () => this.#isAlive);
     const owner = options.owner ?? OWNER;
-    this.restored = runAtOnce(restoreTable(store, disk, owner, SILENT));
+    this.restored = resultOf(restoreTable(store, disk, owner, SILENT));
     this.table = new PersistedTable(
       {
         store,
