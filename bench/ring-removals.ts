@@ -11,8 +11,6 @@ import { ask, type Server } from "./servers.ts";
 
 const ELEMENTS_PER_COMMAND = 2000;
 const LIMIT_MS = 100;
-/** On a busy machine, a removal can outlast the default timeout and its renewals. */
-const FLAGS = ["--request-timeout-ms", "60000"];
 
 const REMOVALS = [
   { add: "RPUSH list", element: (n: number) => `${n}`, remove: "LTRIM list -1 -1" },
@@ -30,7 +28,7 @@ export async function ringRemovalsBench(
   for (const removal of REMOVALS) {
     const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
     const dataOf = (node: number) => join(folder, String(node));
-    const shape = { racks: evenRacks(3), level: "dc_quorum", dataOf, flags: FLAGS };
+    const shape = { racks: evenRacks(3), level: "dc_quorum", dataOf };
     const { longestMs, seconds } = await withRing(processes, shape, (nodes) =>
       measure(processes, nodes, removal, count),
     ).finally(() => rmSync(folder, { recursive: true, force: true }));

@@ -106,7 +106,7 @@ export const REQUEST_KIND = {
   reconcile: 48,
   /** Makes two replicas equal at many small keys (anti-entropy/key-batches.ts). */
   reconcileKeys: 47,
-  /** Carries a copy of a long removal (commands/claims/held-removals.ts). */
+  /** Carries a copy of a long removal, or reports its progress (commands/claims/held-removals.ts). */
   removal: 46,
   /** Confirms and reports the writes that have arrived in a cache (anti-entropy/deliveries.ts). */
   deliveries: 51,
@@ -176,7 +176,11 @@ export interface ExecutorClaims {
   /** The keys to which a change is being applied in slices. See commands/claims/key-locks.ts. */
   readonly locks: { readonly isEmpty: boolean };
   /** The long removals of other executors. See commands/claims/held-removals.ts. */
-  readonly removals: { noteSlice(batch: Uint8Array): void; stop(): void };
+  readonly removals: {
+    noteSlice(batch: Uint8Array): void;
+    hasProgressedSince(member: Member, time: number): boolean;
+    stop(): void;
+  };
   /** True once executors use looks and claims. */
   readonly isOn: boolean;
   /** Returns true if the member, which may be this node, is shutting down. */

@@ -11,6 +11,7 @@ import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
 import type { CounterKeys } from "./counter-keys.ts";
 import { Database, type Key, type Table } from "./database.ts";
+import type { RemovalLog } from "./disk/removal-log.ts";
 import { FieldEvents } from "./field-events.ts";
 import type { ForeignKeys } from "./foreign-keys.ts";
 import {
@@ -84,6 +85,8 @@ export class EmbeddedStore implements Table {
   readonly fieldEvents = new FieldEvents(this);
   /** The devices of offline pages. Undefined until devicesOf() is called. */
   devices: DeviceTable | undefined;
+  /** Makes long removals in a ring atomic across restarts. Undefined without a disk. */
+  removalLog: RemovalLog | undefined;
   foreign: ForeignKeys | undefined;
   hidden: ForeignKeys | undefined;
   /** The keys that are declared counters. Undefined if there are none. */

@@ -11,6 +11,7 @@ import { CATALOG_FRAME, catalogOf } from "../search/index-catalog.ts";
 import type { EntryReader, FileEntry } from "./entries.ts";
 import { type Facts, FILE_FRAME, readFacts } from "./files.ts";
 import { takeChangedHash } from "./host-values.ts";
+import { REMOVAL_FRAME, RemovalLoader } from "./removal-log.ts";
 
 /** Bounds on the memory of a table that is loaded from files, in bytes. */
 export interface LoadLimits {
@@ -57,6 +58,7 @@ const STEP_BYTES = 64 * 1024;
 export class EntryTaker {
   readonly #store: EmbeddedStore;
   readonly #limits: LoadLimits;
+  readonly #removals = new RemovalLoader();
   #uncheckedBytes = 0;
   /** The most recent metadata in the file. */
   facts: Facts | undefined;
@@ -73,10 +75,16 @@ export class EntryTaker {
     if (!this.#store.hasRingKernel) this.#store.types.deferExpiry();
   }
 
+  /** Call between the files of two processes. Resolves the long removals that the first left open. */
+  *endRun(): Pausable<void> {
+    yield* this.#removals.endRun(this.#store);
+    yield* this.#takeRemovals();
+  }
+
   /** Call after the last file. Drops the collections whose expiry was not extended. */
   *endFiles(): Pausable<void> {
     const store = this.#store;
-    if (store.hasRingKernel) return;
+    if (store.hasRingKernel) return yield* this.endRun();
     for (const { index } of store.databases) {
       let cursor = store.types.dropDeferred(index, 0);
       for (; cursor !== 0; cursor = store.types.dropDeferred(index, cursor)) yield;
@@ -96,6 +104,7 @@ export class EntryTaker {
       try {
         if (skipped.includes(entry.from) || !this.take(entry)) return entry.from;
         this.checkLimits(entry.length);
+        if (this.#removals.committed.length !== 0) yield* this.#takeRemovals();
       } catch (error) {
         throw error instanceof WebAssembly.RuntimeError ? new EntryTrap(entry.from, error) : error;
       }
@@ -124,10 +133,22 @@ export class EntryTaker {
 
   /** Applies an entry. Returns false if one of its frames is malformed. Throws OutOfMemory. */
   take({ address, length }: FileEntry): boolean {
+    this.isEnded = false;
+    return this.#takeFrames(address, length);
+  }
+
+  *#takeRemovals(): Pausable<void> {
+    for (const slice of this.#removals.committed.splice(0)) {
+      this.#takeFrames(this.#store.place(slice).pointer, slice.length);
+      this.checkLimits(slice.length);
+      yield;
+    }
+  }
+
+  #takeFrames(address: number, length: number): boolean {
     const { kernel, memory } = this.#store;
     const end = address + length;
     let at = address;
-    this.isEnded = false;
     for (;;) {
       at = kernel.restoreFrames(at, end) >>> 0;
       const status = kernel.restoreStatus();
@@ -160,6 +181,7 @@ export class EntryTaker {
     else if (type === FILE_FRAME.end) this.isEnded = true;
     else if (type === DEVICE_FRAME) devicesOf(store).load(frame);
     else if (type === CATALOG_FRAME) catalogOf(store).load(frame);
+    else if (type === REMOVAL_FRAME) this.#removals.load(frame);
     else if (aux === AUX_PART) takeChangedHash(store, decodeWrite(frame));
     else if (applyFrame(store, frame) === "noMemory") throw store.outOfMemory();
   }

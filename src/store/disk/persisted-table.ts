@@ -22,6 +22,7 @@ import { EntryRoom } from "./entries.ts";
 import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
 import { earlierFrames, putValuesIn } from "./host-values.ts";
+import { RemovalLog } from "./removal-log.ts";
 import { Reserve } from "./reserve.ts";
 import type { Restored } from "./restore.ts";
 import type { SingleFile } from "./single-file.ts";
@@ -142,6 +143,12 @@ export class PersistedTable implements Settling {
     if (this.#files.isSingle && this.#files.needsSnapshot) this.#gap = "open";
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
+    store.removalLog = new RemovalLog(store, (frame) => {
+      if (this.#isClosed) return;
+      store.changes.put(frame);
+      // Without waiting output, the frames of many turns would form one long entry.
+      this.whenSettled(() => {});
+    });
   }
 
   /** Resolves when the first changes file is durable. Rejects with RingletError DISK_FAILED. */

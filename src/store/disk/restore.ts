@@ -107,6 +107,8 @@ class Restoring {
      */
     let torn: DataDamage | undefined;
     for (const [index, file] of changes.entries()) {
+      // Only the first file of a process starts before the earlier files have been synced.
+      if (!file.facts.isBeforeSynced) yield* this.#taker.endRun();
       const end = changes[index + 1]?.facts.before;
       before = yield* this.#takeChanges(file, end, log);
       changedBytes += before;

@@ -2,10 +2,12 @@
 // elements and stamps the key (assembly/kernel/types/long-removal.ts). Their tombstones are then encoded
 // in steps, as state frames that every replica can merge one at a time.
 
+import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeWrite, view } from "../../link/frame.ts";
 import { Elements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
+import { KIND } from "../kernel/kernel-types.ts";
 import { stateFrames, takeEncoded } from "../replication/state-frames.ts";
 import type { Computation } from "./computation.ts";
 import { HeldElements, TELL, tellSome } from "./held-elements.ts";
@@ -120,6 +122,20 @@ export class RemovalEncoder {
     for (let done = 0; done < count; yield) done += this.#encodePopped(done);
   }
 
+  /**
+   * Describes the trim of a stream for slicesOfTrim(), in the step of the selection. Returns undefined
+   * for other types. Throws OutOfMemory.
+   */
+  trimRange(): Uint8Array | undefined {
+    const { database, key, first, count } = this.#selected;
+    const elements = new Elements(this.#store, database, this.#store.place(key));
+    if (elements.kind !== KIND.stream) return undefined;
+    const start = elements.at(first).name;
+    // The lowest name after an ID is that ID followed by a zero byte.
+    const end = concat([elements.at(first + count - 1).name, Uint8Array.of(0)]);
+    return new FieldWriter().bytes(this.#header).bytes(start).bytes(end).done();
+  }
+
   release(): void {
     this.#held.release();
   }
@@ -131,14 +147,8 @@ export class RemovalEncoder {
     const { stamp, node } = decodeWrite(this.#header);
     const value = this.#open(match);
     const next = kernel.encodeRemoval(first, count, done, stamp, node, value, match?.length ?? 0);
-    const hasFailed = store.kernel.encodingFailed() !== 0;
-    const tombstones = takeEncoded(store);
-    if (hasFailed) throw store.outOfMemory();
-    if (tombstones.length === 0) return next;
-    const frame = concat([this.#header, tombstones]);
-    view(frame).setUint32(0, frame.length, true);
-    view(frame).setUint32(this.#header.length - 4, kernel.encodedTombstones(), true);
-    this.frames.push(frame);
+    const frame = takeSlice(store, this.#header);
+    if (frame !== undefined) this.frames.push(frame);
     return next;
   }
 
@@ -174,4 +184,32 @@ export class RemovalEncoder {
     const { pointer, length } = this.#store.place(this.#selected.key);
     return this.#store.kernel.keyVersion(this.#selected.database, pointer, length, 0);
   }
+}
+
+/** Encodes the tombstones for a trimRange(). Nothing else may use the table meanwhile. Throws OutOfMemory. */
+export function* slicesOfTrim(store: EmbeddedStore, range: Uint8Array): Generator<Uint8Array> {
+  const reader = new FieldReader(range);
+  const header = reader.bytes();
+  const { database, key, stamp, node } = decodeWrite(header);
+  if (new Elements(store, database, store.place(key)).kind !== KIND.stream) return;
+  const rankOf = (name: Uint8Array) =>
+    store.types.streamRank(store.place(name).pointer, name.length);
+  const first = rankOf(reader.bytes());
+  const count = rankOf(reader.bytes()) - first;
+  for (let done = 0; done < count; ) {
+    done = removalKernelOf(store).encodeRemoval(first, count, done, stamp, node, 0, 0);
+    yield takeSlice(store, header)!;
+  }
+}
+
+/** Returns a state frame with the tombstones of the last encodeRemoval(), unless there are none. */
+function takeSlice(store: EmbeddedStore, header: Uint8Array): Uint8Array | undefined {
+  const hasFailed = store.kernel.encodingFailed() !== 0;
+  const tombstones = takeEncoded(store);
+  if (hasFailed) throw store.outOfMemory();
+  if (tombstones.length === 0) return undefined;
+  const frame = concat([header, tombstones]);
+  view(frame).setUint32(0, frame.length, true);
+  view(frame).setUint32(header.length - 4, removalKernelOf(store).encodedTombstones(), true);
+  return frame;
 }

@@ -1,7 +1,8 @@
 // Runs a command that removes very many elements, at its executor. The key stays locked while the
-// tombstones are encoded, copied to the replicas (claims/held-removals.ts), and merged in slices.
+// tombstones are encoded, logged, copied to the replicas (claims/held-removals.ts), and merged in slices.
 
 import { concat } from "../../../codec/concat.ts";
+import type { RemovalWriter } from "../../../store/disk/removal-log.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import { applyFrame } from "../../../store/replication/apply.ts";
@@ -30,6 +31,8 @@ const ROUND_MS = 1000;
 /** A round of the copy ends after this many bytes, or this many steps of the encoder. */
 const COPY_BYTES = 384 * 1024;
 const COPY_STEPS = 256;
+/** The longest interval between two reports of progress, in ms. */
+const PROGRESS_MS = 250;
 const NO_BODY = new Uint8Array(0);
 
 export class SlicedRemoval {
@@ -50,7 +53,7 @@ export class SlicedRemoval {
    * once that write is complete.
    */
   start(locks: KeyLocks, set: ReplicaSet): Written<readonly Uint8Array[]> {
-    const { embedded, port, store } = this.#context;
+    const { embedded, port, runtime, store, requestTimeoutMs } = this.#context;
     const [found, args] = [this.#found, this.#args];
     const { database } = this.#options;
     const changes: Uint8Array[] = [];
@@ -69,8 +72,11 @@ export class SlicedRemoval {
       // The command's own changes, such as the entry of XADD, come first.
       const slices = changes.flatMap((change) => splitFrames(change));
       const holders = new Set(others);
+      const writer = store.removalLog?.begin(since, port.topology.self.index);
+      const progressMs = Math.min(PROGRESS_MS, Math.ceil(requestTimeoutMs() / 4));
+      const progress = runtime.every(progressMs, () => this.#reportProgress());
       try {
-        await this.#copy({ since, key: lock }, encoder, slices, holders).finally(() =>
+        await this.#copy({ since, key: lock }, encoder, slices, holders, writer).finally(() =>
           encoder.release(),
         );
         lock.isMerging = true;
@@ -84,6 +90,8 @@ export class SlicedRemoval {
         if (!(error instanceof OutOfMemory)) throw error;
         throw outcomeUnknown("the executor's memory or disk became full during the removal");
       } finally {
+        progress.cancel();
+        writer?.end();
         lock.release();
       }
     };
@@ -102,14 +110,31 @@ export class SlicedRemoval {
     return deferringRemoval(store, () => run({ ...this.#options, isRepeat: true }));
   }
 
-  /** Adds the tombstones to `slices`, and sends a copy to `holders`. Deletes the members that miss a part. */
+  /** Makes the members that have forwarded writes renew their timeouts. No round waits for long. */
+  #reportProgress(): void {
+    const { port } = this.#context;
+    const { members, self } = port.topology;
+    const others = new Set(members.filter((member) => member !== self));
+    void this.#ask(others, REQUEST_KIND.removal, NO_BODY);
+    // Members of earlier releases only renew a few times, as during a script.
+    port.keepAlive?.(0);
+  }
+
+  /**
+   * Adds the tombstones to `slices`, logs them, and sends a copy to `holders`. Deletes the members
+   * that miss a part.
+   */
   async #copy(
     id: RemovalId,
     encoder: RemovalEncoder,
     slices: Uint8Array[],
     holders: Set<Member>,
+    writer: RemovalWriter | undefined,
   ): Promise<void> {
-    const { local, port } = this.#context;
+    const { local } = this.#context;
+    // A trim has already changed the stream's metadata, so a restart must complete it from now on.
+    const range = encoder.trimRange();
+    if (range !== undefined) writer?.addTrim(range);
     const steps = encoder.steps();
     let isComplete = false;
     function* encodeRound(): Steps {
@@ -120,7 +145,7 @@ export class SlicedRemoval {
     }
     // The first round has no tombstones, and locks the key on the replicas at once.
     for (let sent = 0; ; ) {
-      port.keepAlive?.(0);
+      writer?.addSlices(slices.slice(sent), isComplete);
       await this.#ask(holders, REQUEST_KIND.removal, encodeCopy(id, slices, sent, isComplete));
       if (isComplete) return;
       sent = slices.length;
@@ -146,8 +171,6 @@ export class SlicedRemoval {
     awaited.delete(port.topology.self);
     let previous: Promise<unknown> | undefined;
     while (frames.length > 0) {
-      // As during a script, the members that have forwarded writes renew their timeouts.
-      port.keepAlive?.(0);
       await local.inSlices(this.#round(frames, send));
       // Links deliver in order, so the response to any request follows the merge of the frames.
       const responses = this.#ask(awaited, REQUEST_KIND.newestStamp, NO_BODY);

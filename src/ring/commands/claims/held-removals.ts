@@ -4,12 +4,16 @@
 //   request   u64 the stamp in the header of the removal's BATCH frames   bytes: a key list
 //             u32 number of slices sent before   u8 1 if the copy is complete   list of slices
 //   response  empty
+//
+// An empty request, which goes to all members, reports that the sender is still running a removal.
 
 import { areEqualBytes } from "../../../base/compare-bytes.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import type { Runtime, Timer } from "../../../base/runtime.ts";
 import { FRAME_BYTES, view } from "../../../link/frame.ts";
+import type { RemovalWriter } from "../../../store/disk/removal-log.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
+import type { Member } from "../../placement/topology.ts";
 import { SLICE, sliceOf } from "../../quorum/executed-frames.ts";
 import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 import type { PlacedKey } from "../requests/own-copy.ts";
@@ -25,6 +29,8 @@ interface Removal {
   /** The slices of the copy that have not been merged. */
   readonly slices: Uint8Array[];
   state: "copying" | "complete" | "finishing";
+  /** Stores the copy. Undefined without a disk or without a copy. */
+  writer?: RemovalWriter | undefined;
   timer?: Timer;
 }
 
@@ -62,11 +68,22 @@ export class HeldRemovals {
   readonly #locks: KeyLocks;
   /** By the executor's index and the stamp. */
   readonly #removals = new Map<string, Removal>();
+  /** The Runtime.monotonic() time of the last report of progress, by the executor's index. */
+  readonly #progressAt = new Map<number, number>();
 
   constructor(parts: HeldRemovalsParts, locks: KeyLocks) {
     this.#parts = parts;
     this.#locks = locks;
-    parts.ring.onRequest(REQUEST_KIND.removal, ({ link, body }) => this.#hold(link, body));
+    parts.ring.onRequest(REQUEST_KIND.removal, ({ link, body }) => {
+      if (body.length === 0) this.#progressAt.set(link, parts.runtime.monotonic());
+      else this.#hold(link, body);
+      return new Uint8Array(0);
+    });
+  }
+
+  /** Returns true if a member has reported a running removal after a Runtime.monotonic() time. */
+  hasProgressedSince({ index }: Member, time: number): boolean {
+    return (this.#progressAt.get(index) ?? time) > time;
   }
 
   /** Records a BATCH with a slice, which the caller merges in the same step. */
@@ -86,22 +103,24 @@ export class HeldRemovals {
     for (const { timer } of this.#removals.values()) timer?.cancel();
   }
 
-  #hold(link: number, body: Uint8Array): Uint8Array {
+  #hold(link: number, body: Uint8Array): void {
     const reader = new FieldReader(body);
-    const id = `${link} ${reader.u64()}`;
+    const since = reader.u64();
+    const id = `${link} ${since}`;
     const key = keyAt(reader.bytes(), 0);
     const [first, isComplete, slices] = [reader.u32(), reader.u8() === 1, reader.list()];
     const removal = this.#removals.get(id) ?? (first === 0 ? this.#open(id, key) : undefined);
     if (removal?.state !== "copying" || removal.slices.length !== first) {
       throw notHere("the target node lacks the earlier slices of the removal");
     }
+    this.#renew(id, removal);
+    removal.writer ??= this.#parts.store.removalLog?.begin(since, link);
+    removal.writer?.addSlices(slices, isComplete);
     for (const slice of slices) removal.slices.push(slice);
     if (isComplete) {
       removal.state = "complete";
       removal.lock.isMerging = true;
     }
-    this.#renew(id, removal);
-    return new Uint8Array(0);
   }
 
   #open(id: string, key: PlacedKey): Removal {
@@ -121,6 +140,7 @@ export class HeldRemovals {
     removal.timer?.cancel();
     if (removal.state === "copying" || removal.slices.length === 0) {
       this.#removals.delete(id);
+      removal.writer?.end();
       removal.lock.release();
       return;
     }

@@ -385,8 +385,8 @@ export class Forwarding {
   }
 
   /**
-   * Sends a write. If the link is lost, or scripts delay the response beyond the deadline, sends it
-   * again to the same process, which runs it at most once.
+   * Sends a write. If the link is lost, or scripts or a long removal delay the response beyond the
+   * deadline, sends it again to the same process, which runs it at most once.
    */
   async #deliver(to: Target, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
     const { port, runtime, store, requestTimeoutMs } = this.#context;
@@ -413,7 +413,10 @@ export class Forwarding {
       } catch (error) {
         const code = codeOf(error);
         if (code === "DEADLINE") {
-          if (this.#ranScriptsSince(to, sentAt) && ++renewals <= MAX_SLOW_SCRIPTS) {
+          const isRenewed =
+            this.#ranRemovalSince(to, sentAt) ||
+            (this.#ranScriptsSince(to, sentAt) && ++renewals <= MAX_SLOW_SCRIPTS);
+          if (isRenewed) {
             until = runtime.monotonic() + requestTimeoutMs();
             id = { ...id, isRetry: true };
             continue;
@@ -439,6 +442,12 @@ export class Forwarding {
   #ranScriptsSince({ executor, set }: Target, time: number): boolean {
     const { responsiveness } = this.#context.port;
     return (set?.local ?? [executor]).some((member) => responsiveness?.wasBusySince(member, time));
+  }
+
+  /** Like #ranScriptsSince(), for long removals. */
+  #ranRemovalSince({ executor, set }: Target, time: number): boolean {
+    const removals = this.#context.port.claims?.removals;
+    return (set?.local ?? [executor]).some((member) => removals?.hasProgressedSince(member, time));
   }
 
   /** Sends an encoded write. Rejects with OUTCOME_UNKNOWN if a replaceable executor becomes silent. */

@@ -25,6 +25,8 @@ export class RememberedWrites {
   readonly #most: () => number;
   readonly #maxBytes: number;
   readonly #byId = new Map<string, Remembered>();
+  /** The evicted writes that are still running, such as long removals. */
+  readonly #running = new Map<string, Remembered>();
   /** For each sender, the highest counter of a write that has been evicted. */
   readonly #forgotten = new Map<string, bigint>();
   #bytes = 0;
@@ -59,7 +61,7 @@ export class RememberedWrites {
     expiresAt = Number.POSITIVE_INFINITY,
   ): Promise<Uint8Array> {
     const id = `${asker}:${counter}`;
-    const known = this.#byId.get(id);
+    const known = this.#byId.get(id) ?? (isRetry ? this.#running.get(id) : undefined);
     if (known !== undefined) return known.result;
     if (isRetry && counter <= (this.#forgotten.get(asker) ?? -1n)) {
       return Promise.reject(
@@ -127,7 +129,13 @@ export class RememberedWrites {
   }
 
   #evictOldest(): void {
-    const [id, { asker, counter, reply }] = this.#oldest();
+    const [id, remembered] = this.#oldest();
+    const { asker, counter, reply, result } = remembered;
+    if (reply === undefined) {
+      const forget = () => this.#running.delete(id);
+      this.#running.set(id, remembered);
+      result.then(forget, forget);
+    }
     this.#peeked = undefined;
     this.#byId.delete(id);
     this.#bytes -= reply?.length ?? 0;

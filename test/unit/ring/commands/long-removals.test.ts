@@ -3,33 +3,22 @@
 import { expect, it, vi } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
-import { Elements } from "../../../../src/store/elements.ts";
 import { applyFrame } from "../../../../src/store/replication/apply.ts";
 import { stateFrames } from "../../../../src/store/replication/state-frames.ts";
+import {
+  ALL,
+  LIST,
+  REPEATS,
+  SET,
+  SIZE,
+  SORTED,
+  STREAM,
+  storedSize,
+  words,
+} from "./large-collections.ts";
 import { type Command, type SimulatedRing, startRing, TWO_PER_RACK } from "./simulated-ring.ts";
 
-const SIZE = 24_000;
 const AT_ONE = ["RINGLET", "CONSISTENCY", "DC_ONE"];
-const words = (text: string): Command => text.split(" ");
-const numbers = (from: number, end: number) =>
-  Array.from({ length: end - from }, (_, i) => String(from + i));
-const ALL = numbers(0, SIZE);
-
-const LIST = { fill: [["RPUSH", "k", ...ALL]], length: "LLEN" };
-const REPEATS = {
-  fill: [["RPUSH", "k", ...ALL.map((n, i) => (i % 10_000 === 5 ? n : "x"))]],
-  length: "LLEN",
-};
-const SET = { fill: [["SADD", "k", ...ALL]], length: "SCARD" };
-const SORTED = { fill: [["ZADD", "k", ...ALL.flatMap((n) => [n, n])]], length: "ZCARD" };
-const STREAM = { fill: ALL.map((n) => words(`XADD k ${n}-1 f v`)), length: "XLEN" };
-
-/** Returns the number of elements in a node's table, regardless of locks. */
-function storedSize({ served }: SimNode): number {
-  const { store } = served!.node;
-  return new Elements(store, 0, store.place(new TextEncoder().encode("k"))).size;
-}
-
 const isPartial = (node: SimNode) => storedSize(node) > 100 && storedSize(node) < SIZE - 100;
 
 /** Fills the key and runs a removal. Each replica is asked for the length while it is in the middle. */
@@ -115,11 +104,20 @@ it("a write to the key waits for the removal, and other keys do not", async () =
   expect(await ring.finish(other(words("LPOP k")))).toEqual(["23999"]);
 });
 
-it("a removal that makes progress may outlast the request timeout", async () => {
-  const ring = await startRing({ latencyMs: () => 50, settings: { requestTimeoutMs: 800 } });
-  for (let i = 0; i < 4; i++) await ring.ask(ring.nodes[0], ...LIST.fill);
-  const { trimming } = await startTrim(ring, "LTRIM k -1 -1");
+it("a removal that makes progress outlasts the request timeout and the cache of replies", async () => {
+  const settings = { requestTimeoutMs: 400, rememberedWrites: 16 };
+  const ring = await startRing({ latencyMs: () => 50, settings });
+  const [executor, second] = ring.replicasOf("k") as [SimNode, SimNode];
+  const neighbour = ALL.find((key) => ring.replicasOf(key)[0] === executor)!;
+  for (let i = 0; i < 7; i++) await ring.ask(executor, ...LIST.fill);
+  const trimming = (await ring.connect(second))(words("LTRIM k -1 -1"));
+  await ring.until(() => !ringOf(executor).claims!.locks.isEmpty);
+  const startMs = ring.world.nowMs;
+  for (let i = 0; i < settings.rememberedWrites; i++) {
+    void (await ring.connect(second))(["INCR", neighbour]);
+  }
   expect(await ring.finish(trimming)).toEqual(["OK"]);
+  expect(ring.world.nowMs - startMs).toBeGreaterThan(5 * settings.requestTimeoutMs);
 });
 
 it("a removal sends its keyspace notifications once", async () => {

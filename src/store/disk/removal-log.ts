@@ -1,0 +1,121 @@
+// Logs the slices of a ring's long removal before the first one is merged, so that a restart finds
+// all of the removal or none of it. See docs/internals/persistence.md.
+//
+// A record has the layout of a WRITE frame. Its stamp and node identify the removal, its key is one
+// byte of RECORD, and its aux is AUX_PART, which makes the ring members of earlier releases skip it.
+
+import type { Pausable } from "../../base/pausable.ts";
+import { decodeWrite, encodeWrite, view } from "../../link/frame.ts";
+import type { EmbeddedStore } from "../embedded-store.ts";
+import { AUX_PART } from "../kernel/kernel-disk.ts";
+import { slicesOfTrim } from "../slices/long-removal.ts";
+
+export const REMOVAL_FRAME = 0x3a;
+
+const RECORD = { slice: 0, trim: 1, commit: 2, abort: 3 } as const;
+const NO_VALUE = new Uint8Array(0);
+
+/** A removal that is in progress. */
+interface LoggedRemoval {
+  /** The stamp of the removal's BATCH frames, and the index of its executor. */
+  readonly stamp: bigint;
+  readonly node: number;
+  readonly records: RemovalRecord[];
+}
+
+interface RemovalRecord {
+  readonly kind: number;
+  readonly value: Uint8Array;
+}
+
+export class RemovalLog {
+  readonly #store: EmbeddedStore;
+  readonly #append: (frame: Uint8Array) => void;
+  readonly #running = new Set<LoggedRemoval>();
+
+  /** `append` adds a frame to the next entry of the changes file. */
+  constructor(store: EmbeddedStore, append: (frame: Uint8Array) => void) {
+    this.#store = store;
+    this.#append = append;
+  }
+
+  begin(stamp: bigint, node: number): RemovalWriter {
+    const removal: LoggedRemoval = { stamp, node, records: [] };
+    const write = (kind: number, value: Uint8Array = NO_VALUE) => {
+      removal.records.push({ kind, value });
+      this.#append(encodeRecord(removal, { kind, value }));
+    };
+    this.#running.add(removal);
+    return {
+      addTrim: (range) => write(RECORD.trim, range),
+      addSlices: (slices, isComplete) => {
+        if (this.#store.refusal !== undefined) throw this.#store.outOfMemory();
+        for (const slice of slices) write(RECORD.slice, slice);
+        if (isComplete) write(RECORD.commit);
+      },
+      end: () => {
+        const last = removal.records.at(-1);
+        if (last !== undefined && last.kind !== RECORD.commit) write(RECORD.abort);
+        this.#running.delete(removal);
+      },
+    };
+  }
+
+  /** Yields the records of the running removals, for a table file that replaces earlier changes. */
+  *snapshot(): Generator<Uint8Array[]> {
+    for (const removal of [...this.#running]) {
+      for (const record of removal.records) yield [encodeRecord(removal, record)];
+    }
+  }
+}
+
+export interface RemovalWriter {
+  /** Logs RemovalEncoder.trimRange(). It must be called in the same step as the command. */
+  addTrim(range: Uint8Array): void;
+  /** Logs the next slices. Throws OutOfMemory if the disk accepts no writes. */
+  addSlices(slices: readonly Uint8Array[], isComplete: boolean): void;
+  /** Must be called after the last slice has been merged, or when the removal is abandoned. */
+  end(): void;
+}
+
+function encodeRecord({ stamp, node }: LoggedRemoval, { kind, value }: RemovalRecord): Uint8Array {
+  const key = Uint8Array.of(kind);
+  const frame = encodeWrite({ database: 0, flags: 0, stamp, expiry: 0n, node, key, value });
+  frame[4] = REMOVAL_FRAME;
+  view(frame).setUint16(6, AUX_PART, true);
+  return frame;
+}
+
+/** Collects the records while a table is loaded. A table file and its changes may repeat records. */
+export class RemovalLoader {
+  /** The slices of committed removals, which the caller must take and apply. */
+  readonly committed: Uint8Array[] = [];
+  readonly #open = new Map<string, { slices: Uint8Array[]; trim?: Uint8Array }>();
+
+  load(frame: Uint8Array): void {
+    const { stamp, node, key, value } = decodeWrite(frame);
+    const [kind] = key;
+    const id = `${node} ${stamp}`;
+    const removal = this.#open.get(id) ?? { slices: [] };
+    this.#open.set(id, removal);
+    if (kind === RECORD.slice) removal.slices.push(value);
+    else if (kind === RECORD.trim) removal.trim = value;
+    else this.#open.delete(id);
+    if (kind === RECORD.commit) for (const slice of removal.slices) this.committed.push(slice);
+  }
+
+  /**
+   * Commits the stream trims that a stopped process has left open, and discards its other open
+   * removals. Throws OutOfMemory.
+   */
+  *endRun(store: EmbeddedStore): Pausable<void> {
+    for (const { trim } of this.#open.values()) {
+      if (trim === undefined) continue;
+      for (const slice of slicesOfTrim(store, trim)) {
+        this.committed.push(slice);
+        yield;
+      }
+    }
+    this.#open.clear();
+  }
+}
