@@ -1,8 +1,10 @@
-// Tests that a long removal is atomic for readers on a member of the previous release.
+// Tests that a long removal is atomic for readers on a member of the previous release, and that
+// this release opens the files that the removal has left.
 import { expect, it } from "vitest";
 import { places, startCluster } from "../system/cluster-harness.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 import { ask, askLocally } from "./package/upgrade-load.ts";
+import { CURRENT, startUpgradedRing } from "./package/upgraded-ring.ts";
 
 const ITEMS = Array.from({ length: 50_000 }, (_, i) => String(i));
 
@@ -30,3 +32,16 @@ it.for([0, 1])(
     }
   },
 );
+
+it("the previous release opens the files of a long removal", async (context) => {
+  const released = releasedMain(context, PREVIOUS.release);
+  const ring = await startUpgradedRing(CURRENT, []);
+  const [first] = ring.members;
+  for (const member of ring.members) await member.logs(`uses ring format ${PREVIOUS.ringFormat}`);
+  await ask(first, "RPUSH", "list", ...ITEMS);
+  expect(await ask(first, "LTRIM", "list", "-1", "-1")).toBe("OK");
+  await ring.cluster.equal();
+  await ring.restart(first, released);
+  expect(await askLocally(first, "LLEN", "list")).toBe(1);
+  expect(first.log).not.toMatch(/damaged/);
+});
