@@ -11,7 +11,7 @@ import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
 import type { CounterKeys } from "./counter-keys.ts";
 import { Database, type Key, type Table } from "./database.ts";
-import type { RemovalLog } from "./disk/removal-log.ts";
+import type { RemovalWriters } from "./disk/removal-writer.ts";
 import { FieldEvents } from "./field-events.ts";
 import type { ForeignKeys } from "./foreign-keys.ts";
 import {
@@ -86,7 +86,7 @@ export class EmbeddedStore implements Table {
   /** The devices of offline pages. Undefined until devicesOf() is called. */
   devices: DeviceTable | undefined;
   /** Makes long removals in a ring atomic across restarts. Undefined without a disk. */
-  removalLog: RemovalLog | undefined;
+  removalLog: RemovalWriters | undefined;
   foreign: ForeignKeys | undefined;
   hidden: ForeignKeys | undefined;
   /** The keys that are declared counters. Undefined if there are none. */

@@ -9,6 +9,7 @@ import { decodeWrite, encodeWrite, view } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { AUX_PART } from "../kernel/kernel-disk.ts";
 import { slicesOfTrim } from "../slices/long-removal.ts";
+import type { RemovalWriter, RemovalWriters } from "./removal-writer.ts";
 
 export const REMOVAL_FRAME = 0x3a;
 
@@ -17,7 +18,6 @@ const NO_VALUE = new Uint8Array(0);
 
 /** A removal that is in progress. */
 interface LoggedRemoval {
-  /** The stamp of the removal's BATCH frames, and the index of its executor. */
   readonly stamp: bigint;
   readonly node: number;
   readonly records: RemovalRecord[];
@@ -28,7 +28,7 @@ interface RemovalRecord {
   readonly value: Uint8Array;
 }
 
-export class RemovalLog {
+export class RemovalLog implements RemovalWriters {
   readonly #store: EmbeddedStore;
   readonly #append: (frame: Uint8Array) => void;
   readonly #running = new Set<LoggedRemoval>();
@@ -61,21 +61,11 @@ export class RemovalLog {
     };
   }
 
-  /** Yields the records of the running removals, for a table file that replaces earlier changes. */
   *snapshot(): Generator<Uint8Array[]> {
     for (const removal of [...this.#running]) {
       for (const record of removal.records) yield [encodeRecord(removal, record)];
     }
   }
-}
-
-export interface RemovalWriter {
-  /** Logs RemovalEncoder.trimRange(). It must be called in the same step as the command. */
-  addTrim(range: Uint8Array): void;
-  /** Logs the next slices. Throws OutOfMemory if the disk accepts no writes. */
-  addSlices(slices: readonly Uint8Array[], isComplete: boolean): void;
-  /** Must be called after the last slice has been merged, or when the removal is abandoned. */
-  end(): void;
 }
 
 function encodeRecord({ stamp, node }: LoggedRemoval, { kind, value }: RemovalRecord): Uint8Array {

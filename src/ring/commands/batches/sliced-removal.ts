@@ -2,7 +2,7 @@
 // tombstones are encoded, logged, copied to the replicas (claims/held-removals.ts), and merged in slices.
 
 import { concat } from "../../../codec/concat.ts";
-import type { RemovalWriter } from "../../../store/disk/removal-log.ts";
+import type { RemovalWriter } from "../../../store/disk/removal-writer.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import { applyFrame } from "../../../store/replication/apply.ts";

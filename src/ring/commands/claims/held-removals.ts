@@ -11,7 +11,7 @@ import { areEqualBytes } from "../../../base/compare-bytes.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import type { Runtime, Timer } from "../../../base/runtime.ts";
 import { FRAME_BYTES, view } from "../../../link/frame.ts";
-import type { RemovalWriter } from "../../../store/disk/removal-log.ts";
+import type { RemovalWriter } from "../../../store/disk/removal-writer.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import type { Member } from "../../placement/topology.ts";
 import { SLICE, sliceOf } from "../../quorum/executed-frames.ts";
