@@ -22,10 +22,22 @@ const POLL_APIS: Partial<Record<NodeJS.Platform, string>> = {
   aix: "pollset",
 };
 
+interface DenoPermissions {
+  querySync(permission: { name: "sys"; kind: string }): { state: string };
+}
+
+/** Returns false if Deno would refuse or prompt, because `--allow-sys` does not include `kind`. */
+function mayRead(kind: "hostname" | "osRelease" | "systemMemoryInfo"): boolean {
+  const { Deno } = globalThis as { Deno?: { permissions: DenoPermissions } };
+  return (
+    Deno === undefined || Deno.permissions.querySync({ name: "sys", kind }).state === "granted"
+  );
+}
+
 export const PROCESS_FACTS = {
   version: RINGLET_VERSION,
-  host: hostname(),
-  platform: `${type()} ${release()} ${process.arch}`,
+  host: mayRead("hostname") ? hostname() : "unknown",
+  platform: `${type()} ${mayRead("osRelease") ? release() : "unknown"} ${process.arch}`,
   processId: process.pid,
   residentBytes: () => process.memoryUsage.rss(),
   cpuSeconds: () => inSeconds(process.cpuUsage()),
@@ -39,5 +51,5 @@ export const PROCESS_FACTS = {
       : {},
   executable: process.execPath,
   pollApi: POLL_APIS[process.platform] ?? "kqueue",
-  systemBytes: totalmem(),
+  systemBytes: mayRead("systemMemoryInfo") ? totalmem() : 0,
 };
