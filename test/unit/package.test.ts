@@ -65,6 +65,7 @@ const TOOLS = [
   "firefox-full",
   "package-managers-full",
   "test-runners",
+  "wrangler",
 ].map((name) => `tools/${name}/package-lock.json`);
 
 describe.each(["package-lock.json", ...TOOLS])("%s", (file) => {

@@ -9,7 +9,7 @@ import { collections, collectionsThatWarn } from "../../node/groups.ts";
 import { CLUSTER_READERS, type GivenCluster } from "../../ring/placement/cluster-readers.ts";
 import type { MemberParts } from "./member-parts.ts";
 import { objectClass } from "./node-object.ts";
-import type { AnyEnv, NodeObjectClass } from "./object-api.ts";
+import type { AnyEnv, DurableNodeClass } from "./object-api.ts";
 import { memberParts } from "./object-member.ts";
 import type { NodeObjectOptions } from "./object-options.ts";
 import { WorkerTransport } from "./transport.ts";
@@ -48,7 +48,7 @@ const { listen: _, ...READERS } = CLUSTER_READERS;
  */
 export const memberObject = <Env = AnyEnv>(
   configure: (env: Env) => MemberObjectOptions,
-): NodeObjectClass<Env> =>
+): DurableNodeClass<Env> =>
   objectClass((env) => {
     const { cluster, capabilities, ...options } = configure(env);
     if (cluster === undefined) {

@@ -9,7 +9,7 @@ import { CLOSINGS } from "../../transport/closing.ts";
 import type { Hibernation, OwnHandlers } from "./hibernation/hibernation.ts";
 import { closeSocket } from "./hibernation/sleeping-socket.ts";
 import type { Stopped } from "./member-parts.ts";
-import type { NodeObject, NodeObjectClass } from "./object-api.ts";
+import type { DurableNodeClass, NodeObject } from "./object-api.ts";
 import { type CallOutcome, type ObjectCall, serveCall } from "./object-calls.ts";
 import { type ObjectParts, type Running, start } from "./object-node.ts";
 import { answer } from "./object-requests.ts";
@@ -18,7 +18,7 @@ import { ShardRecord } from "./shards/record.ts";
 
 const SOCKET_HANDLERS = ["webSocketMessage", "webSocketClose", "webSocketError"] as const;
 
-export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObjectClass<Env> {
+export function objectClass<Env>(configure: (env: Env) => ObjectParts): DurableNodeClass<Env> {
   return class RingletObject extends DurableObject<Env> implements NodeObject {
     #running: Promise<Running> | undefined;
     readonly #shard = new ShardRecord(this.ctx.storage.sql);
@@ -125,5 +125,5 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
       });
       return this.#running;
     }
-  };
+  } as unknown as DurableNodeClass<Env>;
 }

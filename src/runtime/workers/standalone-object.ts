@@ -6,7 +6,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { NodeParts } from "../../node/node.ts";
 import types from "../../types.wasm";
 import { objectClass } from "./node-object.ts";
-import type { AnyEnv, NodeObjectClass } from "./object-api.ts";
+import type { AnyEnv, DurableNodeClass } from "./object-api.ts";
 import type { NodeObjectOptions } from "./object-options.ts";
 
 /**
@@ -29,7 +29,7 @@ import type { NodeObjectOptions } from "./object-options.ts";
 export const nodeObject = <Env = AnyEnv>(
   configure: (env: Env) => NodeObjectOptions,
   groups?: NodeParts["groups"],
-): NodeObjectClass<Env> =>
+): DurableNodeClass<Env> =>
   objectClass((env) => {
     const options = configure(env);
     if ("cluster" in options) {

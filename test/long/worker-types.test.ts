@@ -1,0 +1,110 @@
+// Compiles Workers against the types that `wrangler types` generates, and without them.
+import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+import { breadth } from "../breadth.ts";
+import { requireRuntime } from "./package/runtimes.ts";
+import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
+
+const TSC = fileURLToPath(new URL("../../node_modules/typescript/bin/tsc", import.meta.url));
+
+const WORKER = `
+import { memberObject, nodeObject, objectClient, shardedClient } from "ringlet/workers";
+
+export class Cache extends nodeObject((env: Env) => ({ password: env.TOKEN })) {
+  constructor(ctx: DurableObjectState, env: Env) {
+    super(ctx, env);
+    this.ctx.blockConcurrencyWhile(() => this.set("token", this.env.TOKEN));
+    // @ts-expect-error
+    this.ctx.nonsense();
+    // @ts-expect-error
+    this.env.NONSENSE;
+  }
+  size() {
+    return this.ctx.storage.sql.databaseSize;
+  }
+}
+
+export const Member = memberObject((env: Env) => ({ cluster: { advertise: "host:443", secret: env.TOKEN } }));
+export type Member = InstanceType<typeof Member>;
+
+export default {
+  async fetch(request, env) {
+    const stub = env.CACHE.getByName("main");
+    const size: number = await stub.size();
+    await stub.set("size", size, { expiresInMs: 1000 });
+    const bytes: Uint8Array | undefined = await stub.get("size");
+    const reply = await stub.execute(["INCR", "visits"]);
+    if (typeof reply === "number") reply.toFixed();
+    if (reply instanceof Uint8Array) reply.subarray(1);
+    const [first] = await stub.transaction([["HGETALL", "user"]]);
+    (first as Extract<typeof first, { size: number }>).has("name");
+    const removed: number = await env.MEMBER.getByName("main").del("size");
+    // @ts-expect-error
+    stub.nonsense();
+    // @ts-expect-error
+    env.MEMBER.getByName("main").nonsense();
+    const text: string | undefined = await objectClient(stub).get("size", { as: "text" });
+    const visits: number = await shardedClient(env.CACHE, { shards: 2 }).execute(["INCR", "a"]);
+    return stub.fetch(request);
+  },
+} satisfies ExportedHandler<Env>;
+`;
+
+/** A Worker that declares the platform's members itself, as earlier releases required. */
+const EARLIER_WORKER = `
+import { type NodeObject, type NodeObjectClass, nodeObject } from "ringlet/workers";
+
+interface Bindings { TOKEN: string }
+const Base = nodeObject((env: Bindings) => ({ password: env.TOKEN }));
+
+export class WithFields extends Base {
+  environment = 1;
+  constructor(private ctx: any, private readonly env: Bindings & { OTHER: string }) {
+    super(ctx, env);
+  }
+  async alarm() {}
+}
+
+export class WithDeclaration extends Base {
+  declare protected env: Bindings;
+  declare execute: NodeObject["execute"];
+  declare transaction: NodeObject["transaction"];
+}
+
+declare const Fake: new () => Pick<NodeObject, "get" | "set" | "del" | "execute" | "transaction" | "fetch">;
+export const classes: NodeObjectClass<Bindings>[] = [Base, Fake];
+`;
+
+it("the classes and their stubs have the types that wrangler generates", async (context) => {
+  const classes = ["Cache", "Member"];
+  const bindings = classes.map((name) => ({ name: name.toUpperCase(), class_name: name }));
+  const folder = projectWith({
+    "worker.ts": WORKER,
+    "earlier.ts": EARLIER_WORKER,
+    ".dev.vars": "TOKEN=secret",
+    "wrangler.json": JSON.stringify({
+      ...WORKER_SETTINGS,
+      main: "worker.ts",
+      durable_objects: { bindings },
+      migrations: [{ tag: "v1", new_sqlite_classes: classes }],
+    }),
+  });
+  await wrangler(context, folder, ["types"]);
+  for (const tsc of breadth([TSC], [TSC, requireRuntime(context, "typescript5/bin/tsc")])) {
+    expect(errorsOf(tsc, folder, ["worker-configuration.d.ts", "worker.ts", "earlier.ts"])).toBe(
+      "",
+    );
+  }
+});
+
+it("subclasses compile without Cloudflare's types", () => {
+  expect(errorsOf(TSC, projectWith({ "earlier.ts": EARLIER_WORKER }), ["earlier.ts"])).toBe("");
+});
+
+function errorsOf(tsc: string, cwd: string, files: readonly string[]): string {
+  const checks = ["--noEmit", "--strict", "--noImplicitOverride", "--skipLibCheck", "false"];
+  const target = ["--module", "preserve", "--target", "es2024", "--lib", "es2024"];
+  const result = spawnSync(process.execPath, [tsc, ...checks, ...target, ...files], { cwd });
+  return result.status === 0 ? "" : `tsc failed:\n${result.stdout}${result.stderr}`;
+}
