@@ -17,12 +17,14 @@ export async function bundle(
   minify = false,
 ): Promise<string[]> {
   const modules = new Set<string>();
+  const suffix = conditions.includes("edge-light") ? ".wasm?module" : ".wasm";
   const leaveWasm: Plugin = {
     name: "leave-wasm",
     resolveId(specifier, importer) {
-      if (!specifier.endsWith(".wasm")) return undefined;
-      modules.add(resolve(join(importer!, ".."), specifier));
-      return { id: `./${basename(specifier)}`, external: true };
+      if (!specifier.endsWith(suffix)) return undefined;
+      const path = specifier.replace("?module", "");
+      modules.add(resolve(join(importer!, ".."), path));
+      return { id: `./${basename(path)}`, external: true };
     },
   };
   const build = await rolldown({

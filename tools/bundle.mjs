@@ -24,8 +24,11 @@ const EXPORTS = {
   workers: "runtime/workers/exports",
   "workers-codec": "runtime/workers/codec",
   "workers-nodes": "runtime/workers/member-exports",
+  "workers-standalone": "runtime/workers/standalone-exports",
   "workers-search": "runtime/workers/search",
   "workers-search-languages": "runtime/workers/search-languages",
+  "edge-light": "runtime/edge-light/exports",
+  "edge-light-codec": "runtime/edge-light/codec",
   web: "runtime/web/exports",
   "web-codec": "runtime/web/codec",
   collections: "collections/collections",
@@ -81,6 +84,13 @@ export async function joinModules() {
   for (const name of readdirSync(join(dist, "lib"))) {
     if (!made.has(`lib/${name}`)) rmSync(join(dist, "lib", name));
   }
+}
+
+/** Returns the chunks of the package ringlet-codec: the codec's entry point for each runtime. */
+export async function bundleCodec() {
+  const entries = Object.entries(EXPORTS).filter(([name]) => name.endsWith("-codec"));
+  const chunks = await joined(Object.fromEntries(entries), [], [embedWasm()]);
+  return chunks.map(({ fileName, code }) => ({ fileName, code: inLatin(dropBareImports(code)) }));
 }
 
 async function bundleLibrary() {
@@ -217,8 +227,7 @@ async function joined(entries, groups, plugins) {
       Object.entries(entries).map(([name, module]) => [name, join(dist, `${module}.js`)]),
     ),
     platform: "neutral",
-    external: /\.wasm$/,
-    plugins: [...plugins.map(mustApply), leavePackages()],
+    plugins: [...plugins.map(mustApply), leaveWasm(), leavePackages()],
     onLog(level, { code, message }) {
       // Ignore timing warnings. They only mean that the machine is busy.
       if (level === "warn" && code !== "PLUGIN_TIMINGS") throw new Error(message);
@@ -244,6 +253,17 @@ async function joined(entries, groups, plugins) {
   } finally {
     await bundle.close();
   }
+}
+
+/** Leaves imported WebAssembly files in dist/, which is one folder above all chunks. */
+function leaveWasm() {
+  return {
+    name: "leave-wasm",
+    resolveId: (specifier) =>
+      /\.wasm(\?module)?$/.test(specifier)
+        ? { id: `../${posix.basename(specifier)}`, external: "absolute" }
+        : undefined,
+  };
 }
 
 /** Leaves imports of packages as they are, unless an earlier plugin has resolved them. */

@@ -14,7 +14,6 @@ import { fileURLToPath } from "node:url";
 import { requireMatch } from "./must-match.mjs";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
-const types = join(root, "dist/types");
 
 const ENTRY_POINT = /"\.\/dist\/types\/([^"]+)\.d\.ts"/g;
 const COMMENT = /^ *\/\*[\s\S]*?\*\//gm;
@@ -31,8 +30,16 @@ const USED_NAME = /\b\w+\b(?!\??[:(])/g;
 const UNJOINABLE =
   /^(?:\/\/\/|declare (?:global|module)|import |export (?:type )?(?:default|\*|\{ ))/m;
 
+/** Writes the declarations of the package ringlet. */
 export function copyDeclarations() {
-  const modules = readModules();
+  writeDeclarations(root);
+  writeCommonJsTypes(join(root, "dist/types"));
+}
+
+/** Writes the declarations that the package.json in `folder` needs to that folder's dist/types/. */
+export function writeDeclarations(folder) {
+  const types = join(folder, "dist/types");
+  const modules = readModules(readFileSync(join(folder, "package.json"), "utf8"));
   const texts = Array.from(modules.values(), ({ text }) => text);
   for (const pattern of [COMMENT, SPECIFIER, IMPORT]) requireMatch(texts, pattern);
   const files = assignFiles(modules);
@@ -42,7 +49,6 @@ export function copyDeclarations() {
     writeFileSync(`${target}.${process.pid}`, textOf(file, modules));
     renameSync(`${target}.${process.pid}`, target);
   }
-  writeCommonJsTypes();
   const written = new Set(files.map(({ path }) => join(`${path}.d.ts`)));
   for (const name of readdirSync(types, { recursive: true })) {
     if (name.endsWith(".d.ts") && !written.has(name)) rmSync(join(types, name));
@@ -63,7 +69,7 @@ export = Redis;
 `;
 
 /** The types of ringlet/testing import only packages, so the same text also serves CommonJS. */
-function writeCommonJsTypes() {
+function writeCommonJsTypes(types) {
   for (const name of ["ioredis", "redis"]) {
     const path = join(types, `testing/${name}-exports`);
     copyFileSync(`${path}.d.ts`, `${path}.d.cts`);
@@ -72,8 +78,7 @@ function writeCommonJsTypes() {
 }
 
 /** Returns the modules that the entry points need, by their path without an extension. */
-function readModules() {
-  const manifest = readFileSync(join(root, "package.json"), "utf8");
+function readModules(manifest) {
   requireMatch([manifest], ENTRY_POINT);
   const modules = new Map();
   for (const entry of new Set(Array.from(manifest.matchAll(ENTRY_POINT), ([, path]) => path))) {

@@ -67,7 +67,9 @@ export type ModuleSource = WebAssembly.Module | ArrayBuffer | ArrayBufferView<Ar
 
 /** Instantiates a module and returns its exports. The codec's modules have no imports. */
 export function instantiate<Exports>(source: ModuleSource): Exports {
-  const module = source instanceof WebAssembly.Module ? source : new WebAssembly.Module(source);
+  // instanceof would miss a module of another realm, which the edge runtime of Next.js provides.
+  const isCompiled = Object.prototype.toString.call(source) === "[object WebAssembly.Module]";
+  const module = isCompiled ? source : new WebAssembly.Module(source as BufferSource);
   return new WebAssembly.Instance(module).exports as Exports;
 }
 

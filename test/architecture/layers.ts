@@ -107,7 +107,7 @@ function checkImportsOf(source: Source, paths: ReadonlySet<string>): Violation[]
       continue;
     }
     const target = resolveImport(source.path, specifier);
-    if (target.endsWith(".wasm") && !isNeutral(source.path)) continue;
+    if (/\.wasm(\?module)?$/.test(target) && !isNeutral(source.path)) continue;
     if (!paths.has(target)) {
       report("import-form", `${specifier} names no source file (relative, with its .ts)`);
       continue;

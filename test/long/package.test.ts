@@ -51,7 +51,7 @@ const TOKENS = hashVectors.keys.flatMap(({ tokens }) =>
 describe.each([
   ["ringlet/codec", "codec", TOKENS, []],
   ["ringlet/web", "client", 5, ["--allow-net=127.0.0.1", "--allow-env"]],
-  ["ringlet", "edge", 6, NODE_RIGHTS],
+  ["ringlet", "edge", 6, ["--allow-net=127.0.0.1"]],
 ])("the installed %s passes its smoke test", (_, name, leastChecks, rights) => {
   let node: RunningNode;
 
@@ -91,13 +91,14 @@ describe.each([
     await runSmokeIn(inBun(context));
   });
 
-  it("in workerd", async (context) => {
+  // Like Vercel's edge runtime, workerd refuses to compile WebAssembly from bytes.
+  it.for(["workerd", "edge-light"])("in workerd, bundled for %s", async (condition, context) => {
     requireRuntime(context, "miniflare");
     // Miniflare itself needs Node.js 22; the worker runs in workerd.
     const node = requireNode(context, 22);
     const worker = join(installed.folder, `${name}.worker.mjs`);
     const script = join(installed.folder, `${name}.worker.bundle.mjs`);
-    const modules = await bundle(worker, script, ["workerd"]);
+    const modules = await bundle(worker, script, [condition, "browser"]);
     expect(modules).toEqual([join(installed.folder, "node_modules/ringlet/dist/codec.wasm")]);
     await runSmoke(node, [join(ROOT, "test/smoke/workerd.mjs"), RUNTIMES, script, ...modules]);
   });
@@ -124,8 +125,9 @@ describe("the installed createNode() passes its smoke test", () => {
     await runSmoke("ringlet/node", { node: requireNode(context, major), nodeFlags: [], env: {} });
   });
 
-  it("in Deno", async (context) => {
-    await runSmoke("ringlet/deno", inDeno(context, installed.folder, NODE_RIGHTS));
+  it("in Deno, without --allow-sys", async (context) => {
+    const rights = NODE_RIGHTS.filter((right) => right !== "--allow-sys");
+    await runSmoke("ringlet/deno", inDeno(context, installed.folder, rights));
   });
 
   it("in Bun", async (context) => {

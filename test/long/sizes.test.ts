@@ -1,15 +1,15 @@
 // The size budgets of everything that users download or load.
-import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
-import { expect, it } from "vitest";
+import { expect, it, type TestContext } from "vitest";
 import { bundle } from "../../bench/bundle.ts";
-import { testDirectory } from "../system/certificates.ts";
 import { startNode } from "../system/harness.ts";
 import { charactersOf, loadedCode } from "../system/loaded-code.ts";
 import { LOCAL_FILES } from "../system/local/opened.ts";
 import { packagedFiles } from "./package/installed.ts";
+import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
 
 /**
  * The budgets, in bytes after gzip unless the name gives another unit. They detect accidents, such
@@ -20,11 +20,12 @@ const BUDGETS = {
   "kernel.wasm": 111_000,
   "types.wasm": 62_300,
   "the codec in a browser": 29_300,
-  "the codec in a Worker": 28_500,
+  "the codec in a Worker": 32_200,
   "an edge node with collections": 66_800,
-  "a node in a Durable Object": 519_000,
-  "a node with search in a Durable Object": 593_000,
-  "a member in a Durable Object": 836_000,
+  "a node in a Durable Object": 671_000,
+  "a node from ringlet/workers/standalone": 556_000,
+  "a node with search in a Durable Object": 639_000,
+  "a member in a Durable Object": 1_000_000,
   "ringlet/offline": 197_000,
   "ringlet/local with persistence": 340_000,
   "the console": 53_000,
@@ -41,24 +42,29 @@ const EDGE_NODE = '{ createNode } from "ringlet/web"';
 const COLLECTIONS =
   '{ defineCell, defineList, defineMap, defineOnce, defineSet } from "ringlet/collections"';
 const NODE = '{ nodeObject } from "ringlet/workers"';
+const STANDALONE = '{ nodeObject } from "ringlet/workers/standalone"';
 const MEMBER = '{ memberObject } from "ringlet/workers"';
 const SEARCH = '{ search } from "ringlet/search"';
 
+/** The WebAssembly modules of ringlet/workers/standalone. */
+const OBJECT_WASM = ["codec", "lua", "scripts", "types"];
+
 type Name = keyof typeof BUDGETS;
 
-const MEASURES: Record<Name, () => number | Promise<number>> = {
+const MEASURES: Record<Name, (context: TestContext) => number | Promise<number>> = {
   "codec.wasm": () => builtSize("codec.wasm"),
   "kernel.wasm": () => builtSize("kernel.wasm"),
   "types.wasm": () => builtSize("types.wasm"),
-  "the codec in a browser": () => bundleSize("browser", [CODEC], []),
-  "the codec in a Worker": () => bundleSize("workerd", [CODEC], ["codec"]),
-  "an edge node with collections": () => bundleSize("browser", [EDGE_NODE, COLLECTIONS], []),
-  "a node in a Durable Object": () =>
-    bundleSize("workerd", [NODE], ["codec", "lua", "scripts", "types"]),
-  "a node with search in a Durable Object": () =>
-    bundleSize("workerd", [NODE, SEARCH], ["codec", "lua", "scripts", "search", "types"]),
-  "a member in a Durable Object": () =>
-    bundleSize("workerd", [MEMBER], ["codec", "kernel", "lua", "scripts"]),
+  "the codec in a browser": () => pageSize([CODEC]),
+  "the codec in a Worker": upload([CODEC], ["codec"]),
+  "an edge node with collections": () => pageSize([EDGE_NODE, COLLECTIONS]),
+  "a node in a Durable Object": upload([NODE], [...OBJECT_WASM, "kernel"]),
+  "a node from ringlet/workers/standalone": upload([STANDALONE], OBJECT_WASM),
+  "a node with search in a Durable Object": upload(
+    [STANDALONE, SEARCH],
+    [...OBJECT_WASM, "search"],
+  ),
+  "a member in a Durable Object": upload([MEMBER], [...OBJECT_WASM, "kernel"]),
   "ringlet/offline": () => builtSize("lib/offline.js"),
   "ringlet/local with persistence": localSize,
   "the console": consoleSize,
@@ -66,8 +72,8 @@ const MEASURES: Record<Name, () => number | Promise<number>> = {
   "the package, in bytes on disk": packageSize,
 };
 
-it.for(Object.keys(BUDGETS) as Name[])("the size budget holds for %s", async (name) => {
-  const size = await MEASURES[name]();
+it.for(Object.keys(BUDGETS) as Name[])("the size budget holds for %s", async (name, context) => {
+  const size = await MEASURES[name](context);
   const row = `"${name}": ${literal(Number((size * (1 + HEADROOM)).toPrecision(3)))},`;
   console.log(`${row} // measured: ${literal(size)}`);
   const advice =
@@ -80,16 +86,31 @@ function builtSize(file: string): number {
   return gzipped(readFileSync(join(ROOT, "dist", file)));
 }
 
-/** Measures a minified bundle with its WebAssembly, and checks that it imports only `wasm`. */
-async function bundleSize(condition: string, exports: string[], wasm: string[]): Promise<number> {
-  const folder = testDirectory();
-  mkdirSync(join(folder, "node_modules"));
-  symlinkSync(ROOT, join(folder, "node_modules/ringlet"), "junction");
-  const [entry, outFile] = [join(folder, "entry.mjs"), join(folder, "bundle.mjs")];
-  writeFileSync(entry, exports.map((each) => `export ${each};\n`).join(""));
-  const modules = await bundle(entry, outFile, [condition], true);
-  expect.soft(modules.map((file) => basename(file, ".wasm")).sort()).toEqual(wasm);
-  return sum([outFile, ...modules].map((file) => gzipped(readFileSync(file))));
+/** Measures a minified bundle for browsers, and checks that it imports no WebAssembly file. */
+async function pageSize(exports: string[]): Promise<number> {
+  const folder = projectWith({ "entry.mjs": moduleOf(exports) });
+  const outFile = join(folder, "bundle.mjs");
+  expect.soft(await bundle(join(folder, "entry.mjs"), outFile, ["browser"], true)).toEqual([]);
+  return gzipped(readFileSync(outFile));
+}
+
+/** Measures what wrangler uploads for a minified Worker, and checks that its modules are `wasm`. */
+function upload(exports: string[], wasm: string[]) {
+  return async (context: TestContext): Promise<number> => {
+    const folder = projectWith({
+      "worker.mjs": moduleOf([...exports, "default {}"]),
+      "wrangler.json": JSON.stringify({ ...WORKER_SETTINGS, main: "worker.mjs", minify: true }),
+    });
+    const { stdout } = await wrangler(context, folder, ["deploy", "--dry-run", "--outdir", "out"]);
+    const files = readdirSync(join(folder, "out"));
+    const modules = files.flatMap((file) => /\w+(?=\.wasm$)/.exec(file) ?? []);
+    expect.soft(modules.sort()).toEqual(wasm.toSorted());
+    return Math.round(Number(/gzip: ([\d.]+) KiB/.exec(stdout)![1]) * 1024);
+  };
+}
+
+function moduleOf(exports: string[]): string {
+  return exports.map((each) => `export ${each};\n`).join("");
 }
 
 function localSize(): number {

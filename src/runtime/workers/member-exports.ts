@@ -1,18 +1,4 @@
 /// <reference path="../platform-types.ts" preserve="true" />
-/**
- * The `ringlet/workers` entry point: nodes in Durable Objects. Bundlers drop the standalone or ring
- * kernel if the Worker does not use it.
- */
-export { RingletError } from "../../base/errors.ts";
-export type { Logger } from "../../base/logger.ts";
-export { SettingError } from "../../base/settings/settings.ts";
-export { collections } from "../../node/groups.ts";
-export { CLIENT_PATH } from "./client-path.ts";
+/** The `ringlet/workers` entry point: nodes in Durable Objects. */
 export { type MemberObjectOptions, memberObject } from "./member.ts";
-export type { NodeObject, NodeObjectClass } from "./object-api.ts";
-export { type NodeStub, objectClient } from "./object-client.ts";
-export type { NodeObjectOptions } from "./object-options.ts";
-export { type ShardedClient, type ShardOptions, shardedClient } from "./shards/client.ts";
-export type { ObjectNamespace } from "./shards/objects.ts";
-export type { ShardBy } from "./shards/plan.ts";
-export { nodeObject } from "./standalone-object.ts";
+export * from "./standalone-exports.ts";

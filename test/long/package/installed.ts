@@ -74,7 +74,7 @@ function sharedInstallation(): { folder: string; filename: string; files: string
  * Copies a module of test/smoke next to the installed package, with entry points that call its
  * `smoke()` with `args` in each runtime.
  */
-export function addSmokeTest({ folder }: InstalledPackage, name: string, args = ""): void {
+export function addSmokeTest({ folder }: { folder: string }, name: string, args = ""): void {
   copyFileSync(join(ROOT, `test/smoke/${name}.mjs`), join(folder, `${name}.mjs`));
   const begin = `import { smoke } from "./${name}.mjs";\n`;
   // Node.js 20 has no built-in WebSocket, and ringlet/web does not include one.
