@@ -49,6 +49,7 @@ const EXPORTS = {
 const APART = {
   "workers-alone": "runtime/workers/standalone-object",
   "workers-member": "runtime/workers/member",
+  "workers-regions": "runtime/workers/regions/regional-object",
   machines: "node/groups",
   msgpack: "collections/codec/msgpack",
 };

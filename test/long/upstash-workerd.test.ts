@@ -31,7 +31,7 @@ afterAll(async () => {
 });
 
 /** Copies a Worker next to the packages that it imports, and starts it. */
-async function startWorker(context: TestContext, path: string, env = {}) {
+async function startWorker(context: TestContext, path: string, env = {}, main = "worker.mjs") {
   loadPackage(context, "@upstash/ratelimit");
   const project = mkdtempSync(join(folder, "project-"));
   for (const copied of [path, "test/system/adapters"]) {
@@ -42,7 +42,7 @@ async function startWorker(context: TestContext, path: string, env = {}) {
   const packages = join(root, "tools/packages/node_modules/@upstash");
   symlinkSync(packages, join(project, "node_modules/@upstash"));
   const [port] = (await freePorts(1)) as [number];
-  const script = join(project, path, "worker.mjs");
+  const script = join(project, path, main);
   const launch = await workerStarter(context, { script, port, folder: join(project, "out") }, env);
   const url = `http://127.0.0.1:${port}`;
   const start = async () => {
@@ -87,6 +87,15 @@ it("examples/worker-upstash limits visitors and serves the REST API", async (con
   expect(statuses).toEqual([200, 200, 200, 200, 200, 429]);
   expect(await new Redis({ url, token: "token" }).keys("*")).toEqual(["@upstash/ratelimit:local"]);
   await expect(new Redis({ url, token: "wrong" }).keys("*")).rejects.toThrow(/WRONGPASS/);
+});
+
+it("examples/worker-regions serves its pages and the REST API", async (context) => {
+  const env = { TOKEN: "token" };
+  const { url } = await startWorker(context, "examples/worker-regions", env, "worker.ts");
+  await new Redis({ url, token: "token" }).set("motto", "Less is more");
+  expect(await (await fetch(`${url}/motto`)).text()).toBe("Less is more\n");
+  const visit = await fetch(`${url}/visit`, { method: "POST" });
+  expect(await visit.text()).toBe("You are visitor 1.\n");
 });
 
 describe("one object", () => {

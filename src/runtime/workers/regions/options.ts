@@ -4,8 +4,9 @@ import { choice, text, wholeNumber } from "../../../base/options/readers.ts";
 import { CLIENT_SETTINGS } from "../../../base/settings/client-settings.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { REGION_NAMES, type RegionName } from "../../../regions/places.ts";
+import type { AnyEnv } from "../object-api.ts";
 import type { NodeStub } from "../object-client.ts";
-import { type NodeObjectOptions, readObjectOptions } from "../object-options.ts";
+import { type NodeObjectOptions, OBJECT_READERS, readObjectOptions } from "../object-options.ts";
 import type { ObjectState } from "../platform.ts";
 
 /** The options of regionalObject(). The options of nodeObject() apply to every region. */
@@ -35,11 +36,14 @@ export interface RegionalObjectOptions extends NodeObjectOptions {
   readonly jurisdiction?: string | undefined;
 }
 
-/** The binding of a Durable Object class. */
+/**
+ * The binding of a Durable Object class. Its results are untyped, because the type of a stub depends
+ * on the class that these options define.
+ */
 export interface RegionNamespace {
-  getByName(name: string, options?: { locationHint?: RegionName }): NodeStub;
-  idFromName(name: string): { toString(): string };
-  jurisdiction(name: string): RegionNamespace;
+  getByName(name: string, options?: { locationHint?: RegionName }): AnyEnv;
+  idFromName(name: string): unknown;
+  jurisdiction(name: string): AnyEnv;
 }
 
 /** The validated options. */
@@ -85,12 +89,13 @@ const READERS = {
   retired: regionList,
   idleMs: wholeNumber(100, MAX_IDLE_MS),
   jurisdiction: text,
+  ...OBJECT_READERS,
 } as const;
 
 /** Validates the options of regionalObject(). Throws SettingError. */
 export function readRegionalOptions(given: RegionalObjectOptions): RegionalConfig {
+  const own = readOptions(READERS, given);
   const { namespace, regions, primary, writes, retired, idleMs, jurisdiction, ...node } = given;
-  const own = readOptions(READERS, { writes, retired, idleMs, jurisdiction });
   const { settings } = readObjectOptions(node);
   const places = {
     regions: regionList(regions, "regions"),
@@ -102,6 +107,13 @@ export function readRegionalOptions(given: RegionalObjectOptions): RegionalConfi
     throw new SettingError(
       "aclUsers",
       "regions have no ACL users, because each region must authenticate clients while the others sleep. Use password, and ticketKeys for restricted access",
+    );
+  }
+  for (const name of ["readConsistency", "writeConsistency"] as const) {
+    if ((settings[name] ?? "dc_one") === "dc_one") continue;
+    throw new SettingError(
+      name,
+      "each region answers without the others: remove this option, and use the primary for exact results",
     );
   }
   const whole = namespaceOption(namespace, "namespace");

@@ -1,0 +1,111 @@
+/** Serves the requests and calls that a Worker has routed to the object of one region. */
+import { RingletError } from "../../../base/errors.ts";
+import { explainFull, explainFullIn } from "../../../regions/full-region.ts";
+import type { RegionName } from "../../../regions/places.ts";
+import { ReadYourWrites } from "../../../regions/read-your-writes.ts";
+import type { RequestKind } from "../../../regions/request-kind.ts";
+import {
+  readToken,
+  SYNC_TOKEN_HEADER,
+  type SyncToken,
+  tokenText,
+} from "../../../regions/sync-token.ts";
+import { webRuntime } from "../../web/web-runtime.ts";
+import { type CallOutcome, type Method, type ObjectCall, serveCall } from "../object-calls.ts";
+import type { Running } from "../object-node.ts";
+import { answer, remoteAddressOf } from "../object-requests.ts";
+import { REFUSAL_HEADER, type Refusal, SERVED_BY_HEADER, type Served } from "./client-protocol.ts";
+import type { Region } from "./region.ts";
+
+interface Work<T> {
+  readonly kind: RequestKind;
+  readonly token: SyncToken;
+  isAuthenticated(running: Running): Promise<boolean>;
+  run(running: Running): Promise<T>;
+}
+
+export class RegionServer {
+  readonly region: Region;
+  readonly #name: RegionName;
+  readonly #ownWrites: ReadYourWrites;
+
+  constructor(name: RegionName, region: Region) {
+    this.region = region;
+    this.#name = name;
+    this.#ownWrites = new ReadYourWrites(name, region, webRuntime);
+  }
+
+  async fetch(request: Request, kind: RequestKind): Promise<Response> {
+    const served = await this.#serve({
+      kind,
+      token: readToken(request.headers.get(SYNC_TOKEN_HEADER)),
+      isAuthenticated: ({ door }) => door.authenticates(request, remoteAddressOf(request)),
+      run: async (running) => {
+        const { statistics } = running.served.dispatcher;
+        const refusals = () => statistics.errors("ever").get("OOM");
+        const before = refusals();
+        const response = await answer(running, request);
+        // The body of a blocking command must stream, so that it detects a disconnected client.
+        if (kind.blocks && response.ok) return response;
+        return refusals() === before ? response : explainFullIn(response, this.#name);
+      },
+    });
+    // workerd can fail a request whose body is still unread when the response ends.
+    if (!request.bodyUsed) await request.body?.pipeTo(new WritableStream());
+    if ("code" in served) {
+      const headers = { [REFUSAL_HEADER]: encodeURIComponent(JSON.stringify(served)) };
+      return new Response(null, { status: 503, headers });
+    }
+    const { headers, ok, status } = served.result;
+    headers.set(SERVED_BY_HEADER, this.#name);
+    // A script can write before it fails.
+    if (ok || status === 400) headers.set(SYNC_TOKEN_HEADER, tokenText(served.token));
+    if (headers.has("access-control-allow-origin")) {
+      headers.set("access-control-expose-headers", `${SYNC_TOKEN_HEADER}, ${SERVED_BY_HEADER}`);
+    }
+    return served.result;
+  }
+
+  /** Runs a call of Worker code, which needs no password. */
+  call(call: ObjectCall, kind: RequestKind, token: SyncToken) {
+    return this.#serve<CallOutcome>({
+      kind,
+      token,
+      isAuthenticated: async () => true,
+      run: async ({ client }) => {
+        this.region.authenticated();
+        const run = (method: Method, args: unknown[]) =>
+          Reflect.apply(client[method], client, args);
+        const outcome = await serveCall({ run, isMember: async () => true }, call);
+        const errors = new Map(outcome.errors);
+        for (const [error, fields] of errors) {
+          errors.set(error, { ...fields, message: explainFull(fields.message, this.#name) });
+        }
+        return { ...outcome, errors };
+      },
+    });
+  }
+
+  async #serve<T>(work: Work<T>): Promise<Served<T> | Refusal> {
+    let hasBegun = false;
+    try {
+      return await this.region.serve(async (running) => {
+        this.#reportLogins(running);
+        const token = await this.#ownWrites.wait(work.token, () => work.isAuthenticated(running));
+        hasBegun = true;
+        const result = await work.run(running);
+        return { result, token: this.#ownWrites.next(token, work.kind) };
+      });
+    } catch (error) {
+      if (hasBegun || !(error instanceof RingletError)) throw error;
+      return { code: error.code, message: error.message };
+    }
+  }
+
+  /** Only a client that has logged in may cause a region to contact other regions. */
+  #reportLogins({ served: { dispatcher, node } }: Running): void {
+    dispatcher.access.onLogin ??= () => this.region.authenticated();
+    if (dispatcher.access.isOpen && !node.settings.get("protectedMode"))
+      this.region.authenticated();
+  }
+}

@@ -1,0 +1,103 @@
+/** Implements regionalObject(), which replicates a store over one Durable Object in each region. */
+import { DurableObject } from "cloudflare:workers";
+import { RingletError } from "../../../base/errors.ts";
+import type { Position } from "../../../regions/places.ts";
+import type { RequestKind } from "../../../regions/request-kind.ts";
+import type { SyncToken } from "../../../regions/sync-token.ts";
+import type { AnyEnv, DurableBase } from "../object-api.ts";
+import type { ObjectCall } from "../object-calls.ts";
+import type { ObjectState } from "../platform.ts";
+import { KIND_HEADER, type RoutedCalls } from "./client-protocol.ts";
+import { type RegionalObjectOptions, readRegionalOptions } from "./options.ts";
+import { Region } from "./region.ts";
+import { RegionServer } from "./region-server.ts";
+import { type RegionalClient, regionalClient } from "./regional-client.ts";
+
+/** A Durable Object class for a Worker to export, with the functions that reach its regions. */
+export interface RegionalObjectClass<Env> {
+  new (
+    state: ObjectState,
+    env: Env,
+  ): { fetch(request: Request): Promise<Response> } & DurableBase<Env>;
+  /**
+   * Serves the HTTP API, and WebSocket clients at CLIENT_PATH. Requests under "/primary" always run
+   * in the primary region. Invalid options get a response with status 500.
+   */
+  readonly fetch: (request: Request, env: Env) => Promise<Response>;
+  /**
+   * Returns a client that reads in the region nearest to the sender of `request`, and writes as the
+   * option `writes` says. Throws RingletError BAD_SETTING.
+   */
+  readonly nearest: (request: Request, env: Env) => RegionalClient;
+  /** Returns a client that uses only the primary region. Throws RingletError BAD_SETTING. */
+  readonly primary: (env: Env) => RegionalClient;
+}
+
+const NOT_ROUTED =
+  "nothing was run: the objects of regionalObject() take no direct requests. Use fetch(request, env), nearest(request, env) or primary(env) of the class";
+
+/**
+ * Creates a Durable Object class whose objects replicate one store over several regions. The
+ * requirements are the same as for nodeObject().
+ *
+ * ```js
+ * export const Store = regionalObject((env) => ({
+ *   namespace: env.STORE, regions: ["enam", "weur", "apac"], primary: "enam", password: env.TOKEN,
+ * }));
+ * export default { fetch: Store.fetch };
+ * ```
+ *
+ * @param configure Returns the options for the Worker's environment. It is called for each request.
+ * @experimental It has run in workerd, but not on Cloudflare.
+ */
+export function regionalObject<Env = AnyEnv>(
+  configure: (env: Env) => RegionalObjectOptions,
+): RegionalObjectClass<Env> {
+  const configOf = (env: Env) => readRegionalOptions(configure(env));
+  const nearest = (request: Request, env: Env) =>
+    regionalClient(configOf(env), (request as { cf?: Position }).cf);
+
+  return class RegionalObject extends DurableObject<Env> implements RoutedCalls {
+    static readonly nearest = nearest;
+    static readonly primary = (env: Env) => regionalClient(configOf(env), "primary");
+    static readonly fetch = async (request: Request, env: Env) => {
+      try {
+        return await nearest(request, env).fetch(request);
+      } catch (error) {
+        if (!(error instanceof RingletError)) throw error;
+        return Response.json({ error: `${error.code} ${error.message}` }, { status: 500 });
+      }
+    };
+
+    #created: RegionServer | undefined;
+
+    async fetch(request: Request): Promise<Response> {
+      const kind = request.headers.get(KIND_HEADER);
+      if (kind !== null) return this.#server.fetch(request, JSON.parse(kind));
+      const refusal = { error: `REGION_NOT_ROUTED ${NOT_ROUTED}` };
+      return this.#created?.region.link(request) ?? Response.json(refusal, { status: 403 });
+    }
+
+    alarm(): Promise<void> {
+      return this.#server.region.alarm();
+    }
+
+    /** Receives the calls of other regions. */
+    ringletRegion(message: Parameters<Region["call"]>[0]): Promise<unknown> {
+      return this.#server.region.call(message);
+    }
+
+    ringletRouted(call: ObjectCall, kind: RequestKind, token: SyncToken) {
+      return this.#server.call(call, kind, token);
+    }
+
+    get #server(): RegionServer {
+      if (this.#created !== undefined) return this.#created;
+      const config = configOf(this.env);
+      const name = config.regionOf(this.ctx.id);
+      if (name === undefined) throw new RingletError("REGION_NOT_ROUTED", NOT_ROUTED);
+      this.#created = new RegionServer(name, new Region(this.ctx, name, config));
+      return this.#created;
+    }
+  } as unknown as RegionalObjectClass<Env>;
+}
