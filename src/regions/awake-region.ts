@@ -63,6 +63,7 @@ export class AwakeRegion {
   #attemptAt: number | undefined;
   #workingSince: number | undefined;
   #lastProgress: string;
+  #repair: "due" | "running" | "done";
 
   constructor(parts: AwakeRegionParts) {
     const { served, ledger, config, invite } = parts;
@@ -71,6 +72,7 @@ export class AwakeRegion {
     this.#ring = node.ring!;
     this.#activeAt = this.#now;
     this.#lastProgress = this.#progress;
+    this.#repair = this.#isPrimary ? "due" : "done";
     ledger.open(node.store.newestStamp);
     const heard = () => {
       this.#heardAt = this.#now;
@@ -154,8 +156,11 @@ export class AwakeRegion {
 
   /** True if scripts and keyspace notifications of other regions can publish messages. */
   get #hasRemotePublishers(): boolean {
-    const { config, ledger } = this.#parts;
-    return config.writes === "nearest" || regionOf(this.#ring.topology.self) !== ledger.primary;
+    return this.#parts.config.writes === "nearest" || !this.#isPrimary;
+  }
+
+  get #isPrimary(): boolean {
+    return regionOf(this.#ring.topology.self) === this.#parts.ledger.primary;
   }
 
   #tick(): void {
@@ -168,6 +173,8 @@ export class AwakeRegion {
       ledger.notePending();
       this.roster.tick();
     }
+    if (this.#repair === "due") void this.#freeTombstones();
+    if (this.#repair === "running") this.openLinks();
     this.#updateLinks();
     const isWorking = this.#workingSince !== undefined;
     this.delivery.tick(isWorking);
@@ -175,8 +182,27 @@ export class AwakeRegion {
       this.#keptAwakeAt = this.#now;
       this.delivery.keepAwake();
     }
-    const { clients } = served.dispatcher;
-    if (this.mayDial || [...clients].some(({ role }) => role === undefined)) this.touch();
+    const { clients, store } = served.dispatcher;
+    const hasClients = [...clients].some(({ role }) => role === undefined);
+    // Each start advances the stamps by up to a second, so short wakes would outrun the clock.
+    const isAhead = Number(store.newestStamp >> 16n) > store.now;
+    if (this.mayDial || hasClients || isAhead) this.touch();
+  }
+
+  /** Repairs as soon as all regions are linked, because they may sleep before a periodic repair. */
+  async #freeTombstones(): Promise<void> {
+    const { antiEntropy, peers } = this.#ring;
+    if (typeof antiEntropy === "string" || peers.some(({ session }) => !session)) return;
+    const { keys, elements } = this.#ring.tombstones;
+    this.#repair = keys + elements > 0 ? "running" : "done";
+    if (this.#repair === "done") return;
+    try {
+      // The first repair raises the horizon, and the other regions adopt it in the second.
+      await antiEntropy.repair();
+      await antiEntropy.repair();
+    } finally {
+      this.#repair = "done";
+    }
   }
 
   #updateLinks(): void {

@@ -18,6 +18,7 @@ import type { RingletNode } from "../node/node.ts";
 import { PATIENT_MS } from "../ring/catch-up/catch-up-driver.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";
+import { REQUEST_KIND } from "../ring/ring-api.ts";
 import type { Ledger } from "./ledger.ts";
 import { othersIn, regionOf } from "./members.ts";
 
@@ -40,8 +41,6 @@ interface Sending {
 const POLL_MS = 20;
 /** A region is behind if it takes longer than this to confirm a mark, in ms. */
 const BEHIND_MS = 5000;
-/** The request kind, which REQUEST_KIND must not reuse. */
-const KIND = 92;
 const NOTHING = new Uint8Array(0);
 
 export class Delivery {
@@ -60,7 +59,7 @@ export class Delivery {
     if (!ledger.isPending) {
       for (const { id } of othersIn(this.#ring)) this.#confirmed.set(id, ledger.written);
     }
-    this.#ring.onRequest(KIND, async ({ link, body }) => {
+    this.#ring.onRequest(REQUEST_KIND.region, async ({ link, body }) => {
       parts.heard();
       if (body.length > 0) await this.#receive(link, new FieldReader(body));
       return NOTHING;
@@ -126,7 +125,7 @@ export class Delivery {
 
   async #request(member: Member, body: Uint8Array): Promise<boolean> {
     try {
-      await this.#ring.request(member, KIND, body, PATIENT_MS);
+      await this.#ring.request(member, REQUEST_KIND.region, body, PATIENT_MS);
       return true;
     } catch (error) {
       if (error instanceof RingletError) return false;

@@ -1,6 +1,7 @@
 /** Distinguishes the writes that run in a region from those that other regions send to it. */
 import { FRAME, frameLength, view } from "../link/frame.ts";
 import type { RingletNode } from "../node/node.ts";
+import { after, nodeOf, stampFrom, timeOf } from "../store/replication/stamp.ts";
 
 /** The offsets of the stamp and of its node in WRITE and FLOOR frames. */
 const STAMP_AT = 8;
@@ -21,10 +22,12 @@ export function watchOwnWrites(node: RingletNode, written: (mark: bigint) => voi
     for (let at = 0; at < frames.length; at += frameLength(frames, at)) {
       const type = frames[at + 4];
       if (type !== FRAME.write && type !== FRAME.floor) continue;
-      if (data.getUint16(at + NODE_AT, true) !== self) continue;
+      const time = data.getBigUint64(at + STAMP_AT, true);
+      const stamp = stampFrom(time, data.getUint16(at + NODE_AT, true));
+      // A floor directly precedes the stamp of its command.
+      const issued = type === FRAME.floor ? after(stamp) : stamp;
       // Expiry and merges repeat the stamps of earlier writes.
-      const stamp = data.getBigUint64(at + STAMP_AT, true);
-      if (stamp > newest) newest = stamp;
+      if (nodeOf(issued) === self && timeOf(issued) > newest) newest = timeOf(issued);
     }
     if (newest !== before) written(newest);
   };

@@ -40,6 +40,8 @@ export class Roster {
     const ring = parts.node.ring!;
     this.#parts = parts;
     this.#ring = ring;
+    // The forecast would advise each new region to add members for more capacity.
+    ring.keeper.memberRequests.growth = undefined;
     ring.keeper.memberRequests.amend = (next, { goes }) => {
       if (!goes.includes(memberIn(ring, parts.primary)!.index)) return next;
       throw refused("the primary cannot leave. To move it, import a snapshot into a new class");

@@ -138,6 +138,8 @@ export const REQUEST_KIND = {
   conversion: 73,
   /** Syncs the receiver's disk for SAVE. The response is 1 on success (clustering/key-owners.ts). */
   save: 91,
+  /** Confirms that a region has the writes of another one (regions/delivery.ts). */
+  region: 92,
 } as const;
 
 /**
@@ -226,6 +228,8 @@ export interface SlowMembersView {
 }
 
 export interface RingPort {
+  /** Called when this node changes state that every member holds. See commands/broadcast.ts. */
+  readonly onBroadcast?: (() => void) | undefined;
   /**
    * Returns true if a majority of its datacenter finds a member slow, which may be this node. Such
    * a member comes last as an executor and for reads, but still counts towards quorums.

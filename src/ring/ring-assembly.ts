@@ -350,7 +350,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     log,
     capabilities: hub.capabilities.names,
     linksOnDemand,
-    persistence: parts.persistence,
+    // Such members never move, and would rewrite all records at every start.
+    persistence: linksOnDemand ? undefined : parts.persistence,
     moved: ({ index, address }) => hub.moveTo(index, address),
     doubted: ({ index }) => {
       const peer = peers.of(index);

@@ -18,7 +18,7 @@ export function otherMembers(port: RingPort): Member[] {
  * without an error.
  */
 export async function broadcast(
-  port: RingPort & { readonly onBroadcast?: (() => void) | undefined },
+  port: RingPort,
   kind: number,
   body: Uint8Array,
   timeoutMs: number,

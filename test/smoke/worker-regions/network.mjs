@@ -70,13 +70,24 @@ function relay(far, from, to) {
       if (hasLost || target.readyState !== WebSocket.OPEN) close();
       else target.send(data);
     };
+    // workerd runs one timer at a time, so a timer for each message would limit the throughput.
+    const queue = [];
+    const deliver = () => {
+      while (queue[0]?.at <= Date.now()) queue.shift().task();
+      if (queue.length > 0) setTimeout(deliver, queue[0].at - Date.now());
+    };
+    const delayed = (task) => {
+      if (queue.push({ at: Date.now() + state.delayMs, task }) === 1) {
+        setTimeout(deliver, state.delayMs);
+      }
+    };
     source.binaryType = "arraybuffer";
     source.addEventListener("message", ({ data }) => {
       state.messages++;
-      setTimeout(() => arrive(data), state.delayMs);
+      delayed(() => arrive(data));
     });
     for (const event of ["close", "error"]) {
-      source.addEventListener(event, () => setTimeout(close, state.delayMs));
+      source.addEventListener(event, () => delayed(close));
     }
     source.accept();
   };

@@ -34,6 +34,8 @@ const DEFAULTS = { requireEncryption: false, hintBytes: 0, dialTimeoutMs: 5000 }
 
 /** How long a region stays awake for the link that a ticket announces, in ms. */
 const HANDSHAKE_MS = 2000;
+/** The idle time while other objects of the isolate need memory, in ms. */
+const CROWDED_IDLE_MS = 1000;
 /** How long catchUp() waits for a delivery, and how often it checks, in ms. */
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 10;
@@ -255,8 +257,9 @@ export class Region {
   }
 
   #sleepIfIdle({ running, life }: Awake, ledger: Ledger): void {
-    const { served } = running;
-    if (this.#requests > 0 || served.isDraining || life.idleForMs < this.#config.idleMs) return;
+    const { served, share } = running;
+    const idleMs = Math.min(this.#config.idleMs, share.isWanted ? CROWDED_IDLE_MS : Infinity);
+    if (this.#requests > 0 || served.isDraining || life.idleForMs < idleMs) return;
     this.#forgetNode();
     this.#closing = served.close().then(
       () => {
