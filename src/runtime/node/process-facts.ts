@@ -27,7 +27,7 @@ interface DenoPermissions {
 }
 
 /** Returns false if Deno would refuse or prompt, because `--allow-sys` does not include `kind`. */
-function mayRead(kind: "hostname" | "osRelease" | "systemMemoryInfo"): boolean {
+export function mayRead(kind: "hostname" | "osRelease" | "systemMemoryInfo"): boolean {
   const { Deno } = globalThis as { Deno?: { permissions: DenoPermissions } };
   return (
     Deno === undefined || Deno.permissions.querySync({ name: "sys", kind }).state === "granted"
