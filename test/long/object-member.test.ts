@@ -67,7 +67,7 @@ describe("an object", () => {
     if (worker.pid === undefined) await worker.start(context);
   });
 
-  it("joins with the cluster's name and settings, and restarts without any other member", async () => {
+  it("joins with the cluster's name and settings, and restarts from its stored membership and votes", async () => {
     const options = { peers: at, replicas: 3, clusterName: "shop", password: "pass" };
     const server = await startServer(options);
     await server.ready();
@@ -79,11 +79,20 @@ describe("an object", () => {
     expect(await server.get("object", { as: "text" })).toBe("2");
     await expect.poll(() => worker.output).toContain("cluster.tokens has no effect");
 
+    const described = async () => JSON.parse(await ask("RINGLET", "DESCRIBE"));
+    // A new member has the fault "returning" until it has fetched the votes.
+    const tolerance = { faults: [], availability: { members: 0 } };
+    await expect.poll(described).toMatchObject({ tolerance });
     await server.close();
     await crash();
-    const ring = JSON.parse(await ask("RINGLET", "DESCRIBE"));
-    expect(ring).toMatchObject({ cluster: "shop", members: [{}, {}] });
-    expect(await ask("SET", "object", "3")).toMatch(/^-/);
+    await expect.poll(described).toMatchObject({
+      cluster: "shop",
+      members: [{ state: "down" }, {}],
+      tolerance: {
+        faults: [{ kind: "absent" }],
+        data: { limitedBy: expect.stringContaining("acknowledged by 2") },
+      },
+    });
   });
 
   it("founds a ring with peers, votes after a restart, and leaves", async () => {
@@ -97,11 +106,11 @@ describe("an object", () => {
     for (const key of keys) await expect.poll(() => ask("SET", key, key)).toBe("OK");
 
     await crash();
-    // The object must have reconnected, because a change needs both votes.
-    await expect.poll(() => ask("RINGLET", "MEMBER", "LEAVE", own())).not.toMatch(/^-/);
+    // The request is refused until the object has reconnected, because a change needs both votes.
+    const leave = () => ask("RINGLET", "MEMBER", "LEAVE", own());
+    await expect.poll(leave).toMatch(/has left the cluster.*a new name/);
     await expect.poll(() => server.served.node.ring!.topology.members).toHaveLength(1);
     expect(await server.execute(["MGET", ...keys], { as: "text" })).toEqual(keys);
-    await expect.poll(() => ask("PING")).toMatch(/has left the cluster.*a new name/);
     await crash();
     expect(await ask("PING")).toContain("has left the cluster");
   });
@@ -113,6 +122,14 @@ describe("an object", () => {
     await expect.poll(() => server.members()).toHaveLength(2);
     await expect.poll(() => ask("SET", "key", "value")).toBe("OK");
     expect(await server.get("key", { as: "text" })).toBe("value");
+  });
+
+  it("founds a ring with another object", async () => {
+    const peers = [own(), `localhost:${worker.port}`];
+    const objects = peers.map((advertise, index) => member(`pair${index}`, { peers, advertise }));
+    await Promise.all(objects.map(({ ask }) => ask("PING")));
+    await expect.poll(() => objects[0]!.ask("SET", "key", "value")).toBe("OK");
+    await expect.poll(() => objects[1]!.ask("GET", "key")).toBe("value");
   });
 
   it("is refused by a cluster with strict databases", async () => {
