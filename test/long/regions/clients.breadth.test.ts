@@ -24,7 +24,8 @@ it.for(["primary", "nearest"])(
     const rig = await startRegions(context, { delayMs: 5, options: { writes } });
     await rig.formed();
     const redis = movingClient(rig);
-    expect.soft(await walk(redis)).toEqual([]);
+    // Five replies show the ID that XADD has generated, which in a ring identifies its member.
+    expect(await walk(redis)).toEqual(Array(5).fill(expect.stringMatching(/"2-[1-3]000000"/)));
 
     await rig.restart({ options: { writes, idleMs: 300 } });
     for (let count = 1; count <= 3; count++) {
