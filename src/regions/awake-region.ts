@@ -159,6 +159,13 @@ export class AwakeRegion {
     return this.#parts.config.writes === "nearest" || !this.#isPrimary;
   }
 
+  /** True while a client is in WAIT or WAITAOF, which count only connected regions. */
+  get #awaitsReplicas(): boolean {
+    return [...this.#parts.served.dispatcher.clients].some(
+      ({ session, awaitsReply }) => awaitsReply && session.lastCommand.startsWith("wait"),
+    );
+  }
+
   get #isPrimary(): boolean {
     return regionOf(this.#ring.topology.self) === this.#parts.ledger.primary;
   }
@@ -174,7 +181,7 @@ export class AwakeRegion {
       this.roster.tick();
     }
     if (this.#repair === "due") void this.#freeTombstones();
-    if (this.#repair === "running") this.openLinks();
+    if (this.#repair === "running" || this.#awaitsReplicas) this.openLinks();
     this.#updateLinks();
     const isWorking = this.#workingSince !== undefined;
     this.delivery.tick(isWorking);

@@ -137,6 +137,7 @@ export async function start(
       await persistFunctions(engine, persistence);
     }
     await served.dispatcher.ring?.search?.catalog.persistIn(persistence);
+    await served.dispatcher.ring?.sharedSettings?.persistIn(persistence);
     await usersOf(served.dispatcher).open(
       persistence,
       sourceOfLines(node.settings.get("aclUsers")),
