@@ -55,7 +55,7 @@ function runsAnywhere(command: JsonCommand): boolean {
 function blocks(command: JsonCommand): boolean {
   const name = lowerCaseArgument(command[0]);
   if (MAYBE_BLOCKING_COMMANDS.includes(name)) return hasWord(command, "block");
-  return BLOCKING_COMMANDS.includes(name);
+  return BLOCKING_COMMANDS.includes(name) || name === "wait" || name === "waitaof";
 }
 
 const hasWord = (command: JsonCommand, word: string): boolean =>
