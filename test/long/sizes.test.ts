@@ -26,6 +26,7 @@ const BUDGETS = {
   "a node from ringlet/workers/standalone": 556_000,
   "a node with search in a Durable Object": 639_000,
   "a member in a Durable Object": 1_000_000,
+  "a store in several regions": 972_000,
   "ringlet/offline": 197_000,
   "ringlet/local with persistence": 340_000,
   "the console": 53_000,
@@ -44,6 +45,7 @@ const COLLECTIONS =
 const NODE = '{ nodeObject } from "ringlet/workers"';
 const STANDALONE = '{ nodeObject } from "ringlet/workers/standalone"';
 const MEMBER = '{ memberObject } from "ringlet/workers"';
+const REGIONAL = '{ regionalObject } from "ringlet/workers"';
 const SEARCH = '{ search } from "ringlet/search"';
 
 /** The WebAssembly modules of ringlet/workers/standalone. */
@@ -65,6 +67,7 @@ const MEASURES: Record<Name, (context: TestContext) => number | Promise<number>>
     [...OBJECT_WASM, "search"],
   ),
   "a member in a Durable Object": upload([MEMBER], [...OBJECT_WASM, "kernel"]),
+  "a store in several regions": upload([REGIONAL], [...OBJECT_WASM, "kernel"]),
   "ringlet/offline": () => builtSize("lib/offline.js"),
   "ringlet/local with persistence": localSize,
   "the console": consoleSize,

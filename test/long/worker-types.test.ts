@@ -1,5 +1,6 @@
 // Compiles Workers against the types that `wrangler types` generates, and without them.
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
@@ -7,9 +8,14 @@ import { requireRuntime } from "./package/runtimes.ts";
 import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
 
 const TSC = fileURLToPath(new URL("../../node_modules/typescript/bin/tsc", import.meta.url));
+const EXAMPLE = new URL("../../examples/worker-regions/worker.ts", import.meta.url);
 
 const WORKER = `
 import { memberObject, nodeObject, objectClient, shardedClient } from "ringlet/workers";
+import { Store } from "./regions";
+
+export { Store };
+export const regional: ExportedHandler<Env> = { fetch: Store.fetch };
 
 export class Cache extends nodeObject((env: Env) => ({ password: env.TOKEN })) {
   constructor(ctx: DurableObjectState, env: Env) {
@@ -77,10 +83,11 @@ export const classes: NodeObjectClass<Bindings>[] = [Base, Fake];
 `;
 
 it("the classes and their stubs have the types that wrangler generates", async (context) => {
-  const classes = ["Cache", "Member"];
+  const classes = ["Cache", "Member", "Store"];
   const bindings = classes.map((name) => ({ name: name.toUpperCase(), class_name: name }));
   const folder = projectWith({
     "worker.ts": WORKER,
+    "regions.ts": readFileSync(EXAMPLE, "utf8"),
     "earlier.ts": EARLIER_WORKER,
     ".dev.vars": "TOKEN=secret",
     "wrangler.json": JSON.stringify({
