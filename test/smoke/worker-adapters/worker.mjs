@@ -20,7 +20,7 @@ const CHECKS = {
     const message = next(subscriber, "message");
     await redis.publish("news", "hello");
     const popped = blocked.blpop("jobs", 0);
-    while (!(await redis.info("clients")).includes("blocked_clients:1"));
+    while (!(await redis.info("clients")).includes("blocked_clients:1")) await scheduler.wait(1);
     await redis.rpush("jobs", "job");
     await redis.set("large", "x".repeat(3_000_000));
     const seen = {

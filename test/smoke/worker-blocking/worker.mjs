@@ -10,7 +10,7 @@ export default {
     // This request ends while its own request to the object still waits.
     queue.fetch("http://queue/", { method: "POST", body: '["BLPOP","abandoned",50]' });
     const info = async () => String(await queue.execute(["INFO", "clients"]));
-    while (!(await info()).includes("blocked_clients:1"));
+    while (!(await info()).includes("blocked_clients:1")) await scheduler.wait(1);
     return new Response("abandoned");
   },
 };

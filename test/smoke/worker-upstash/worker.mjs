@@ -29,7 +29,10 @@ const codeOf = (error) => (error instanceof RingletError ? error.code : String(e
 const text = { as: "text" };
 
 async function untilBlocked(store, count) {
-  while (!(await store.execute(["INFO", "clients"], text)).includes(`blocked_clients:${count}`));
+  while (!(await store.execute(["INFO", "clients"], text)).includes(`blocked_clients:${count}`)) {
+    // workerd runs no timer while RPC calls follow each other without a pause.
+    await scheduler.wait(1);
+  }
 }
 
 const CHECKS = {
