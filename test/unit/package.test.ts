@@ -1,6 +1,6 @@
 // Checks the fields of package.json and package-lock.json that the package needs to install and run
 // everywhere.
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { RINGLET_VERSION } from "../../src/base/version.ts";
 
@@ -25,10 +25,7 @@ it("every dependency is pinned to one version", () => {
 it("the package's files include the whole manual, without a negated pattern", () => {
   const files: string[] = read("package.json").files;
   expect(files.filter((pattern) => pattern.startsWith("!"))).toEqual([]);
-  const manual = readdirSync(new URL("docs", root))
-    .filter((name) => name !== "internals")
-    .map((name) => (name.endsWith(".md") ? "docs/*.md" : `docs/${name}`));
-  expect(files).toEqual(expect.arrayContaining(manual));
+  expect(files).toContain("docs");
 });
 
 describe("npm scripts", () => {
