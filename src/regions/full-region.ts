@@ -7,7 +7,7 @@ export function explainFull(error: string, region: RegionName): string {
   if (!error.includes("OOM command not allowed")) return error;
   const limit = error.includes("isolateMemoryBytes")
     ? "isolateMemoryBytes"
-    : "maxmemory or ceilingBytes";
+    : "maxMemoryBytes or ceilingBytes";
   return `${error} The region ${region} is full, and no other region runs its writes. Delete keys, or raise ${limit}`;
 }
 

@@ -13,7 +13,7 @@ export const SYNC_TOKEN_HEADER = "upstash-sync-token";
 /** A mark that stands for all writes of a region, until a later request learns their real mark. */
 export const ALL_WRITES = 2n ** 64n - 1n;
 
-/** Parses a token. It ignores invalid parts, such as a token from Upstash itself. */
+/** Parses a token. It ignores all other parts, such as a serial number or a token from Upstash itself. */
 export function readToken(text: string | null | undefined): SyncToken {
   const token = new Map<RegionName, bigint>();
   for (const part of (text ?? "").split("_", REGION_NAMES.length)) {

@@ -27,6 +27,10 @@ export function regionsText(
     regionState(member, regions),
     member.rttMs === null ? "-" : `${Math.round(member.rttMs)} ms`,
   ]);
+  for (const region of regions.joining) {
+    const isMember = ring.members.some(({ datacenter }) => datacenter === region);
+    if (!isMember) rows.push([region, "replica", "joining", "-"]);
+  }
   const notes = ring.members.flatMap((member) => noteOn(member, regions) ?? []);
   if (notes.length > 0) notes.push(RETAINED);
   return [

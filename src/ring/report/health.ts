@@ -274,7 +274,10 @@ function regionsHealth({ members }: RingDescription, regions: RegionsDescription
     members.filter((one) => regionState(one, regions) === state).map((one) => one.datacenter);
   const faults = [
     ...clause(inState("unreachable"), "unreachable"),
-    ...clause(inState("full"), "full (delete keys, or raise maxMemoryBytes or ceilingBytes)"),
+    ...clause(
+      inState("full"),
+      "full (delete keys, or raise the limit that was reached: maxMemoryBytes, ceilingBytes or isolateMemoryBytes)",
+    ),
     ...(problem !== undefined && joining.length + retiring.length > 0 ? [problem] : []),
   ];
   if (faults.length > 0) return ["Degraded", listed(faults)];

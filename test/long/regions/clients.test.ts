@@ -82,6 +82,11 @@ describe("with writes at the primary", () => {
     },
   );
 
+  it("returns a new token for every write", async () => {
+    const writes = await Promise.all(REGIONS.map(() => ask("enam", ["SET", "same", 1, "NX"])));
+    expect(new Set(writes.map(({ token }) => token)).size).toBe(3);
+  });
+
   it("serves reads, but no writes, while the primary is cut off", async () => {
     await rig.set({ cut: ["enam"] });
     const refused = await rig.post("weur", ["SET", "refused", 1], { origin: PAGE });
@@ -169,7 +174,11 @@ describe.for(["primary", "nearest"])("with writes: %s", (writes) => {
     await rig.set({ cut: [] });
     await expect.poll(withToken).toMatchObject({ region: "apac", result: "new" });
     await rig.set({ cut: ["apac"] });
-    expect(await withToken()).toMatchObject({ region: "apac", result: "new", token });
+    expect(await withToken()).toMatchObject({
+      region: "apac",
+      result: "new",
+      token: token.split("_")[0],
+    });
   });
 
   it("serves Worker code", async () => {

@@ -57,7 +57,8 @@ describe.each(["primary", "nearest"])("with writes: %s", { timeout: 600_000 }, (
       const headers = { "upstash-sync-token": token };
       const response = await rig.post(REGIONS[i % 3]!, command.split(" "), headers);
       expect(await response.json(), command).toHaveProperty("result");
-      token = response.headers.get("upstash-sync-token")!;
+      // The serial number changes even if the mark does not.
+      token = response.headers.get("upstash-sync-token")!.replace(/_\d+$/, "");
       expect(tokens.add(token).size, command).toBe(i + 1);
     }
     await asleep(rig);

@@ -28,6 +28,7 @@ export class RegionServer {
   readonly region: Region;
   readonly #name: RegionName;
   readonly #ownWrites: ReadYourWrites;
+  #writes = 0;
 
   constructor(name: RegionName, region: Region) {
     this.region = region;
@@ -59,7 +60,11 @@ export class RegionServer {
     const { headers, ok, status } = served.result;
     headers.set(SERVED_BY_HEADER, this.#name);
     // A script can write before it fails.
-    if (ok || status === 400) headers.set(SYNC_TOKEN_HEADER, tokenText(served.token));
+    if (ok || status === 400) {
+      // Concurrent writes can share a mark, but at Upstash every write changes the token.
+      const serial = kind.writes ? `_${++this.#writes}` : "";
+      headers.set(SYNC_TOKEN_HEADER, tokenText(served.token) + serial);
+    }
     if (headers.has("access-control-allow-origin")) {
       headers.set("access-control-expose-headers", `${SYNC_TOKEN_HEADER}, ${SERVED_BY_HEADER}`);
     }
