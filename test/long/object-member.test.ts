@@ -132,6 +132,13 @@ describe("an object", () => {
     await expect.poll(() => objects[1]!.ask("GET", "key")).toBe("value");
   });
 
+  it("with only ticket keys refuses a new member without authentication", async () => {
+    const { ask } = member("tickets", { peers: [own()] }, { ticketKeys: secret });
+    await expect.poll(() => ask("SET", "key", "value")).toBe("OK");
+    const open = member("open", { join: own(), advertise: `localhost:${worker.port}` });
+    expect(await open.ask("PING")).toContain("the cluster requires clients to authenticate");
+  });
+
   it("is refused by a cluster with strict databases", async () => {
     const server = await startServer({ peers: at, strict: "1" });
     expect(await member("strict", { join: at }).ask("PING")).toContain("has strict databases");

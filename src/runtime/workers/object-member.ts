@@ -31,6 +31,9 @@ export interface ObjectMember extends Pick<ClusterParts, "options" | "capabiliti
 /** How long requests wait for a ring in `peers` that cannot admit a member yet, in ms. */
 const JOIN_MS = 30_000;
 
+/** The ring finds out from the settings whether clients must authenticate. An object reads no file. */
+const TICKET_SETTINGS = { ticketKeysFile: "(the option ticketKeys)" };
+
 /** Returns the parts with which start() runs a member. They are valid for one start. */
 export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
   const parts = { ...member, codec: createRingCodec(module), crypto: nodeLinkCrypto };
@@ -46,7 +49,7 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
       if (document !== undefined) audiences[0] = document.cluster;
       return {
         cluster: membership(cluster),
-        defaults,
+        defaults: { ...defaults, ...(start.hasTickets && TICKET_SETTINGS) },
         follow: (served, stopped) =>
           void follow(served, { persistence: start.persistence, founding, onLeft }, stopped),
       };
