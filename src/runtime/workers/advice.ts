@@ -1,4 +1,5 @@
 /** Replaces advice about flags in error messages, because a Durable Object has none. */
+import { RingletError } from "../../base/errors.ts";
 
 /** Implements NodeFacts.advise(). */
 export const adviseInObject = (text: string): string =>
@@ -14,3 +15,19 @@ export const adviseInObject = (text: string): string =>
       /: run `ringlet make-strict 1`.*? to that database/,
       ". In a Worker, use nodeObject()",
     );
+
+/** Rethrows an error from loading the storage, without its advice about directories. */
+export function rethrowForStorage(error: unknown): never {
+  if (!(error instanceof RingletError) || error.code !== "DATA_FOREIGN") throw error;
+  // The platform logs the stack, which would still have the old message.
+  throw new RingletError(
+    error.code,
+    error.message
+      .replace(/\/\S+ belongs to/, " belongs to")
+      .replace("a node that is alone", "a standalone node")
+      .replace(
+        /: give the node its own directory.*/,
+        ". To reach this data, define the class as before: with the same function (nodeObject, memberObject or regionalObject) and cluster options. To change those, import a snapshot into a new class",
+      ),
+  );
+}

@@ -26,7 +26,7 @@ import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { fakeNow } from "../node/fake-timers.ts";
 import { unfaked } from "../web/real-time.ts";
 import { webRuntime } from "../web/web-runtime.ts";
-import { adviseInObject } from "./advice.ts";
+import { adviseInObject, rethrowForStorage } from "./advice.ts";
 import { loadClientCodec } from "./client-codec.ts";
 import type { Hibernation } from "./hibernation/hibernation.ts";
 import { prepareWake, type Waking } from "./hibernation/wake.ts";
@@ -117,7 +117,9 @@ export async function start(
       persistence,
       cluster: met?.cluster,
     });
-  const node = await ISOLATE.admit(isolateMemoryBytes, runtime, id.toString(), make);
+  const node = await ISOLATE.admit(isolateMemoryBytes, runtime, id.toString(), make).catch(
+    rethrowForStorage,
+  );
   const share = node.share!;
   node.store.valueFormat = redisValues;
   const served = new ServedNode({
