@@ -6,6 +6,7 @@ import { until } from "../../system/until.ts";
 import { status } from "../object-backup/worker.ts";
 import {
   asleep,
+  findsWithToken,
   readAlone,
   replacesRegion,
   rowsOfColdWrite,
@@ -22,7 +23,7 @@ let rig: Rig;
 beforeEach(async (context) => {
   context.onTestFailed(async () => console.log((await rig.counters()).log.slice(-40).join("\n")));
   if (rig !== undefined) return void (await rig.set({ cut: [], hangs: false }));
-  rig = await startRegions(context, { options });
+  rig = await startRegions(context, { options, hasSearch: true });
   await rig.formed();
 });
 
@@ -40,6 +41,8 @@ it("delivers a function and a cluster-wide setting on a sleeping ring", async ()
   expect(await readAlone(rig, ["FCALL_RO", "one", 0])).toEqual([1, 1, 1]);
   expect(await rig.at("apac", "CONFIG", "GET", "notify-keyspace-events")).toContain("xE");
 });
+
+it("finds a new index in another region with the sync token", () => findsWithToken(rig));
 
 it("delivers a flush, with few rows", async () => {
   expect(await rowsOfColdWrite(rig, "FLUSHALL")).toBeLessThanOrEqual(60);
@@ -150,4 +153,13 @@ it("sleeps early if another region needs the memory of the isolate", async () =>
   await rig.restart({ options: { regions, idleMs: 600_000, isolateMemoryBytes: "16mb" } });
   await rig.formed(regions);
   await expect.poll(async () => (await rig.counters()).log.join()).toContain("This region is idle");
+});
+
+it("explains the storage of a region to a class that has changed to nodeObject()", async () => {
+  await rig.restart({ isStandalone: true });
+  const { message } = await rig.control<Error>("ping", "weur");
+  expect(message).toMatch(
+    /Object belongs to .*weur.*a standalone node.*regionalObject.*new class$/,
+  );
+  expect(message).not.toContain("director");
 });

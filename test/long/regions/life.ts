@@ -184,3 +184,15 @@ export async function rowsOfColdWrite(rig: Rig, ...command: string[]): Promise<n
   await asleep(rig);
   return (await rig.counters()).rows;
 }
+
+/** Creates an index on a sleeping ring, and queries it in another region with the sync token. */
+export async function findsWithToken(rig: Rig): Promise<void> {
+  await rig.at("enam", "HSET", "book:1", "title", "Dune");
+  await asleep(rig);
+  const create = "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT";
+  const created = await rig.post("enam", create.split(" "));
+  expect(await created.json()).toEqual({ result: "OK" });
+  const token = { "upstash-sync-token": created.headers.get("upstash-sync-token")! };
+  const found = await rig.post("weur", ["FT.SEARCH", "books", "dune", "NOCONTENT"], token);
+  expect(await found.json()).toEqual({ result: [1, "book:1"] });
+}

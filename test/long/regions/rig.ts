@@ -21,6 +21,12 @@ export interface Conditions {
   cut: readonly string[];
   /** True if calls and messages across a cut get no answer, instead of failing at once. */
   hangs: boolean;
+  /** True if the clocks stand still between events, as on Cloudflare. A change needs a restart. */
+  freezesClock: boolean;
+  /** True if the regions have the option `search`. */
+  hasSearch: boolean;
+  /** True if the class of the regions is a nodeObject(). A change needs a restart. */
+  isStandalone: boolean;
   /** Options of regionalObject(). An object sees a change after its next reset or restart. */
   options: object;
   /** Further options for the Worker and the object of single places, as in a gradual deployment. */

@@ -1,5 +1,6 @@
 // Puts a network with delay, cuts and counters between regions, by wrapping their namespace. It
 // relies on workerd running all objects in one isolate. test/long/regions/rig.ts describes the state.
+import { advanceClock } from "./clock.mjs";
 
 export const state = {
   delayMs: 50,
@@ -21,6 +22,7 @@ const isCut = (from, to) => from !== to && (state.cut.includes(from) || state.cu
 async function travel(from, to) {
   if (from === to) return;
   await scheduler.wait(state.delayMs);
+  advanceClock();
   if (!isCut(from, to)) return;
   while (state.hangs && isCut(from, to)) await scheduler.wait(100);
   throw new Error("Network connection lost.");

@@ -1,9 +1,12 @@
 // A regional store on a simulated network, for test/long/regions/rig.ts.
 import { env as variables } from "cloudflare:workers";
+import { search } from "ringlet/search";
 import { nodeObject, regionalObject } from "ringlet/workers";
+import { advanceClock, freezeClock } from "./clock.mjs";
 import { countRows, seenFrom, state } from "./network.mjs";
 
 Object.assign(state, JSON.parse(variables.STATE));
+if (state.freezesClock) freezeClock();
 
 const CITIES = {
   enam: { latitude: "40.7", longitude: "-74.0" },
@@ -18,22 +21,28 @@ function logOf(place) {
   return { debug() {}, info: at("info"), warn: at("warn"), error: at("error") };
 }
 
-export class Store extends regionalObject(({ STORE, place }) => ({
+export const Single = nodeObject(() => ({ password: "sesame", isolateMemoryBytes: "1gb" }));
+
+const Regional = regionalObject(({ STORE, place }) => ({
   namespace: seenFrom(place, STORE),
   regions: ["enam", "weur", "apac"],
   primary: "enam",
   password: "sesame",
   isolateMemoryBytes: "1gb",
   log: logOf(place),
+  search: state.hasSearch ? search : undefined,
   ...state.options,
   ...state.optionsOf[place],
-})) {
+}));
+
+export class Store extends (state.isStandalone ? Single : Regional) {
   constructor(ctx, env) {
     countRows(ctx.storage);
     super(ctx, { ...env, place: ctx.id.name });
   }
 
   alarm() {
+    advanceClock();
     state.alarms++;
     return super.alarm();
   }
@@ -47,12 +56,16 @@ export class Store extends regionalObject(({ STORE, place }) => ({
   }
 }
 
-export const Single = nodeObject(() => ({ password: "sesame", isolateMemoryBytes: "1gb" }));
-
 const CONTROLS = {
   state: (change) => Object.assign(state, change),
   alarm: (region, env) => env.STORE.getByName(region).alarmTime(),
   reset: (region, env) => env.STORE.getByName(region).reset(),
+  ping: (name, env) => env.STORE.getByName(name).execute(["PING"]),
+  clocksAdvance() {
+    const read = () => Date.now() + performance.now();
+    const before = read();
+    return Array.from({ length: 500_000 }, read).some((time) => time !== before);
+  },
   /** Makes several calls on one client, as Worker code does. */
   async calls({ place, client, calls }, env) {
     const local = { ...env, place };
@@ -80,6 +93,7 @@ const CONTROLS = {
 export default {
   /** The first segment of the path is "rig", "single", "direct", or the place of the client. */
   async fetch(request, env) {
+    advanceClock();
     const [, origin, place, path] = /^(\w+:\/\/[^/]+)\/(\w+)\/?(.*)$/.exec(request.url);
     if (place === "rig") {
       try {

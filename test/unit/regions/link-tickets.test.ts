@@ -1,0 +1,34 @@
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { RegionLinks } from "../../../src/runtime/workers/regions/region-links.ts";
+
+class Socket extends EventTarget {
+  accept(): void {}
+}
+
+class SocketPair {
+  readonly 0 = new Socket();
+  readonly 1 = new Socket();
+}
+
+beforeEach(() => {
+  vi.stubGlobal("WebSocketPair", SocketPair);
+  // The Response of Node.js refuses the status 101.
+  vi.stubGlobal("Response", class {});
+});
+afterEach(() => void vi.unstubAllGlobals());
+
+it("a ticket opens one link, for the region that has asked for it", () => {
+  const links = new RegionLinks("enam", { stub: () => expect.unreachable() });
+  const accepted: string[] = [];
+  const answer = (ticket: string) => {
+    const request = new Request("http://region/", { headers: { "ringlet-link-ticket": ticket } });
+    return links.answer(request, ({ remoteAddress }) => accepted.push(remoteAddress));
+  };
+  const tickets = [links.issueTicket("weur"), links.issueTicket("apac")];
+  for (const unknown of ["", crypto.randomUUID()]) expect(answer(unknown)).toBeUndefined();
+  for (const ticket of tickets) {
+    expect(answer(ticket)).toBeDefined();
+    expect(answer(ticket)).toBeUndefined();
+  }
+  expect(accepted).toEqual(["weur:1", "apac:1"]);
+});
