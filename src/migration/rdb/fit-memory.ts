@@ -127,18 +127,24 @@ export async function restoreNote(nodes: readonly NodeConnection[]): Promise<str
 /** Checks the memory that Durable Objects share because they run in the same isolate. */
 function requireIsolates(memories: readonly NodeMemory[], growths: readonly number[]): void {
   const needed = new Map<string, number>();
-  const reserved = new Map<string, number>();
+  const used = new Map<string, number>();
   for (const [index, { isolate, usedBytes, reservedBytes }] of memories.entries()) {
     if (isolate === undefined) continue;
     const added = Math.max(0, usedBytes + growths[index]! - reservedBytes);
     needed.set(isolate.id, (needed.get(isolate.id) ?? 0) + added);
-    reserved.set(isolate.id, (reserved.get(isolate.id) ?? 0) + reservedBytes);
+    used.set(isolate.id, (used.get(isolate.id) ?? 0) + usedBytes);
   }
   for (const { isolate } of memories) {
     if (isolate === undefined) continue;
-    // The memory of idle objects is reported as free, but the import keeps all shards busy.
-    const unreserved = Math.max(0, isolate.limitBytes - reserved.get(isolate.id)!);
-    const freeBytes = Math.min(isolate.freeBytes, unreserved);
+    // The memory of idle objects is reported as free, but the import keeps all shards busy. Together,
+    // they need the same margin below the isolate's limit as a node below its ceiling.
+    const ofShards = freeMemory({
+      usedBytes: used.get(isolate.id)!,
+      ceilingBytes: memories.length > 1 ? isolate.limitBytes : 0,
+      maxMemoryBytes: 0,
+      evicts: false,
+    });
+    const freeBytes = Math.min(isolate.freeBytes, ofShards.bytes);
     if (needed.get(isolate.id)! <= freeBytes) continue;
     throw misfit(
       `it needs at least ${mebibytes(needed.get(isolate.id)!)} more in an isolate whose objects have ${mebibytes(freeBytes)} left to share: raise the option isolateMemoryBytes if the runtime has that much memory, as wrangler dev does, or import less data`,
