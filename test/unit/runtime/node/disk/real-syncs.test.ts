@@ -38,7 +38,7 @@ const databaseIn = (folder: string) =>
 
 async function startNode(options: CreateNodeOptions) {
   // With SILENT itself, a bucket would log to standard error.
-  const node = await createNode({ log: { ...SILENT }, ...options });
+  const node = await createNode({ listen: false, log: { ...SILENT }, ...options });
   onTestFinished(() => node.close());
   await node.ready();
   return node;
