@@ -16,7 +16,7 @@ it.each([
   const constrained = vi.spyOn(process, "constrainedMemory").mockReturnValue(limit);
   onTestFinished(() => constrained.mockRestore());
   const warn = vi.fn();
-  const node = await createNode({ ...settings, log: { ...SILENT, warn } });
+  const node = await createNode({ ...settings, listen: false, log: { ...SILENT, warn } });
   await node.close();
   const warning = expect.stringMatching(/memory limit is 512.* about 192mb/);
   expect(warn.mock.calls.map(([message]) => message)).toEqual(warns ? [warning] : []);
