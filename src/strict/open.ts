@@ -114,7 +114,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
       addLogScripts(store, log, guard, parts.lua, publish, shards?.scriptSlot(store));
     },
   });
-  const messages = new ScriptMessages(machine, runtime);
+  const messages = new ScriptMessages(machine, runtime, (): boolean => member.isReady);
   // The leader of a shard sends the messages of scripts over the links, like all other messages.
   if (shards === undefined) node.messages?.follow(messages);
   const store = storeOf(parts, fullName, !isSpare && isSoleFounder({ links, who }));

@@ -10,20 +10,25 @@ import type { StrictMachine } from "../machine/machine.ts";
 
 /** The interval at which the applied index is polled, in ms. */
 const LOOK_MS = 1;
-/** The maximum delay of a message in ms, so that pub/sub keeps working without a quorum. */
-const LONGEST_MS = 1000;
+/** The maximum delay of a message in ms. It includes the rest of the script's run time. */
+const LONGEST_MS = 5000;
+/** The same while this member cannot apply entries, so that pub/sub works without a quorum. */
+const LONGEST_UNREADY_MS = 1000;
 
 export class ScriptMessages implements OwnMessages {
   readonly #machine: Pick<StrictMachine, "index">;
   readonly #runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly #isReady: () => boolean;
   #lastPublished = 0;
 
   constructor(
     machine: Pick<StrictMachine, "index">,
     runtime: Pick<Runtime, "after" | "monotonic">,
+    isReady: () => boolean,
   ) {
     this.#machine = machine;
     this.#runtime = runtime;
+    this.#isReady = isReady;
   }
 
   /** Records that the entry being applied has published a message. */
@@ -38,9 +43,10 @@ export class ScriptMessages implements OwnMessages {
 
   reach(place: number): Promise<void> | undefined {
     if (this.#machine.index >= place) return undefined;
-    const until = this.#runtime.monotonic() + LONGEST_MS;
+    const since = this.#runtime.monotonic();
     return new Promise((resolve) => {
       const look = (): void => {
+        const until = since + (this.#isReady() ? LONGEST_MS : LONGEST_UNREADY_MS);
         if (this.#machine.index >= place || this.#runtime.monotonic() >= until) resolve();
         else this.#runtime.after(LOOK_MS, look);
       };
