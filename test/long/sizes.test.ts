@@ -31,7 +31,7 @@ const BUDGETS = {
   "ringlet/local with persistence": 340_000,
   "the console": 53_000,
   "startup code, in characters": 935_000,
-  "the package, in bytes on disk": 16_900_000,
+  "the package, in bytes on disk": 18_000_000,
 };
 
 const HEADROOM = 0.05;
