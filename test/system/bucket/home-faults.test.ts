@@ -94,6 +94,8 @@ describe.concurrent("a home", () => {
         ...[redis.ping(), subscriber.subscribe("news"), changes.next()],
         ...[once(memcached, "connect"), once(socket, "open")],
       ]);
+      // A change from the start that is still pending would make the node refuse writes instead.
+      await node.execute(["SAVE"]);
 
       const reconnect = site.cutOff();
       const status = () => statsOf(node.statsAddress!, "/readyz");
