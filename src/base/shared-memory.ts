@@ -6,7 +6,7 @@
  * Idle nodes and the Lua interpreters of other nodes do not limit a node, because both can be
  * rebuilt. They are released, least recently used first, when the total nears the budget.
  */
-import { RingletError } from "./errors.ts";
+import { hasCode, RingletError } from "./errors.ts";
 import type { Runtime } from "./runtime.ts";
 import { sleep } from "./sleep.ts";
 
@@ -59,7 +59,7 @@ export class SharedMemory {
           return load(share);
         } catch (error) {
           share.leave();
-          if (taken === 0 || !(error instanceof RingletError) || error.code !== "OOM") throw error;
+          if (taken === 0 || !hasCode(error, "OOM")) throw error;
           neededBytes = limitBytes - taken + FIRST_BYTES;
         }
       }

@@ -97,7 +97,7 @@ export class Roster {
       this.problem = `${region} could not ${isRetired ? "leave" : "join"}: ${messageOf(error)}`;
       if (count === QUIET_ATTEMPTS) node.log.warn(`The region ${this.problem}.`);
     }
-    // A change that has begun can still be cancelled, so a success also lengthens the pause.
+    // Back off after a success too, because the join or removal may be cancelled and need a retry.
     const nextAt = node.runtime.monotonic() + Math.min(FIRST_PAUSE_MS * 2 ** count, MAX_PAUSE_MS);
     this.#attempts.set(region, { count: count + 1, nextAt });
     this.#isBusy = false;

@@ -1,5 +1,5 @@
 /** Chooses the region that runs a request, and decides whether another region may try it next. */
-import { RingletError } from "../base/errors.ts";
+import { messageOf, RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { nearestRegion, type Position, type RegionName } from "./places.ts";
 import type { RequestKind } from "./request-kind.ts";
@@ -76,7 +76,6 @@ function unreachable(region: RegionName, primary: RegionName, kind: RequestKind,
   const outcome = kind.writes
     ? "The commands may have been run, and were sent to no other region. Try again if they are safe to repeat"
     : "Nothing was changed. Try again";
-  const reason = cause instanceof Error ? cause.message : cause;
-  const message = `${subject} did not answer (${reason}). ${outcome}`;
+  const message = `${subject} did not answer (${messageOf(cause)}). ${outcome}`;
   return new RingletError("REGION_UNREACHABLE", message, { cause });
 }

@@ -16,8 +16,8 @@ export interface Transport {
    */
   dial(address: PeerAddress, timeoutMs: number): Promise<ByteStream>;
   /**
-   * Present if members connect only on demand, so that a missing link is no failure. Returns false
-   * while no link is needed. LinkHub.moveTo() resumes the dialling.
+   * Returns false while the member needs no connections. LinkHub.moveTo() resumes the dialling.
+   * If a transport has this function, a disconnected peer is normal and causes no warning.
    */
   readonly mayDial?: (() => boolean) | undefined;
   /**

@@ -1,5 +1,5 @@
 /** Replaces advice about flags in error messages, because a Durable Object has none. */
-import { RingletError } from "../../base/errors.ts";
+import { hasCode, RingletError } from "../../base/errors.ts";
 
 /** Implements NodeFacts.advise(). */
 export const adviseInObject = (text: string): string =>
@@ -18,12 +18,13 @@ export const adviseInObject = (text: string): string =>
 
 /** Rethrows an error from loading the storage, without its advice about directories. */
 export function rethrowForStorage(error: unknown): never {
-  if (!(error instanceof RingletError) || error.code !== "DATA_FOREIGN") throw error;
+  if (!hasCode(error, "DATA_FOREIGN")) throw error;
   // The platform logs the stack, which would still have the old message.
   throw new RingletError(
     error.code,
     error.message
       .replace(/\/\S+ belongs to/, " belongs to")
+      // Data files store this name for their owner, so it cannot change at its source.
       .replace("a node that is alone", "a standalone node")
       .replace(
         /: give the node its own directory.*/,

@@ -1,4 +1,5 @@
 /** The options of regionalObject(), and their validation. */
+import { messageOf } from "../../../base/errors.ts";
 import { type OptionReader, readOptions, wrongOption } from "../../../base/options/options.ts";
 import { choice, text, wholeNumber } from "../../../base/options/readers.ts";
 import { CLIENT_SETTINGS } from "../../../base/settings/client-settings.ts";
@@ -155,7 +156,7 @@ function within(namespace: RegionNamespace, jurisdiction: string): RegionNamespa
   } catch (error) {
     throw new SettingError(
       "jurisdiction",
-      `the platform refused it (${(error as Error).message}). Use a name such as "eu", and omit the option in local development`,
+      `the platform refused it (${messageOf(error)}). Use a name such as "eu", and omit the option in local development`,
     );
   }
 }

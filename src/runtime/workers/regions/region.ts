@@ -2,7 +2,7 @@
  * Runs one region in a Durable Object: starts its node on demand, closes the node when it is idle,
  * and answers the alarm and the other regions. See docs/internals/regions.md.
  */
-import { messageOf, RingletError } from "../../../base/errors.ts";
+import { hasCode, messageOf, RingletError } from "../../../base/errors.ts";
 import { type Logger, SILENT } from "../../../base/logger.ts";
 import { sleep } from "../../../base/sleep.ts";
 import kernel from "../../../kernel.wasm";
@@ -207,7 +207,7 @@ export class Region {
   #wake(primary: RegionName): Promise<Awake> {
     this.#starting ??= this.#start(primary).catch(async (error: unknown) => {
       // The object has crashed between leaving the ring and deleting its data.
-      if (error instanceof RingletError && error.code === "LEFT_CLUSTER") await this.#erase();
+      if (hasCode(error, "LEFT_CLUSTER")) await this.#erase();
       this.#starting = undefined;
       throw error;
     });

@@ -1,5 +1,5 @@
 /** Reaches the objects of a sharded store by their index, and claims each on its first use. */
-import { RingletError } from "../../../base/errors.ts";
+import { hasCode, type RingletError } from "../../../base/errors.ts";
 import type { Method } from "../object-calls.ts";
 import { callFailed, callObject, type NodeStub } from "../object-client.ts";
 import { type Layout, layoutRefusal, SHARD_HEADER, UNCLAIMED } from "./record.ts";
@@ -26,7 +26,7 @@ export class ShardObjects {
     try {
       return await callObject(this.#stub(shard), call);
     } catch (error) {
-      if (!(error instanceof RingletError) || error.code !== UNCLAIMED) throw error;
+      if (!hasCode(error, UNCLAIMED)) throw error;
       // Only an error reply begins with its code, so this error is the result of a script.
       if (error.message.startsWith(UNCLAIMED)) throw error;
     }
