@@ -2,11 +2,8 @@
 // a recording of the forum NodeBB: about 14 commands in a batch, a third of the batches with a single
 // command, and mostly lookups in sets and sorted sets.
 
+import type { Random } from "../dist/sim/random.js";
 import { load } from "./unexported.ts";
-
-interface Random {
-  below(limit: number): number;
-}
 
 type Command = readonly string[];
 
@@ -58,8 +55,8 @@ const OPERATIONS = [...READS, ...WRITES].flatMap((operation) =>
 
 /** Returns the batches of one pass. The same seed gives the same batches. */
 export async function applicationTraffic(seed: number): Promise<Batch[]> {
-  const module = await load<{ Random: new (seed: number) => Random }>("sim/random.js");
-  const random = new module.Random(seed);
+  const module = await load<typeof import("../dist/sim/random.js")>("sim/random.js");
+  const random = new module.Random(String(seed));
   const batches: Batch[] = [];
   for (let count = 0; count < COMMANDS_IN_PASS; count += batches.at(-1)!.commands.length) {
     batches.push(nextBatch(random));
