@@ -88,6 +88,8 @@ export interface LinkSession {
    * before this method returns.
    */
   send(frames: Uint8Array): void;
+  /** Calls `task`, and joins the short frames that it sends into one write. */
+  inOneWrite(task: () => void): void;
   /** Number of bytes waiting in the send queue. */
   readonly bufferedBytes: number;
   /**

@@ -25,7 +25,14 @@ export type LinkRequestHandler = (request: {
   readonly body: Uint8Array;
   /** The Runtime.monotonic() time at which the requester gives up, in ms. */
   readonly deadline: number;
+  readonly respondEarly?: RespondEarly;
 }) => Uint8Array | Promise<Uint8Array>;
+
+/**
+ * Sends a response now, in one write with the frames that `before` sends. The handler's own result is
+ * then discarded.
+ */
+export type RespondEarly = (body: Uint8Array, before: () => void) => void;
 
 /** A request that is waiting for its response. */
 interface Waiting {
@@ -228,8 +235,9 @@ export class LinkRequests {
     }
     const exchange = this.#exchangeOf(session);
     const deadline = this.#runtime.monotonic() + timeoutMs;
+    let hasResponded = false;
     const answer = (status: number, bytes: Uint8Array): void => {
-      if (timeoutMs === 0 || !session.isOpen) return;
+      if (timeoutMs === 0 || hasResponded || !session.isOpen) return;
       if (bytes.length > this.maxBodyBytes) {
         fail(new RingletError("REPLY_TOO_LONG", replyTooLongForLink(this.maxBodyBytes)));
         return;
@@ -253,9 +261,16 @@ export class LinkRequests {
       );
       return;
     }
+    const respondEarly: RespondEarly = (bytes, before) => {
+      session.inOneWrite(() => {
+        before();
+        answer(RESPONSE_STATUS.ok, bytes);
+      });
+      hasResponded = true;
+    };
     let result: Uint8Array | Promise<Uint8Array>;
     try {
-      result = handler({ link: session.link, body, deadline });
+      result = handler({ link: session.link, body, deadline, respondEarly });
     } catch (error) {
       fail(error);
       return;

@@ -1,5 +1,6 @@
 /** An open session on one stream. Handles sending, receiving, pings, timeouts and closing. */
 import { RingletError } from "../base/errors.ts";
+import { GrowingBytes } from "../base/growing-bytes.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { ByteStream } from "../transport/stream.ts";
@@ -16,6 +17,9 @@ import { RoundTrip } from "./round-trip.ts";
 
 /** Shorter writes are taken from an outbox, and are too small to fill a send queue. */
 const MIN_PART_BYTES = 256 * 1024;
+
+/** Copying more bytes than this costs more than a second write. */
+const MAX_JOINED_BYTES = 64 * 1024;
 
 export interface SessionOptions {
   readonly link: number;
@@ -76,6 +80,9 @@ export class OpenLinkSession implements LinkSession {
   #onDrained: (() => void)[] = [];
   #probe: Timer | undefined;
   #grace: Timer | undefined;
+  /** The frames that inOneWrite() has collected. */
+  readonly #joined = new GrowingBytes();
+  #isJoining = false;
 
   constructor(options: SessionOptions) {
     const { link, hello, stream, dialledBy, attempt, runtime, limits } = options;
@@ -148,6 +155,33 @@ export class OpenLinkSession implements LinkSession {
   }
 
   send(frames: Uint8Array): void {
+    if (!this.#isJoining) this.#write(frames);
+    else if (this.#joined.length + frames.length <= MAX_JOINED_BYTES) this.#joined.add(frames);
+    else {
+      // A write can grow the kernel's memory, of which `frames` may be a view.
+      const own = this.#joined.length === 0 ? frames : frames.slice();
+      this.#endJoining();
+      this.#write(own);
+    }
+  }
+
+  inOneWrite(task: () => void): void {
+    this.#isJoining = true;
+    try {
+      task();
+    } finally {
+      this.#endJoining();
+    }
+  }
+
+  #endJoining(): void {
+    const { taken } = this.#joined;
+    this.#isJoining = false;
+    this.#joined.length = 0;
+    this.#write(taken);
+  }
+
+  #write(frames: Uint8Array): void {
     if (!this.#isOpen || frames.length === 0) return;
     const { counters, sealer } = this.#options;
     const waiting = this.#stream.bufferedBytes;
@@ -264,6 +298,7 @@ export class OpenLinkSession implements LinkSession {
 
   close(reason: string): void {
     if (!this.#isOpen) return;
+    this.#endJoining();
     this.send(textFrame(CONTROL.bye, reason));
     if (!this.#isOpen) return;
     this.#finish(reason);

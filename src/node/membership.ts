@@ -162,6 +162,7 @@ export class Membership {
       keptBy,
       crypto,
       codec,
+      disk: keeper?.table,
       transport: wrapStreams(transport, (stream) => {
         const contained = new ContainedStream(stream, traps);
         return keeper === undefined
@@ -196,7 +197,9 @@ export class Membership {
   messageLinks(ring: Ring): MessageLinks {
     const { log, settings } = this.#node;
     const maxFrameBytes = () => settings.get("maxFrameBytes");
-    return new MessageLinks({ ring, runtime: this.runtime, log, maxFrameBytes });
+    const links = new MessageLinks({ ring, runtime: this.runtime, log, maxFrameBytes });
+    ring.flushMessages = () => links.flush();
+    return links;
   }
 
   mapLinks(ring: Ring, map: ClusterMap): MapLinks {

@@ -1,5 +1,6 @@
 /** The interface that the ring offers to the host's coordinator, executor and catch-up code. */
 
+import type { RespondEarly } from "../link/requests.ts";
 import type { Key } from "../store/database.ts";
 import type { Member, ReplicaSet, Topology } from "./placement/topology.ts";
 
@@ -151,6 +152,7 @@ export type RequestHandler = (request: {
   readonly body: Uint8Array;
   /** The time at which the sender stops waiting, in ms of Runtime.monotonic(). */
   readonly deadline: number;
+  readonly respondEarly?: RespondEarly;
 }) => Uint8Array | Promise<Uint8Array>;
 
 /** A member that prevents the switch to the newest ring format. */
@@ -182,6 +184,11 @@ export interface ExecutorClaims {
     noteSlice(batch: Uint8Array): void;
     hasProgressedSince(member: Member, time: number): boolean;
     stop(): void;
+  };
+  /** The BATCH frames that this node has acknowledged. See commands/claims/receipts.ts. */
+  readonly receipts: {
+    note(batch: Uint8Array): void;
+    confirm(response: Uint8Array): Promise<boolean>;
   };
   /** True once executors use looks and claims. */
   readonly isOn: boolean;
@@ -373,6 +380,8 @@ export interface RingPort {
    * own code.
    */
   request(member: Member, kind: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+  /** Sends the queued data frames and Pub/Sub messages now. */
+  flushOutput?(): void;
   /** Registers a handler. With `isBrief`, the body is valid only until the handler returns. */
   onRequest(kind: number, handler: RequestHandler, isBrief?: boolean): void;
   /**

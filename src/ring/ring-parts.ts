@@ -9,6 +9,7 @@ import type { Capability } from "../link/capability.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
 import type { DnodeOptions } from "../link/dnode/dnode-options.ts";
 import type { PeerSecurity } from "../link/dnode/peer-security.ts";
+import type { Settling } from "../store/disk/held-stream.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Persistence } from "../store/persistence.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
@@ -48,6 +49,8 @@ export interface RingParts {
   readonly dnode?: DnodeOptions | undefined;
   /** The state that survives a restart. Undefined without persistence. */
   readonly memory?: RingMemory | undefined;
+  /** Reports when the table's changes are on disk. Undefined without persistence. */
+  readonly disk?: Settling | undefined;
   /** Where this node stores its data. Other members can use a backend only through `server`. */
   readonly keptBy: StorageKind;
   /** Storage for metadata that must survive a restart. Undefined without persistence. */

@@ -88,6 +88,8 @@ export class Ring implements RingDriver {
   /** Both are set if this member is a region. */
   describeRegions: (() => RegionsDescription) | undefined;
   onBroadcast: (() => void) | undefined;
+  /** Sends the queued Pub/Sub messages. */
+  flushMessages: (() => void) | undefined;
   /** Called whenever a member has reported its state. */
   onPeerState: (() => void) | undefined;
   /** Handlers for the requests of Dynomite peers. Set by the code that runs them for clients. */
@@ -222,6 +224,11 @@ export class Ring implements RingDriver {
   /** Sends the pending output to peers now. */
   flushLinks(): void {
     this.#own.turns.flush();
+  }
+
+  flushOutput(): void {
+    this.#own.outboxes.flushAll();
+    this.flushMessages?.();
   }
 
   /** Says whether the current tick may omit the checks that only look for changes. */

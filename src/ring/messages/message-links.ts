@@ -106,7 +106,7 @@ export class MessageLinks {
     });
     ring.onRequest(REQUEST_KIND.messages, ({ link, body }) => {
       // The response to the empty request of receiveSent() must follow this turn's messages.
-      if (body.length === 0) this.#flush();
+      if (body.length === 0) this.flush();
       else this.#take(link, body);
       return NOTHING;
     });
@@ -157,18 +157,19 @@ export class MessageLinks {
   }
 
   #add(bytes: number, write: (to: FieldWriter) => void): void {
-    if (this.#recordBytes !== 0 && this.#recordBytes + bytes > FRAME_BYTES) this.#flush();
+    if (this.#recordBytes !== 0 && this.#recordBytes + bytes > FRAME_BYTES) this.flush();
     write(this.#records);
     this.#recordBytes += bytes;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#parts.runtime.endOfTurn(() => {
       this.#isScheduled = false;
-      this.#flush();
+      this.flush();
     });
   }
 
-  #flush(): void {
+  /** Sends the records of this turn now. */
+  flush(): void {
     if (this.#recordBytes === 0) return;
     const { ring } = this.#parts;
     const frame = frameOf(this.#records);
@@ -258,7 +259,7 @@ export class MessageLinks {
 
   #tellAll(member: Member): void {
     // The full report includes this turn's changes, so they must not be sent after it.
-    this.#flush();
+    this.flush();
     let records = new FieldWriter();
     let bytes = 0;
     writeReset(records);

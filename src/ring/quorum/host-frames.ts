@@ -269,8 +269,10 @@ export class HostFrames {
     if (refusal !== undefined) this.#answerWrite(link, refusal.write, refusal.outcome);
     else if (!isComplete) this.#answers.fail(link, FAIL_NO_VALUE);
     else if (this.#ring.forgotten === NOT_TOLD) this.#answers.fail(link, FAIL_FENCED);
-    else if (this.#ring.claims?.acknowledges(writes, link, ballot)) this.#answers.acknowledge(link);
-    else this.#answers.fail(link, FAIL_NOT_PROMISED);
+    else if (this.#ring.claims?.acknowledges(writes, link, ballot)) {
+      this.#answers.acknowledge(link);
+      this.#ring.claims.receipts.note(frame);
+    } else this.#answers.fail(link, FAIL_NOT_PROMISED);
   }
 
   /** Applies consecutive WRITE frames in one call. Returns false if any of them was refused. */

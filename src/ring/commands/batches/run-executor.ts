@@ -13,6 +13,7 @@ import type { Reach } from "../../quorum/quorum.ts";
 import { maxBatchBytes } from "../../quorum/replication-frames.ts";
 import { groupsOfKeys, KEY_LIST_FACTOR } from "../claims/key-lists.ts";
 import type { LookingExecutor } from "../claims/looking-executor.ts";
+import { type EarlyResult, MAX_EARLY_RESULT_BYTES } from "../claims/receipts.ts";
 import { isSameSet, ownersOfAll } from "../command-keys.ts";
 import type { RingContext } from "../ring-context.ts";
 import { crossOwnerTransaction, notHere } from "../ring-error.ts";
@@ -46,6 +47,8 @@ export interface RunBatch {
   readonly startBy?: number | undefined;
   /** True if the batch comes from another member, so that its result must fit into a frame. */
   readonly isForwarded?: boolean;
+  /** Set if the sender wants a receipt. */
+  readonly early?: EarlyResult<Uint8Array> | undefined;
 }
 
 /** No further entries start once a batch has run for this many ms, so that its replies can be sent. */
@@ -97,6 +100,7 @@ export class RunExecutor {
     level,
     deadline,
     startBy,
+    early,
   }: RunBatch): Promise<Uint8Array> {
     const { port, store } = this.#context;
     const runs = runsOf(batch);
@@ -144,7 +148,7 @@ export class RunExecutor {
       isHostRun(batch, run) ? hasWatchedKeys(batch, run) : run.watched !== undefined,
     );
     const reach = { set, level, deadline, startBy, needsTombstones };
-    const running = this.#start(execution, reach, offer);
+    const running = this.#start(execution, reach, offer, early);
     const entry = isAlone && writes ? entries[0]![0]! : undefined;
     if (entry?.kind !== "command") return running;
     const result = await running;
@@ -168,7 +172,7 @@ export class RunExecutor {
     return locks.on(batch.keys, hasScript && allowsUndeclaredKeys(batch));
   }
 
-  #start(execution: Execution, reach: Reach, offer: RunBatch["offer"]) {
+  #start(execution: Execution, reach: Reach, offer: RunBatch["offer"], early: RunBatch["early"]) {
     const { port, sole } = this.#context;
     const { batch, runs, keys, set, writes } = execution;
     const executor = this.#executor!;
@@ -191,7 +195,11 @@ export class RunExecutor {
         throw error;
       }
     };
-    return executor.write(keys, reach, write, reach.needsTombstones ? undefined : offer);
+    const usableOffer = reach.needsTombstones ? undefined : offer;
+    return executor.write(keys, reach, write, usableOffer, (result, receipt) => {
+      const isComplete = result instanceof Uint8Array && !execution.isDeclined;
+      if (isComplete && result.length <= MAX_EARLY_RESULT_BYTES) early?.(result, receipt);
+    });
   }
 
   /** Executes a batch whose only entry is a long removal. */

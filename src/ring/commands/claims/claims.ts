@@ -26,6 +26,7 @@ import { HeldRemovals, type HeldRemovalsParts } from "./held-removals.ts";
 import { entryAt, groupsOfKeys, keysIn } from "./key-lists.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { Promises } from "./promises.ts";
+import { Receipts, type ReceiptsParts } from "./receipts.ts";
 
 /**
  * - claim: the sender wants to become the executor.
@@ -77,7 +78,7 @@ interface Negotiation {
   yieldsTo: Member | undefined;
 }
 
-export interface ClaimsParts extends Pick<HeldRemovalsParts, "apply"> {
+export interface ClaimsParts extends Pick<HeldRemovalsParts, "apply">, Pick<ReceiptsParts, "disk"> {
   readonly ring: RingPort;
   readonly placement: Placement;
   readonly store: EmbeddedStore;
@@ -103,6 +104,7 @@ export class Claims implements ExecutorClaims {
   readonly promises: Promises;
   readonly locks: KeyLocks;
   readonly removals: HeldRemovals;
+  readonly receipts: Receipts;
   /** How often this node has applied hints, or the writes of a former executor. */
   lateWrites = 0;
   readonly #parts: ClaimsParts;
@@ -124,6 +126,7 @@ export class Claims implements ExecutorClaims {
     this.#parts = parts;
     this.locks = new KeyLocks(parts.store);
     this.removals = new HeldRemovals(parts, this.locks);
+    this.receipts = new Receipts(parts);
     this.#startedAt = parts.runtime.monotonic();
     this.promises = new Promises(
       parts.placement,

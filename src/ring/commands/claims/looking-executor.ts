@@ -3,6 +3,7 @@
 // once the cluster has switched to the current format.
 
 import { RING_FORMAT } from "../../../base/ring-format.ts";
+import { FRAME } from "../../../link/frame.ts";
 import { executorOrder } from "../../placement/executors.ts";
 import {
   besideOf,
@@ -36,6 +37,7 @@ import { afterSlowScript, notHere, tooLate } from "../ring-error.ts";
 import { type Claim, type Claims, TRY_AGAIN } from "./claims.ts";
 import { entryAt, groupsOfKeys } from "./key-lists.ts";
 import { Looks } from "./looks.ts";
+import { type EarlyResult, RECEIPT_BYTES } from "./receipts.ts";
 
 /** The result of work that may write, and what it wrote. */
 export interface Written<T> {
@@ -51,6 +53,22 @@ export type SendSlice = (frames: Uint8Array, isLast: boolean) => void;
 
 type ChangeHeader = Pick<ExecutedHeader, "ballot" | "since">;
 
+/** The frames of a change that are on their way to the replicas. */
+interface Sent {
+  readonly quorums: readonly Promise<void>[];
+  /** Set if any other replica completes the quorum by acknowledging a single BATCH. */
+  readonly receipt: Uint8Array | undefined;
+}
+
+const NOTHING_SENT: Sent = { quorums: [], receipt: undefined };
+
+interface Replication {
+  /** Never rejects. */
+  readonly ended: Promise<void>;
+  /** Cleared when the replication has ended. */
+  receipt: Uint8Array | undefined;
+}
+
 /** Work that takes this many ms, such as a slow script, extends the deadlines of replication. */
 const SLOW_WORK_MS = 500;
 
@@ -58,8 +76,8 @@ export class LookingExecutor {
   readonly claims: Claims;
   readonly looks: Looks;
   readonly #context: RingContext;
-  /** The replication of the latest write under a claim, by replica set. It never rejects. */
-  readonly #replicating = new WeakMap<ReplicaSet, Promise<unknown>>();
+  /** The replication of the latest write under a claim, by replica set. */
+  readonly #replicating = new WeakMap<ReplicaSet, Replication>();
   /** The earliest deadline of a replication, so that waiting for slow work does not use up its time. */
   #minDeadline = 0;
 
@@ -104,13 +122,14 @@ export class LookingExecutor {
    * Calls `work` once, and resolves when the replicas that the level requires have acknowledged its
    * frames. Above DC_ONE, the work runs under the claim and after a look at the key list. Throws
    * NOT_HERE, TOO_LATE or AFTER_SLOW_SCRIPT before the work has run, and QuorumFailure before or
-   * after.
+   * after. `early` is called before the acknowledgements arrive, if the write can have a receipt.
    */
   async write<T>(
     keys: Uint8Array,
     reach: Reach,
     work: () => Written<T>,
     offer?: Uint8Array,
+    early?: EarlyResult<T>,
   ): Promise<T> {
     const { port, runtime, store } = this.#context;
     const { sets } = port;
@@ -122,7 +141,8 @@ export class LookingExecutor {
       const { result, sent, slices } = this.#commit({ set, level, deadline }, header, () =>
         this.#withSeparateExpiry(RING_FORMAT.orderedWrites, work),
       );
-      await this.claims.track(Promise.all(slices === undefined ? sent : [...sent, slices]));
+      const { quorums } = sent;
+      await this.claims.track(Promise.all(slices === undefined ? quorums : [...quorums, slices]));
       return result;
     }
     const startedAt = runtime.monotonic();
@@ -163,10 +183,12 @@ export class LookingExecutor {
         () =>
           this.#belowLimit(limit, () => this.#withSeparateExpiry(RING_FORMAT.datacenters, work)),
       );
-      const replicated = this.#replicated(
-        port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!,
-        sent,
-      );
+      // No later BATCH may have the same stamp, because the stamp identifies it in a receipt.
+      if (sent !== NOTHING_SENT || slices !== undefined) store.kernel.observeStamp(since + 1n);
+      const group = port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!;
+      const replicated = this.#replicated(group, sent);
+      const receipt = this.#replicating.get(group)?.receipt;
+      if (receipt !== undefined && slices === undefined) early?.(result, receipt);
       await (slices === undefined ? replicated : Promise.all([replicated, slices]));
       return result;
     };
@@ -232,13 +254,14 @@ export class LookingExecutor {
    * Waits for the acknowledgements of a write. Work that has written nothing, such as a SET NX that
    * failed, waits for the previous write instead, because its reply may reveal that write.
    */
-  #replicated(set: ReplicaSet, sent: readonly Promise<void>[]): Promise<unknown> | undefined {
-    if (sent.length === 0) return this.#replicating.get(set);
-    const all = Promise.all(sent);
-    this.#replicating.set(
-      set,
-      all.catch(() => {}),
-    );
+  #replicated(set: ReplicaSet, { quorums, receipt }: Sent): Promise<unknown> | undefined {
+    if (quorums.length === 0) return this.#replicating.get(set)?.ended;
+    const all = Promise.all(quorums);
+    const end = () => {
+      replication.receipt = undefined;
+    };
+    const replication: Replication = { ended: all.then(end, end), receipt };
+    this.#replicating.set(set, replication);
     return all;
   }
 
@@ -258,7 +281,7 @@ export class LookingExecutor {
     reach: Reach,
     header: ChangeHeader,
     work: () => Written<T>,
-  ): { result: T; sent: readonly Promise<void>[]; slices: Promise<void> | undefined } {
+  ): { result: T; sent: Sent; slices: Promise<void> | undefined } {
     const { result, changes, rest } = this.#timed(work);
     const sent = this.#send(reach, header, changes, SLICE.none);
     return { result, sent, slices: rest && this.#sendSlices(reach, header, rest) };
@@ -276,7 +299,7 @@ export class LookingExecutor {
       const deadline = runtime.monotonic() + requestTimeoutMs();
       const reach = { set: this.#currentSet(entryAt(frames, 0), set), level, deadline };
       const sent = Promise.all(
-        this.#send(reach, header, [frames], isLast ? SLICE.last : SLICE.more),
+        this.#send(reach, header, [frames], isLast ? SLICE.last : SLICE.more).quorums,
       );
       // A failure is reported after the last slice.
       sent.catch(() => {});
@@ -291,12 +314,12 @@ export class LookingExecutor {
     { ballot, since }: ChangeHeader,
     changes: readonly Uint8Array[],
     slice: number,
-  ): Promise<void>[] {
+  ): Sent {
     const { port } = this.#context;
     const { self } = port.topology;
     const maxBytes = maxBatchBytes(this.#context.maxFrameBytes());
     const deadline = Math.max(requested, this.#minDeadline);
-    if (changes.every(({ length }) => length === 0)) return [];
+    if (changes.every(({ length }) => length === 0)) return NOTHING_SENT;
     const framesOf = (ballot: number, spread: boolean) =>
       executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes, slice });
     if (!countsEveryDatacenter(level)) {
@@ -308,7 +331,8 @@ export class LookingExecutor {
         for (const frame of framesOf(NO_BALLOT, true)) void port.send([receiver], frame, 0);
       }
     }
-    const sent: Promise<void>[] = [];
+    const quorums: Promise<void>[] = [];
+    let receipt: Uint8Array | undefined;
     for (const [datacenter, replicas] of groupsOf(set, level).entries()) {
       const beside = besideOf(set, datacenter);
       const all = [...replicas, ...beside];
@@ -327,10 +351,12 @@ export class LookingExecutor {
           { level, got, own, replicas: replicas.length, beside: beside.length },
         );
       };
+      const needsOne = own === 1 && need === 2 && set.beside === undefined;
       for (const frame of framesOf(datacenter === 0 ? ballot : NO_BALLOT, false)) {
-        sent.push(replicate(frame));
+        quorums.push(replicate(frame));
+        if (needsOne && frame[4] === FRAME.batch) receipt = frame.slice(0, RECEIPT_BYTES);
       }
     }
-    return sent;
+    return { quorums, receipt: quorums.length === 1 ? receipt : undefined };
   }
 }

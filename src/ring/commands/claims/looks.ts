@@ -16,6 +16,7 @@
 //   offer     u16 index of the member   u64 digest of its versions   u64 its newest stamp
 //             its promise: u16 holder + 1   u64 first ballot   u64 highest ballot
 //             u64 the stamp limit that it grants the holder. Release 0.2.0 sends none.
+//             u8 1 if it wants a receipt (receipts.ts). Releases up to 0.5.0 neither send nor read it.
 
 import { areEqualBytes } from "../../../base/compare-bytes.ts";
 import { RingletError } from "../../../base/errors.ts";
@@ -69,6 +70,11 @@ const PARALLEL_KEYS = 32;
  */
 export type LookOutcome = "stable" | "updated" | "refused";
 
+const WANTS_RECEIPT_AT = 44;
+
+export const wantsReceipt = (offer: Uint8Array | undefined): boolean =>
+  offer?.[WANTS_RECEIPT_AT] === 1;
+
 /** The state of one look. */
 interface Look {
   readonly list: Uint8Array;
@@ -116,6 +122,7 @@ export class Looks {
       .integer(first)
       .integer(highest)
       .u64(limit)
+      .u8(this.#claims.receipts.areWanted ? 1 : 0)
       .done();
   }
 

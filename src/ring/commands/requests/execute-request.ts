@@ -16,6 +16,7 @@
 //   6 writeRuns      a list with at most one offer (looks.ts)
 //
 // With FLAG.wantsStamp, the response to a write starts with the executor's newest stamp (u64).
+// If the offer asks for it, the response to writeRuns may start with a receipt (receipts.ts).
 
 import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";

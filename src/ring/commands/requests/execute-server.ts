@@ -2,9 +2,12 @@
 
 import { FieldWriter } from "../../../base/fields.ts";
 import { concat } from "../../../codec/concat.ts";
+import type { RespondEarly } from "../../../link/requests.ts";
 import { type ReplicaSet, withinDatacenter } from "../../placement/topology.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";
 import type { RunExecutor } from "../batches/run-executor.ts";
+import { wantsReceipt } from "../claims/looks.ts";
+import type { EarlyResult } from "../claims/receipts.ts";
 import { ownersOfAll, partsOf } from "../command-keys.ts";
 import { findCommand } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
@@ -52,8 +55,8 @@ export class ExecuteServer {
     this.#runs = parts.runs;
     this.#forwarding = parts.forwarding;
     this.#remembered = parts.remembered;
-    context.port.onRequest(REQUEST_KIND.execute, ({ link, body, deadline }) =>
-      this.#serve(link, this.#inOwnTime(decodeExecute(body)), deadline),
+    context.port.onRequest(REQUEST_KIND.execute, ({ link, body, deadline, respondEarly }) =>
+      this.#serve(link, this.#inOwnTime(decodeExecute(body)), deadline, respondEarly),
     );
   }
 
@@ -69,7 +72,12 @@ export class ExecuteServer {
    * Serves a request from the member on `link`. Throws NOT_HERE if nothing was done, and otherwise
    * what the command throws.
    */
-  #serve(link: number, request: ExecuteRequest, deadline: number): Promise<Uint8Array> {
+  #serve(
+    link: number,
+    request: ExecuteRequest,
+    deadline: number,
+    respondEarly: RespondEarly | undefined,
+  ): Promise<Uint8Array> {
     switch (request.kind) {
       case "read":
         return this.#read(request, deadline);
@@ -87,13 +95,31 @@ export class ExecuteServer {
         this.#requireReadable();
         return this.#executeRuns(request, deadline);
       case "writeRuns":
-        return this.#once(link, request, deadline, () => this.#executeRuns(request, deadline));
+        return this.#once(link, request, deadline, () =>
+          this.#executeRuns(
+            request,
+            deadline,
+            respondEarly && this.#withReceipt(request, respondEarly),
+          ),
+        );
     }
   }
+
+  /** Returns a function that responds with a receipt, if the request comes directly from a member that wants one. */
+  #withReceipt(
+    { id, offer, options }: ExecuteRequest & { readonly kind: "writeRuns" },
+    respondEarly: RespondEarly,
+  ): EarlyResult<Uint8Array> | undefined {
+    if (!wantsReceipt(offer) || id.isRetry || options.relays !== undefined) return undefined;
+    return (result, receipt) => respondEarly(concat([receipt, result]), this.#flush);
+  }
+
+  readonly #flush = () => this.#context.port.flushOutput?.();
 
   #executeRuns(
     { kind, options, runs, offer }: Extract<ExecuteRequest, { readonly runs: Uint8Array }>,
     deadline: number,
+    early?: EarlyResult<Uint8Array>,
   ): Promise<Uint8Array> {
     return this.#runs.execute({
       runs,
@@ -103,6 +129,7 @@ export class ExecuteServer {
       deadline,
       startBy: options.startBy,
       isForwarded: true,
+      early,
     });
   }
 

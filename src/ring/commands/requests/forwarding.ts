@@ -10,6 +10,7 @@ import { memberName } from "../../placement/member.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
 import { mayBeRead, NoReplicaFailure } from "../../quorum/quorum.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";
+import { hasReceipt, RECEIPT_BYTES } from "../claims/receipts.ts";
 import type { RingContext } from "../ring-context.ts";
 import {
   allRefuse,
@@ -385,8 +386,9 @@ export class Forwarding {
   }
 
   /**
-   * Sends a write. If the link is lost, or scripts or a long removal delay the response beyond the
-   * deadline, sends it again to the same process, which runs it at most once.
+   * Sends a write. If the link is lost, a receipt cannot be confirmed, or scripts or a long removal
+   * delay the response beyond the deadline, sends it again to the same process, which runs it at most
+   * once.
    */
   async #deliver(to: Target, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
     const { port, runtime, store, requestTimeoutMs } = this.#context;
@@ -407,9 +409,12 @@ export class Forwarding {
       const body = encodeExecute(Object.assign({}, request, { id }));
       try {
         const response = await this.#requestUnlessSilent(to, body, left);
-        if (!request.options.wantsStamp) return response;
-        store.kernel.hostObserve(new FieldReader(response).u64());
-        return response.subarray(STAMP_BYTES);
+        if (request.options.wantsStamp) {
+          store.kernel.hostObserve(new FieldReader(response).u64());
+          return response.subarray(STAMP_BYTES);
+        }
+        if (request.kind !== "writeRuns" || !hasReceipt(response)) return response;
+        if (await port.claims!.receipts.confirm(response)) return response.subarray(RECEIPT_BYTES);
       } catch (error) {
         const code = codeOf(error);
         if (code === "DEADLINE") {

@@ -183,8 +183,8 @@ it("skips the executor's version check if the client's member is a replica with 
     return Math.round((world.nowMs - start) / 20);
   };
   await roundTrips("RPUSH", "l", "a");
-  // The client's own round trip, the batch, and for a write its replication.
-  expect([await roundTrips("RPUSH", "l", "b"), await roundTrips("LLEN", "l")]).toEqual([3, 2]);
+  // The client's own round trip, and that of the batch.
+  expect([await roundTrips("RPUSH", "l", "b"), await roundTrips("LLEN", "l")]).toEqual([2, 2]);
 });
 
 it("keeps a run intact if it follows a full batch that makes the kernel's memory grow", async () => {
