@@ -2,7 +2,7 @@
 // while the other is idle.
 
 import type { BenchOptions } from "./options.ts";
-import { childrenCpuMicroseconds, cpuMicroseconds } from "./process-figures.ts";
+import { cpuMicroseconds } from "./process-figures.ts";
 import type { Processes } from "./processes.ts";
 import { median } from "./quantile.ts";
 import { KEYS, type Load, type Measured, redisBenchmark } from "./redis-benchmark.ts";
@@ -20,8 +20,6 @@ export interface Side {
 export interface Run extends Measured {
   /** CPU time per command in µs, for the server followed by the others. */
   readonly cpuUs: readonly number[];
-  /** CPU time of redis-benchmark per command, in µs. */
-  readonly clientUs: number;
 }
 
 export type CellLoad = Omit<Load, "keys">;
@@ -51,10 +49,9 @@ export async function compare(
   const run = async ({ server, others }: Side, count: number): Promise<Run> => {
     const cpu = () => [server, ...others].map(({ pid }) => cpuMicroseconds(pid));
     const before = cpu();
-    const clientBefore = childrenCpuMicroseconds();
     const measured = await redisBenchmark(processes, server.port, { ...load, keys }, count);
     const cpuUs = cpu().map((after, i) => (after - before[i]!) / count);
-    return { ...measured, cpuUs, clientUs: (childrenCpuMicroseconds() - clientBefore) / count };
+    return { ...measured, cpuUs };
   };
   const countFor = async (side: Side) => {
     const { perSecond } = await run(side, warmUpCommands(load));
@@ -149,16 +146,6 @@ export function busyCell(runs: readonly Run[], process = 0): string {
     (share) => `${(share * 100).toFixed(0)} %`,
   );
 }
-
-/**
- * Returns true if redis-benchmark used a full core, so that a faster server would not have raised
- * the rate.
- */
-export function isClientTheLimit(runs: readonly Run[]): boolean {
-  return middle(runs, ({ clientUs, perSecond }) => (clientUs * perSecond) / 1e6) >= ALL_OF_A_CORE;
-}
-
-const ALL_OF_A_CORE = 0.95;
 
 function rate({ perSecond }: Run): number {
   return perSecond;

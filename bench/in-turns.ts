@@ -21,7 +21,7 @@ export interface Result {
 }
 
 /** Sends `count` commands to the first of `servers`, and measures all of them. */
-export async function measureOnce(
+async function measureOnce(
   processes: Processes,
   servers: readonly Server[],
   load: Load,

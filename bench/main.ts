@@ -5,7 +5,6 @@ import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { adaptersBench } from "./adapters.ts";
-import { antiEntropyBench } from "./anti-entropy.ts";
 import { backupBench } from "./backup.ts";
 import { bucketBench } from "./bucket.ts";
 import { cacheBench } from "./cache.ts";
@@ -20,12 +19,9 @@ import { embeddedBench } from "./embedded.ts";
 import { firstUseBench } from "./first-use.ts";
 import { gossipBench } from "./gossip.ts";
 import { groupsBench } from "./groups.ts";
-import { hintBench } from "./hint-replay.ts";
 import { idleBench } from "./idle.ts";
-import { indexingBench } from "./indexing.ts";
 import { instanceCallsBench } from "./instance-calls.ts";
 import { killedMemberBench } from "./killed-member.ts";
-import { linkFramesBench } from "./link-frames.ts";
 import { localStorageBench } from "./local-storage.ts";
 import { membersBench } from "./members.ts";
 import { memcachedBench } from "./memcached-throughput.ts";
@@ -39,22 +35,17 @@ import {
   USAGE,
 } from "./options.ts";
 import { overviewBench } from "./overview.ts";
-import { partitionBench } from "./partition.ts";
 import { MissingProgramError, needPrograms, Processes } from "./processes.ts";
 import { programsBench } from "./programs.ts";
 import { proxyBench } from "./proxy-throughput.ts";
 import { publish, publishedTables } from "./published.ts";
 import { moment, resultsPage } from "./results.ts";
-import { ringCommandsBench } from "./ring-commands.ts";
-import { hopBench } from "./ring-hop.ts";
-import { ringKernelBench } from "./ring-kernel.ts";
 import { ringRemovalsBench } from "./ring-removals.ts";
 import { ringSizeBench } from "./ring-size.ts";
 import { ringBench } from "./ring-throughput.ts";
 import { roundTripsBench } from "./round-trips.ts";
 import { scalingBench } from "./scaling.ts";
 import { unlessMissing } from "./search-peers.ts";
-import { searchScaleBench } from "./search-scale.ts";
 import type { BenchSection } from "./section.ts";
 import { memoryBench } from "./server-memory.ts";
 import { pauseBench } from "./server-pause.ts";
@@ -66,9 +57,7 @@ import { strictFailoverBench } from "./strict-failover.ts";
 import { strictPauseBench } from "./strict-pause.ts";
 import type { BenchTable } from "./table.ts";
 import { textSearchBench } from "./text-search.ts";
-import { typesBench } from "./types.ts";
 import { typesMemoryBench } from "./types-memory.ts";
-import { usersBench } from "./users.ts";
 import { vectorCommandsBench } from "./vector-commands.ts";
 import { vectorRecallBench } from "./vector-recall.ts";
 import { vectorsBench } from "./vectors.ts";
@@ -80,7 +69,6 @@ const RESULTS = "build/RESULTS.md";
 const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "overview",
   "throughput",
-  "types",
   "types-memory",
   "programs",
   "memory",
@@ -88,12 +76,9 @@ const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "bucket",
   "durable",
   "ring",
-  "ring-commands",
   "ring-version-1",
   "strict",
   "strict-away",
-  "hop",
-  "hints",
   "killed",
   "proxy",
 ]);
@@ -154,8 +139,6 @@ async function run(
       return overviewBench(processes, options, say);
     case "throughput":
       return throughputBench(processes, options, say);
-    case "types":
-      return typesBench(processes, options, say);
     case "types-memory":
       return typesMemoryBench(processes, options, say);
     case "programs":
@@ -172,8 +155,6 @@ async function run(
       return durableBench(processes, options, say);
     case "ring":
       return ringBench(processes, options, say, 2);
-    case "ring-commands":
-      return ringCommandsBench(processes, options, say);
     case "scaling":
       return scalingBench(processes, options, say);
     case "cliffs":
@@ -201,10 +182,6 @@ async function run(
     case "instance-calls":
       say(name);
       return instanceCallsBench(processes, options);
-    case "hop":
-      return hopBench(processes, options, say);
-    case "hints":
-      return hintBench(processes, options, say);
     case "killed":
       return killedMemberBench(processes, options, say);
     case "moving":
@@ -225,12 +202,6 @@ async function run(
     case "offline-rebase":
       say(name);
       return offlineRebaseBench(options);
-    case "users":
-      say(name);
-      return unlessMissing(usersBench(processes, options));
-    case "indexing":
-      say(name);
-      return unlessMissing(indexingBench(processes, options));
     case "text-search":
       say(name);
       return unlessMissing(textSearchBench(processes, options));
@@ -243,8 +214,6 @@ async function run(
     case "vector-commands":
       say(name);
       return unlessMissing(vectorCommandsBench(processes, options));
-    case "search-scale":
-      return searchScaleBench(processes, options, say);
     case "embedded":
       say(name);
       return embeddedBench(options);
@@ -258,22 +227,11 @@ async function run(
       return webSocketBench(processes, options, say);
     case "worker-start":
       return workerStartBench(processes, options, say);
-    case "link-frames":
-      say(name);
-      return linkFramesBench(processes, options);
     case "groups":
       return groupsBench(processes, options, say);
-    case "ring-kernel":
-      say(name);
-      return ringKernelBench();
-    case "anti-entropy":
-      say(name);
-      return await antiEntropyBench();
     case "cache":
       say(name);
       return cacheBench(processes);
-    case "partition":
-      return partitionBench(options, say);
     case "codec":
       say(name);
       return unlessMissing(codecPeersBench(options));

@@ -7,7 +7,12 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 const TICK_US = 10_000;
 
 /** Returns the user plus system CPU time of a process, in microseconds. */
-export const cpuMicroseconds = (pid: number): number => timesAt(pid, 11);
+export function cpuMicroseconds(pid: number): number {
+  const stat = read(`/proc/${pid}/stat`);
+  // The second field is the process name in parentheses, which may contain any character.
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return (Number(fields[11]) + Number(fields[12])) * TICK_US;
+}
 
 /**
  * Returns the CPU time of the running threads of a process, in microseconds. It is not rounded to
@@ -22,19 +27,9 @@ export function threadsCpuMicroseconds(pid: number): number {
   );
 }
 
-/** Returns the total CPU time of this process's exited children, in microseconds. */
-export const childrenCpuMicroseconds = (): number => timesAt(process.pid, 13);
-
 /** Returns the IDs of a process's children. */
 export const childrenOf = (pid: number): number[] =>
   (read(`/proc/${pid}/task/${pid}/children`).match(/\d+/g) ?? []).map(Number);
-
-function timesAt(pid: number, field: number): number {
-  const stat = read(`/proc/${pid}/stat`);
-  // The second field is the process name in parentheses, which may contain any character.
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[field]) + Number(fields[field + 1])) * TICK_US;
-}
 
 /**
  * Returns the total time for which a process's main thread was runnable but had no core, in

@@ -22,8 +22,6 @@ export interface Load {
   readonly keys: number;
   /** The number of connections. Each waits for its replies before sending more. Defaults to 50. */
   readonly clients?: number;
-  /** The ACL user that sends the commands. Defaults to the default user. */
-  readonly login?: { readonly user: string; readonly password: string };
 }
 
 export interface Measured {
@@ -62,13 +60,12 @@ async function oneRun(
   command: string,
   count: number,
 ): Promise<Measured> {
-  const { valueBytes, pipeline, keys, clients = CLIENTS, login } = load;
+  const { valueBytes, pipeline, keys, clients = CLIENTS } = load;
   const own = typeof load.command === "string";
   const child = processes.spawn(
     "redis-benchmark",
     [
       ...["-h", "127.0.0.1", "-p", port, "-c", clients],
-      ...(login === undefined ? [] : ["--user", login.user, "-a", login.password]),
       ...["-d", valueBytes, "-P", pipeline, "-r", keys, "-n", count, "--csv"],
       ...(own ? ["-t", command.toLowerCase()] : command.split(" ")),
     ].map(String),

@@ -114,7 +114,7 @@ async function bytesFor(server: Server, row: Row): Promise<number> {
 }
 
 /** Sends commands 0 to `count` - 1 over one connection, and waits for their replies. */
-export async function sendAll(
+async function sendAll(
   server: Server,
   count: number,
   commandOf: (n: number) => readonly string[],

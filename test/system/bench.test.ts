@@ -65,18 +65,18 @@ it("publishing replaces a section on the page that has its markers, and omits th
   writeFileSync(new URL("reference/performance.md", docs), "# Performance\n");
   writeFileSync(
     page,
-    "before\n<!-- measured by npm run bench: hop -->\nstale\n<!-- hop: end -->\n",
+    "before\n<!-- measured by npm run bench: ring -->\nstale\n<!-- ring: end -->\n",
   );
-  const tables = [{ title: "Hop", columns: ["", "goal", "ms"], rows: [["SET", "≤ 2", "1.5"]] }];
-  const { flags } = optionsOf("--only", "hop,users", "--publish", "--quick", "--reps", "5");
+  const tables = [{ title: "Ring", columns: ["", "goal", "ms"], rows: [["SET", "≤ 2", "1.5"]] }];
+  const { flags } = optionsOf("--only", "ring,idle", "--publish", "--quick", "--reps", "5");
 
-  expect(publish(publishedTables("hop", tables, flags)!, docs)).toBe(true);
+  expect(publish(publishedTables("ring", tables, flags)!, docs)).toBe(true);
   const text = readFileSync(page, "utf8");
   expect(text).toMatch(
-    /^before\n<!-- .* -->\n\n`npm run bench -- --only hop --quick --reps 5 --publish`/,
+    /^before\n<!-- .* -->\n\n`npm run bench -- --only ring --quick --reps 5 --publish`/,
   );
-  expect(text).toContain("|  | ms |\n|---|---|\n| SET | 1.5 |\n\n<!-- hop: end -->\n");
+  expect(text).toContain("|  | ms |\n|---|---|\n| SET | 1.5 |\n\n<!-- ring: end -->\n");
   expect(text).not.toContain("stale");
-  expect(publish(publishedTables("users", tables, flags)!, docs)).toBe(false);
+  expect(publish(publishedTables("idle", tables, flags)!, docs)).toBe(false);
   expect(publishedTables("proxy", [], flags)).toBeUndefined();
 });
