@@ -1,6 +1,6 @@
 // Summarizes the measurements of cliffs.ts as ratios to Valkey, and compares them with the goals.
 
-import type { BenchOptions, Mode } from "./options.ts";
+import { type BenchOptions, MODES, type Mode } from "./options.ts";
 import { measuredBy, plainTable } from "./published.ts";
 import { LEFT_OUT } from "./sample-commands.ts";
 import type { BenchSection, Goal } from "./section.ts";
@@ -37,6 +37,8 @@ const pipelined = (rows: readonly Row[]): Row[] =>
     return depth === (isSerial ? 1 : 16);
   });
 
+const worstPipelined = (rows: readonly Row[]): Row[] => worstFirst(pipelined(rows)).slice(0, 1);
+
 const unpipelined = (rows: readonly Row[]): Row[] => rows.filter(({ depth }) => depth === 1);
 
 const pipelinedWhere = (matches: (workload: Workload) => boolean) => (rows: readonly Row[]) =>
@@ -65,7 +67,7 @@ const GOALS: readonly {
   },
   {
     what: "the worst operation",
-    select: (rows) => worstFirst(pipelined(rows)).slice(0, 1),
+    select: worstPipelined,
     limits: { standalone: 3, strict: 8, ring: 15 },
   },
   {
@@ -78,7 +80,7 @@ const GOALS: readonly {
 export function sectionOf(
   rows: readonly Row[],
   connections: number,
-  { modes, flags }: BenchOptions,
+  { modes, flags, commands }: BenchOptions,
 ): BenchSection {
   const measured = (mode: Mode) => rows.filter((row) => row.mode === mode && row.times);
   const goals: Goal[] = [];
@@ -110,6 +112,13 @@ export function sectionOf(
   );
   const failed = failures.size === 0 ? [] : [`Not measured: ${[...failures].join("; ")}.`];
   const blocks = summaries.flatMap((one) => [`${one.title}:`, plainTable(one.columns, one.rows)]);
+  const figures = (select: (rows: readonly Row[]) => Row[]) =>
+    MODES.map((mode) => geometricMean(select(measured(mode))).toFixed(1));
+  const readmeRows = {
+    "about 450 operations in pipelines of 16, geometric mean": figures(pipelined),
+    "the worst of these operations": figures(worstPipelined),
+    "their mean without pipelining": figures(unpipelined),
+  };
   return {
     tables: [
       ...summaries,
@@ -121,6 +130,7 @@ export function sectionOf(
     published: {
       name: "cliffs",
       text: [measuredBy("cliffs", flags) + method, ...blocks, ...failed].join("\n\n"),
+      readmeRows: commands === undefined ? readmeRows : {},
     },
   };
 }

@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { adaptersBench } from "./adapters.ts";
+import { applicationBench } from "./application.ts";
 import { backupBench } from "./backup.ts";
 import { bucketBench } from "./bucket.ts";
 import { cacheBench } from "./cache.ts";
@@ -137,6 +138,8 @@ async function run(
   switch (name) {
     case "overview":
       return overviewBench(processes, options, say);
+    case "application":
+      return unlessMissing(applicationBench(processes, options, say));
     case "throughput":
       return throughputBench(processes, options, say);
     case "types-memory":

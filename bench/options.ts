@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 /** The benchmarks, in the order in which they run. */
 export const SECTIONS = [
   "overview",
+  "application",
   "throughput",
   "types-memory",
   "programs",
@@ -73,14 +74,14 @@ const DEGRADED_ROWS = [
 ] as const;
 export type DegradedRow = (typeof DEGRADED_ROWS)[number];
 
-const MODES = ["standalone", "strict", "ring"] as const;
+export const MODES = ["standalone", "strict", "ring"] as const;
 export type Mode = (typeof MODES)[number];
 
 export interface BenchOptions {
   readonly sections: readonly SectionName[];
   /** Alternating repetitions of each throughput measurement. */
   readonly repetitions: number;
-  /** Repetitions of the memory and pause measurements, each with fresh servers. */
+  /** Repetitions of the long measurements: memory, pauses, and passes of application traffic. */
   readonly fills: number;
   /** The duration of one throughput measurement, in ms. */
   readonly runMs: number;
@@ -125,7 +126,7 @@ export const USAGE = `npm run bench -- [flags]
   --pipelines <numbers>   pipeline depths (default 1,16,128)
   --members <numbers>     ring sizes for scaling (default 3,6,12) and ring-size (default 12,48,96)
   --commands <names>      measures only these commands in scaling, cliffs and members
-  --modes <names>         measures only these modes in cliffs, round-trips and soak: ${MODES.join(", ")}
+  --modes <names>         measures only these modes in application, cliffs, round-trips and soak: ${MODES.join(", ")}
   --baseline <folder>     a built checkout of release 0.2.0, whose SET is the unit of the goals of scaling
   --cranfield <folder>    the Cranfield collection, for text-search
   --rows <names>          measures only these rows of degraded: ${DEGRADED_ROWS.join(", ")}
@@ -133,7 +134,7 @@ export const USAGE = `npm run bench -- [flags]
   --megabytes <number>    the data for cut, wipe and fill in degraded (default 40; small-cut uses a tenth)
   --home-sizes <MB>       the amounts of data in bucket (default 100)
   --minio                 runs bucket against build/minio/bin/minio instead of a directory
-  --publish               updates the tables of docs/reference/performance.md and docs/internals/benchmarks.md
+  --publish               updates the tables of README.md, docs/reference/performance.md and docs/internals/benchmarks.md
 The results are written to build/RESULTS.md.
 `;
 

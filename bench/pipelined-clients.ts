@@ -65,6 +65,11 @@ export class PipelinedClients {
     return this.#connections.length;
   }
 
+  /** The size of all replies so far. */
+  get receivedBytes(): number {
+    return this.#connections.reduce((sum, { receivedBytes }) => sum + receivedBytes, 0);
+  }
+
   /** Returns the port to which Cluster clients send the keys with a hash tag. */
   portOf(tag: string): number {
     return this.#portOfSlot![slotOf(tag)]!;
@@ -90,7 +95,7 @@ export class PipelinedClients {
     return this.#connections.map(({ port }) =>
       Array.from({ length }, () => {
         const commands = Array.from({ length: depth }, () => operation(nextTag(port))).flat();
-        return { bytes: encode(commands), replies: commands.length, operations: depth };
+        return pipelineOf(commands, depth);
       }),
     );
   }
@@ -149,13 +154,13 @@ async function connectAll(ports: readonly number[], count: number): Promise<Conn
 }
 
 /** Encodes commands whose words have one character per byte. */
-function encode(commands: readonly Words[]): Buffer {
+export function pipelineOf(commands: readonly Words[], operations = 1): Pipeline {
   let text = "";
   for (const words of commands) {
     text += `*${words.length}\r\n`;
     for (const word of words) text += `$${word.length}\r\n${word}\r\n`;
   }
-  return Buffer.from(text, "latin1");
+  return { bytes: Buffer.from(text, "latin1"), replies: commands.length, operations };
 }
 
 /** Returns the slot of a hash tag in Redis Cluster. */
@@ -186,6 +191,10 @@ class Connection {
     socket.on("error", ({ message }) => fail(message));
     socket.on("close", () => fail("the connection was closed"));
     socket.setTimeout(REPLY_MS, () => fail("no reply in time"));
+  }
+
+  get receivedBytes(): number {
+    return this.#socket.bytesRead;
   }
 
   /** Resolves to the first error among the replies, if any. */

@@ -16,10 +16,12 @@ export interface Published {
   readonly text: string;
   /** An SVG image, which is written beside the page as performance-<name>.svg. */
   readonly chart?: string;
+  /** The figures of rows in the README's table of speed, by the text of each row's first cell. */
+  readonly readmeRows?: Readonly<Record<string, readonly string[]>>;
 }
 
 /** Replaces a section of the documentation. Returns false if no page has markers for it. */
-export function publish({ name, text, chart }: Published, docs: URL = DOCS): boolean {
+export function publish({ name, text, chart, readmeRows }: Published, docs: URL = DOCS): boolean {
   const [begin, end] = [`<!-- measured by npm run bench: ${name} -->\n`, `<!-- ${name}: end -->`];
   for (const path of PAGES) {
     const file = new URL(path, docs);
@@ -29,9 +31,23 @@ export function publish({ name, text, chart }: Published, docs: URL = DOCS): boo
     if (from < begin.length || to < 0) continue;
     if (chart !== undefined) writeFileSync(new URL(`performance-${name}.svg`, file), chart);
     writeFileSync(file, `${page.slice(0, from)}\n${wrapped(text.trim())}\n\n${page.slice(to)}`);
+    if (readmeRows !== undefined) replaceRows(new URL("../README.md", docs), readmeRows);
     return true;
   }
   return false;
+}
+
+/** Replaces the figures of table rows. A figure that was not measured keeps its published value. */
+function replaceRows(file: URL, rows: Readonly<Record<string, readonly string[]>>): void {
+  const lines = readFileSync(file, "utf8").split("\n");
+  for (const [label, figures] of Object.entries(rows)) {
+    const at = lines.findIndex((line) => line.startsWith(`| ${label} |`));
+    if (at < 0) throw new Error(`${file} has no table row "${label}"`);
+    const before = lines[at]!.split("|").slice(2);
+    const cells = figures.map((figure, i) => (figure === "NaN" ? before[i]!.trim() : figure));
+    lines[at] = `| ${[label, ...cells].join(" | ")} |`;
+  }
+  writeFileSync(file, lines.join("\n"));
 }
 
 /**

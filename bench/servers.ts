@@ -79,15 +79,21 @@ export async function withReplicatedRedis<T>(
   processes: Processes,
   work: (servers: readonly Server[]) => Promise<T>,
   program = "redis-server",
+  flags: readonly string[] = [],
 ): Promise<T> {
   // Replicas write their initial sync to a file.
   const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
   const servers: Server[] = [];
   try {
     for (const at of [0, 1, 2]) {
-      const own = ["--dir", folder, "--dbfilename", `${at}.rdb`, "--repl-diskless-sync-delay", "0"];
+      const own = [
+        "--dir",
+        mkdtempSync(join(folder, "server-")),
+        "--repl-diskless-sync-delay",
+        "0",
+      ];
       const follows = at === 0 ? [] : ["--replicaof", "127.0.0.1", `${servers[0]!.port}`];
-      servers.push(await startRedis(processes, program, [...own, ...follows]));
+      servers.push(await startRedis(processes, program, [...own, ...follows, ...flags]));
     }
     const until = performance.now() + START_MS;
     while ((await ask(servers[0]!.port, "INFO replication")).match(/state=online/g)?.length !== 2) {

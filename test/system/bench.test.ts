@@ -1,7 +1,11 @@
 /** Keeps the benchmarks of large rings and `--publish` working. No test depends on a time. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
+import { replay } from "../../bench/application.ts";
+import { applicationSection, SIDES } from "../../bench/application-report.ts";
+import { applicationTraffic } from "../../bench/application-traffic.ts";
+import { sectionOf } from "../../bench/cliffs-report.ts";
 import { type BenchOptions, readOptions } from "../../bench/options.ts";
 import { PipelinedClients } from "../../bench/pipelined-clients.ts";
 import { publish, publishedTables } from "../../bench/published.ts";
@@ -31,6 +35,39 @@ it("the benchmark has a successful call of every command on keys", async () => {
   }
   expect(failures, "add the arguments to bench/sample-commands.ts").toEqual([]);
   expect(samples.length).toBeGreaterThan(200);
+});
+
+it("a replay of application traffic counts the bytes of replies, and fails at an error", async () => {
+  const server = await startStandalone();
+  const send = (...commands: string[][]) => replay(server, [{ commands, writes: true }]);
+  await replay(server, (await applicationTraffic(1)).slice(0, 500));
+  expect(await send(["SET", "a", "b"], ["GET", "a"])).toBe("+OK\r\n$1\r\nb\r\n".length);
+  await expect(send(["MULTI"], ["SADD", "a", "b"], ["EXEC"])).rejects.toThrow("WRONGTYPE");
+});
+
+it("publishing fills the README's table, and keeps the figures that were not measured", () => {
+  const root = pathToFileURL(`${testDirectory()}/`);
+  const docs = new URL("docs/", root);
+  const readme = () => readFileSync(new URL("README.md", root), "utf8");
+  for (const path of [
+    "README.md",
+    "docs/reference/performance.md",
+    "docs/internals/benchmarks.md",
+  ]) {
+    cpSync(new URL(`../../${path}`, import.meta.url), new URL(path, root));
+  }
+  const before = readme();
+  expect(publish(sectionOf([], 1, optionsOf()).published!, docs)).toBe(true);
+  expect(readme()).toBe(before);
+
+  const times = [100, 120, 200, 400, 320, 800, 600];
+  const samples = SIDES.map((side, i) => ({ side, kind: "warm" as const, value: times[i]! }));
+  const { goals, published } = applicationSection(samples, optionsOf());
+  const warm = goals.filter(({ what }) => what.includes("warm"));
+  expect(warm.map(({ met }) => met)).toEqual([false, true, false, true]);
+  expect(publish(published!, docs)).toBe(true);
+  expect(readme()).toContain("batches | 1.2 | 1.6 | 4.0 |");
+  expect(readme()).toContain("replica | – | 0.8 | 2.0 |");
 });
 
 it("a ring of six needs few socket writes for pipelines that it can batch", async () => {
