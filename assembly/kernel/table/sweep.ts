@@ -49,8 +49,8 @@ export function sweepInit(): void {
 }
 
 /**
- * Checks up to `slots` slots for expired entries, continuing where the last call stopped. Returns
- * the number of entries that expired.
+ * Checks up to `slots` slots for expired entries, continuing where the last call stopped. Stops early
+ * after a complete pass that has found none. Returns the number of entries that expired.
  */
 export function expireSome(slots: u32): u32 {
   if (expiryHeld) return 0;
@@ -58,7 +58,9 @@ export function expireSome(slots: u32): u32 {
   let expired: u32 = 0;
   let looked: u32 = 0;
   let idle: u32 = 0;
+  if (sweepDatabase == 0 && sweepHash == 0) beginPass();
   while (looked < slots && idle < DATABASES) {
+    if (looked != 0 && sweepDatabase == 0 && sweepHash == 0 && sweepDueAt() > <f64>now) break;
     if (tableVolatile(sweepDatabase) + tableWithFields(sweepDatabase) == 0) {
       nextDatabase();
       idle++;
@@ -69,6 +71,10 @@ export function expireSome(slots: u32): u32 {
     const first = tableSweep(database, sweepHash);
     let slot = first;
     while (slot < first + (SWEEP_SLOTS << 3)) {
+      if (!(slotMarks(slot) & (MARK_VOLATILE | MARK_FIELDS))) {
+        slot += 8;
+        continue;
+      }
       // Removing moves another entry into this slot, so check the slot again.
       if (entryExpire(database, slot)) {
         expired++;
@@ -103,6 +109,10 @@ function nextDatabase(): void {
   if (sweepDatabase != 0) return;
   sweptVersion = passVersion;
   sweptEarliest = passEarliest;
+  beginPass();
+}
+
+function beginPass(): void {
   passVersion = tableVersion();
   passEarliest = Infinity;
 }
