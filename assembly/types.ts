@@ -49,7 +49,7 @@ export { refusedBy, trustRecords } from "./kernel/table/graves";
 export { connectionGive as connectionClose, connectionOpen } from "./kernel/connection";
 export { contextClose, contextOpen, inputReserve } from "./kernel/context";
 export { followStamp, holdStamp, observeStamp, setCountsFrequency, setLoading, setNodeIndex, setNow } from "./kernel/clock";
-export { callsOf, failedOf, rejectedOf } from "./kernel/calls";
+export { callsBelow, callsOf, failedOf, rejectedOf } from "./kernel/calls";
 export { feed, resume, scan } from "./kernel/feed";
 export { rulesAddress } from "./kernel/rules";
 export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, changesGather, changesLeftOut, changesLost, changesRoom, changesSeal, changesTaken, changesWait } from "./kernel/disk/changes";

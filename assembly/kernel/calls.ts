@@ -82,6 +82,13 @@ export function callsOf(command: u32): f64 {
   return <f64>load<u64>(calls + (command << 3));
 }
 
+/** Returns the sum of callsOf() for the commands from 1 to `end` - 1. */
+export function callsBelow(end: u32): f64 {
+  let sum: f64 = 0;
+  for (let command: u32 = 1; command < end; command++) sum += callsOf(command);
+  return sum;
+}
+
 /** Returns the number of calls of a command that replied with an error. */
 export function failedOf(command: u32): f64 {
   return <f64>load<u64>(failed + (command << 3));

@@ -105,10 +105,8 @@ export class Statistics {
 
   /** The total number of commands that the kernel ran. */
   get kernelCommands(): number {
-    let calls = 0;
-    for (let number = 1; number < this.kernelNames.length; number++) {
-      calls += this.kernelCallsOf(number);
-    }
+    let calls = this.#store.kernel.callsBelow(this.kernelNames.length);
+    for (const repeated of this.#repeatedCalls.values()) calls -= repeated;
     return calls;
   }
 
@@ -167,6 +165,7 @@ export class Statistics {
     // The kernel counts an OOM error as a rejection, and not as a call.
     if (reply[0] === MINUS && latin1(reply, 1, 3) === "OOM") return;
     const number = this.kernelNames.indexOf(name);
+    if (number < 0) return;
     this.#repeatedCalls.set(number, (this.#repeatedCalls.get(number) ?? 0) + 1);
   }
 

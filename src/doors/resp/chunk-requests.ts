@@ -139,11 +139,18 @@ export class ChunkRequests {
 
   /** Parses a line such as "$12\r\n". A negative number is returned as 0. */
   #number(): number {
-    const isNegative = this.#byte(++this.#at) === MINUS;
+    const first = this.#first!;
+    const firstLength = this.#firstLength;
+    let at = this.#at + 1;
+    let isNegative = false;
     let value = 0;
-    for (let byte = this.#byte(this.#at++); byte !== LF; byte = this.#byte(this.#at++)) {
+    // A call of #byte() for each byte is slow until the JIT compiler has inlined it.
+    for (let byte = 0; byte !== LF; at++) {
+      byte = at < firstLength ? first[at]! : this.#laterByte(at);
       if (byte >= ZERO) value = value * 10 + byte - ZERO;
+      else if (byte === MINUS) isNegative = true;
     }
+    this.#at = at;
     return isNegative ? 0 : value;
   }
 

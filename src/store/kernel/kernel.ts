@@ -52,6 +52,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   sweepDueAt(): number;
   tombstoneCount(database: number): number;
   callsOf(command: number): number;
+  /** Returns the sum of callsOf() for the commands from 1 to `end` - 1. */
+  callsBelow(end: number): number;
   failedOf(command: number): number;
   rejectedOf(command: number): number;
 
