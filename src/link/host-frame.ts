@@ -3,7 +3,7 @@
  * STATUS and MEMBERS. frame.ts documents the layouts.
  */
 import { setU32, u32At } from "../base/little-endian.ts";
-import { badFrame, FRAME, FRAME_BYTES, newFrame, view } from "./frame.ts";
+import { badFrame, FRAME, FRAME_BYTES, newFrame } from "./frame.ts";
 
 /** The status values of a RESPONSE frame. */
 export const RESPONSE_STATUS = { ok: 0, error: 1 } as const;
@@ -54,9 +54,8 @@ export function decodeRequest(frame: Uint8Array): RequestFrame {
 
 export function encodeResponse({ id, status, body }: ResponseFrame): Uint8Array {
   const frame = newFrame(FRAME_BYTES.response + body.length, FRAME.response);
-  const data = view(frame);
-  data.setUint32(8, id, true);
-  data.setUint32(12, status, true);
+  setU32(frame, 8, id);
+  setU32(frame, 12, status);
   frame.set(body, FRAME_BYTES.response);
   return frame;
 }
@@ -64,10 +63,9 @@ export function encodeResponse({ id, status, body }: ResponseFrame): Uint8Array 
 /** Decodes a RESPONSE frame. The body is a view of the frame. Throws RingletError BAD_FRAME. */
 export function decodeResponse(frame: Uint8Array): ResponseFrame {
   if (frame.length < FRAME_BYTES.response) throw badFrame("RESPONSE", frame);
-  const data = view(frame);
   return {
-    id: data.getUint32(8, true),
-    status: data.getUint32(12, true),
+    id: u32At(frame, 8),
+    status: u32At(frame, 12),
     body: frame.subarray(FRAME_BYTES.response),
   };
 }

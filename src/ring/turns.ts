@@ -53,9 +53,11 @@ export class Turns {
   }
 
   #end(): void {
-    const { store, quorums, replies } = this.#parts;
+    const { store, outboxes, hints, dnode, quorums, replies } = this.#parts;
     this.#isScheduled = false;
-    this.flush();
+    outboxes.flushBusy();
+    hints.take();
+    dnode.flushAll();
     store.kernel.turnFlushed();
     for (const retry of quorums.takeEvents()) this.#runAgain(retry);
     replies.release();

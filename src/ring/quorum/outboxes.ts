@@ -28,6 +28,24 @@ export class Outboxes {
     for (const peer of this.#parts.peers.open) this.flush(peer);
   }
 
+  /**
+   * Like flushAll(), but skips the links that have nothing to send and accept every request. Most
+   * turns of the event loop write to one link at most.
+   */
+  flushBusy(): void {
+    const { peers, store } = this.#parts;
+    for (const peer of peers.open) {
+      const address = store.kernel.linkAddress(peer.member.index) >>> 2;
+      const { words } = store.memory;
+      const isIdle =
+        words[address + LINK.flags] === LINK_FLAG.up &&
+        words[address + LINK.outLength] === 0 &&
+        words[address + LINK.acks] === 0 &&
+        peer.session?.bufferedBytes === 0;
+      if (!isIdle) this.flush(peer);
+    }
+  }
+
   /** Sends a peer's outbox now. */
   flush(peer: Peer): void {
     const { heldBack, store } = this.#parts;

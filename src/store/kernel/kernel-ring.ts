@@ -337,6 +337,8 @@ export const LINK = {
   outbox: 1,
   outLength: 2,
   pending: 3,
+  /** The number of acknowledgements that are not in the outbox yet. */
+  acks: 4,
   /** The newest stamp received on this link that the member issued itself (two words). */
   newest: 8,
   /** The bytes of frames received and flushed (two words each). */
