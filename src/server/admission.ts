@@ -40,14 +40,7 @@ export function requireAdmission(
   row: ServerRow,
   args: Arguments,
 ): void {
-  if (node.access.isPending && !session.isTrusted) {
-    throw new CommandError(
-      `LOADING ${USERS_PENDING}; nothing was run. If the others are lost permanently, start this member once with --accept-data-loss yes`,
-    );
-  }
-  if (!session.authenticated && !row.noAuth) {
-    throw new CommandError("NOAUTH Authentication required.");
-  }
+  requireLogin(node.access, session, row);
   if (session.permissions !== undefined) requirePermission(node, session, row, args);
   const { fullName } = row;
   if (fullName === "monitor" || fullName === "ringlet|changes" || fullName === "ringlet|sync") {
@@ -81,6 +74,18 @@ export function requireAdmission(
   if (isHidden(node.clients.get(session.id)?.role)) return;
   transaction.break();
   throw transactionTooLong(limit);
+}
+
+/** Throws CommandError unless the client has a confirmed login, or the command needs none. */
+export function requireLogin(access: Access, session: ClientState, row: CommandRow): void {
+  if (access.isPending && !session.isTrusted) {
+    throw new CommandError(
+      `LOADING ${USERS_PENDING}; nothing was run. If the others are lost permanently, start this member once with --accept-data-loss yes`,
+    );
+  }
+  if (!session.authenticated && !row.noAuth) {
+    throw new CommandError("NOAUTH Authentication required.");
+  }
 }
 
 function requirePermission(

@@ -265,6 +265,14 @@ export class ClientState implements Client {
     return (this.#hostReasons & ~observing) === 0 && this.#authenticated;
   }
 
+  /** True if the commands after a PUBLISH may start before it, as far as this client's state goes. */
+  get mayDeferMessages(): boolean {
+    const { strict, ticket, tracking } = HOST_REASONS;
+    if ((this.#hostReasons & ~(strict | ticket | tracking)) !== 0 || !this.#authenticated)
+      return false;
+    return this.replies === "on" && !this.subscriber?.isActive && !this.tracker?.isChosen;
+  }
+
   /** True if the client may run commands. Its permissions may still restrict which commands. */
   get authenticated(): boolean {
     return this.#authenticated;

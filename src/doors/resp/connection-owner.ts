@@ -8,6 +8,7 @@ import type { ClientState } from "../../server/client-state.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { KernelShortcuts } from "../../server/kernel-shortcuts.ts";
 import type { Channels } from "../../server/messages/channels.ts";
+import type { PublishingNode } from "../../server/messages/deferred-publish.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { Tracking } from "../../server/tracking/tracking.ts";
 import type { Arguments } from "../../store/arguments.ts";
@@ -25,22 +26,20 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   /** Maximum size of a command, in bytes. */
   readonly maxRequestBytes: number;
   /** Runs the commands that the kernel hands over to the host. */
-  readonly dispatcher: Pick<
-    Dispatcher,
-    "backend" | "monitors" | "statistics" | "strict" | "table"
-  > & {
-    readonly unstoredScriptChanges?: ChangeFeed | undefined;
-    execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
-    mayReplyMuch(args: Arguments): boolean;
-    readonly isInTransaction?: boolean;
-    readonly shortcuts?: KernelShortcuts | undefined;
-    readonly store: Pick<EmbeddedStore, "search" | "types" | "isSmall" | "estimatedWorkMs">;
-    readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
-    readonly channels: Pick<Channels, "sendBuffered">;
-    /** In a ring, forwards commands to the executor of their keys. */
-    readonly tracking: Tracking;
-    readonly ring?: Pick<RingKeyspace, "forward" | "openPipeline"> | undefined;
-  };
+  readonly dispatcher: PublishingNode &
+    Pick<Dispatcher, "backend" | "monitors" | "statistics" | "strict" | "table"> & {
+      readonly unstoredScriptChanges?: ChangeFeed | undefined;
+      execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
+      mayReplyMuch(args: Arguments): boolean;
+      readonly isInTransaction?: boolean;
+      readonly shortcuts?: KernelShortcuts | undefined;
+      readonly store: Pick<EmbeddedStore, "search" | "types" | "isSmall" | "estimatedWorkMs">;
+      readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
+      readonly channels: Pick<Channels, "sendBuffered">;
+      /** In a ring, forwards commands to the executor of their keys. */
+      readonly tracking: Tracking;
+      readonly ring?: Pick<RingKeyspace, "forward" | "openPipeline"> | undefined;
+    };
   /** In a ring, holds back replies until other nodes have acknowledged them. */
   readonly gate: ReplyGate | undefined;
   /** Measures the commands on the fast paths. */

@@ -1,6 +1,7 @@
 // A RESP client connection. It buffers incomplete commands, feeds complete ones to the kernel, and
 // sends the replies in order.
 
+import { nextTurn } from "../../base/next-turn.ts";
 import { joined } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
@@ -31,8 +32,10 @@ import type { Sent } from "../pace.ts";
 import { ChunkRequests } from "./chunk-requests.ts";
 import { ConnectionMeter } from "./connection-meter.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
+import type { DeferredMessages } from "./deferred-messages.ts";
 import { HeldOutput } from "./held-output.ts";
-import { PendingInput, tail } from "./pending-input.ts";
+import { MessageFinder } from "./message-finder.ts";
+import { PendingInput, splitParts, tail } from "./pending-input.ts";
 import { PipelineSlice } from "./pipeline-slice.ts";
 import { SkippedReplies } from "./skipped-replies.ts";
 
@@ -79,6 +82,10 @@ export class RespConnection
   #isMuted = false;
   /** Set until the replies have passed whose CLIENT REPLY SKIP was removed from the input. */
   #skipped: SkippedReplies | undefined;
+  /** Set until the messages have been published whose requests were removed from the input. */
+  #deferred: DeferredMessages | undefined;
+  /** Undefined on a standalone node and in proxy mode. */
+  readonly #finder: MessageFinder | undefined;
   /** Created on first use. */
   #heldOutput: HeldOutput | undefined;
   /** The number of feeds for the input that is running. */
@@ -105,6 +112,9 @@ export class RespConnection
     this.#pending = new PendingInput(door);
     this.#slice = new PipelineSlice(door.dispatcher, session);
     this.kernelConnection = session.kernelConnection;
+    const { ring, strict, backend } = door.dispatcher;
+    const isReplicated = (ring ?? strict) !== undefined && backend === undefined;
+    this.#finder = isReplicated ? new MessageFinder(door.dispatcher, session) : undefined;
   }
 
   get fastRules(): ClientState["fastRules"] {
@@ -120,7 +130,8 @@ export class RespConnection
   }
 
   get pendingInputBytes(): number {
-    return this.#pending.bytes + this.backendInputBytes + (this.stream.heldBytes ?? 0);
+    const unrunBytes = this.#pending.bytes + (this.#deferred?.bytes ?? 0);
+    return unrunBytes + this.backendInputBytes + (this.stream.heldBytes ?? 0);
   }
 
   /** Returns true if replies are waiting for other nodes. */
@@ -182,6 +193,7 @@ export class RespConnection
   protected take(bytes: Uint8Array): void {
     const pending = this.#pending;
     this.#slice.begin();
+    if (this.#deferred !== undefined) this.#deferred.laterBytes += bytes.length;
     if (!this.waiting && this.#isFull()) this.hold(pending.bytes);
     if (!this.waiting && pending.isWholeWith(bytes)) {
       const total = pending.bytes + bytes.length;
@@ -209,9 +221,16 @@ export class RespConnection
     this.#meter.closed(this.isWaiting);
     this.#pending.take();
     this.session.watched.clear();
-    this.#rest?.abandon();
+    this.#door.addPending(-(this.#deferred?.bytes ?? 0));
+    if (this.#deferred === undefined || !this.waiting) this.#rest?.abandon();
+    else if (this.#rest !== undefined && !this.isWaiting) this.#drain(this.#rest.next());
     this.#pushes.closed();
     this.#heldOutput?.flush();
+  }
+
+  /** Publishes the messages after the commands that a closing connection has started. */
+  #drain(reply: LateWrite | LaterReply): void {
+    this.#deferred!.drain(reply).catch((error: unknown) => this.giveUp(error));
   }
 
   override drained(): void {
@@ -287,6 +306,7 @@ export class RespConnection
     const mayRunScript = this.session.subscriber !== undefined && RUNS_SCRIPT.test(args.word(0));
     const outcome = dispatcher.execute(this.session, args, reply);
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
+    this.#finder?.ranOnHost();
     if (mayRunScript && outcome instanceof Promise) this.#awaitsScript = true;
     this.#waitsOnHost = outcome !== undefined;
     if (isInTransaction) return outcome;
@@ -357,6 +377,27 @@ export class RespConnection
     return skipped.input;
   }
 
+  /** Returns the input without the messages of its first section, if they can be deferred. */
+  #withoutMessages(parts: readonly Uint8Array[], total: number): Uint8Array[] | undefined {
+    if (!this.#finder?.isSearching || (this.#deferred ?? this.#skipped) !== undefined)
+      return undefined;
+    // The replies in the gate would be mistaken for those of the section.
+    const deferred = this.#isGated() ? undefined : this.#finder.find(parts, total);
+    if (deferred === undefined) return undefined;
+    const { commands, count, bytes, laterBytes } = deferred;
+    this.#deferred = deferred;
+    this.#door.addPending(bytes);
+    this.#hasMoreCommands = true;
+    if (this.#hasPace && this.#door.pace.isLimited) this.#spend({ commands: count, bytes });
+    return [commands, ...splitParts(parts, total - laterBytes)[1]];
+  }
+
+  #endDeferring(): void {
+    if (this.#deferred !== undefined && !this.isClosed)
+      this.#door.addPending(-this.#deferred.bytes);
+    this.#deferred = undefined;
+  }
+
   giveBack(driver: KernelDriver): boolean {
     const { shortcuts } = this.#door.dispatcher;
     return shortcuts !== undefined && !this.#slice.isUsedUp && shortcuts.giveBack(this, driver);
@@ -390,6 +431,10 @@ export class RespConnection
 
   protected override write(output: Uint8Array): void {
     let bytes = output;
+    if (this.#deferred !== undefined) {
+      bytes = this.#deferred.pass(output);
+      if (this.#deferred.isDone) this.#endDeferring();
+    }
     if (this.#skipped !== undefined) {
       bytes = this.#skipped.filter(output);
       if (this.#skipped.isDone) this.#skipped = undefined;
@@ -458,9 +503,10 @@ export class RespConnection
     this.#pending.forgetProgress();
     const input = this.#pending.unread();
     this.#pending.take();
-    const skipped = this.#skipped;
+    const removed = this.#skipped ?? this.#deferred;
     this.#skipped = undefined;
-    return skipped?.restore(input) ?? input;
+    this.#endDeferring();
+    return removed?.restore(input) ?? input;
   }
 
   /** Closes the connection, either after sending the pending replies or immediately. */
@@ -496,12 +542,54 @@ export class RespConnection
         parts = [shortened];
         total = shortened.length;
       }
-      const consumed = this.#runFeed(parts, total);
+      const withoutMessages = this.#withoutMessages(parts, total);
+      if (withoutMessages !== undefined) {
+        parts = withoutMessages;
+        total -= this.#deferred!.bytes;
+      }
+      const consumed =
+        this.#deferred === undefined
+          ? this.#runFeed(parts, total)
+          : this.#runSection(this.#deferred, parts, total);
       if (consumed === undefined) break;
       parts = [joined(parts).subarray(consumed)];
       total -= consumed;
     }
     this.#heldOutput?.endStep(this.isWaiting);
+  }
+
+  /** Like #runFeed(), but the input after the section waits until the messages are published. */
+  #runSection(
+    deferred: DeferredMessages,
+    parts: readonly Uint8Array[],
+    total: number,
+  ): number | undefined {
+    const { laterBytes } = deferred;
+    const end = total - laterBytes;
+    const [section, later] = splitParts(parts, end);
+    // A message at the start of the section waits for nothing.
+    if (deferred.isDue) this.write(EMPTY);
+    if (end !== 0 && !this.closing) this.#runFeed(section, end);
+    if (this.closing) return undefined;
+    if (!this.waiting) {
+      if (!deferred.isDone) this.#pauseUntil(this.#untilReleased(deferred));
+      else if (laterBytes >= BULK_BYTES) this.#pauseUntil(nextTurn(this.#door.dispatcher.runtime));
+      else return laterBytes === 0 ? undefined : end;
+    }
+    for (const part of later) this.#pending.push(part);
+    this.pauseWhileWaiting(this.#pending.bytes);
+    return undefined;
+  }
+
+  /** Waits for the gate, which discards the replies if the client disconnects. */
+  async #untilReleased(deferred: DeferredMessages): Promise<void> {
+    await this.#door.gate!.settled(this.kernelConnection);
+    deferred.flush();
+    this.#endDeferring();
+  }
+
+  #pauseUntil(end: Promise<void>): void {
+    this.#waitFor(end.then(() => () => {}));
   }
 
   /** Feeds the input once. Returns the bytes consumed if the caller must feed the rest. */
@@ -550,7 +638,7 @@ export class RespConnection
     if (stopped) this.hold(this.#pending.bytes);
     if (startMs === undefined || this.waiting || this.closing) return undefined;
     const nextSlice = this.#slice.after(startMs);
-    if (nextSlice !== undefined) this.#waitFor(nextSlice.then(() => () => {}));
+    if (nextSlice !== undefined) this.#pauseUntil(nextSlice);
     return undefined;
   }
 
@@ -661,7 +749,10 @@ export class RespConnection
       return;
     }
     this.isWaiting = false;
-    if (this.isClosed) return;
+    if (this.isClosed) {
+      this.#deferred?.pass(replies);
+      return;
+    }
     this.session.awaited?.replied(replies.length);
     try {
       this.send(replies);
@@ -700,7 +791,8 @@ export class RespConnection
 
   #replyLate(write: LateWrite): void {
     this.isWaiting = false;
-    if (this.isClosed || this.session.closing) write.rest?.abandon();
+    if (this.isClosed && this.#deferred !== undefined) this.#drain(write);
+    else if (this.closing) write.rest?.abandon();
     if (this.isClosed) return;
     this.#door.writeLate(this, (reply) => {
       if (!this.#discardsReply) write(reply);
@@ -743,6 +835,7 @@ export class RespConnection
   }
 
   #refuse(reply: string): void {
+    this.#endDeferring();
     this.send(TEXT.encode(reply));
     this.explain("noRequest");
     this.session.closing = true;

@@ -111,3 +111,19 @@ export function tail(parts: readonly Uint8Array[], offset: number, length: numbe
   }
   return bytes;
 }
+
+/** Returns views of the bytes of `parts` before an offset, and of those from the offset on. */
+export function splitParts(
+  parts: readonly Uint8Array[],
+  offset: number,
+): [Uint8Array[], Uint8Array[]] {
+  const before: Uint8Array[] = [];
+  const after: Uint8Array[] = [];
+  let left = offset;
+  for (const part of parts) {
+    if (left > 0) before.push(part.subarray(0, left));
+    if (left < part.length) after.push(part.subarray(Math.max(0, left)));
+    left -= part.length;
+  }
+  return [before, after];
+}

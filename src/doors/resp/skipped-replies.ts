@@ -1,18 +1,17 @@
 // Lets pipelines with CLIENT REPLY SKIP take the fast paths. Those requests are removed from the
 // input, and the replies that they would have suppressed are removed from the output.
 
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
 import { u32At } from "../../base/little-endian.ts";
 import { concat, joined } from "../../codec/concat.ts";
 import { ReplyCounter } from "../../codec/reply-counter.ts";
 import { view } from "../../link/frame.ts";
+import { RequestWalker } from "./request-walker.ts";
 
 const SKIP = fromLatin1("*3\r\n$6\r\nclient\r\n$5\r\nreply\r\n$4\r\nskip\r\n");
 const INLINE_SKIP = fromLatin1("client reply skip\r\n");
-const [LF, CR, SPACE, DOLLAR, STAR, ZERO, PUSH] = [10, 13, 32, 36, 42, 48, 62];
+const [STAR, PUSH] = [42, 62];
 const [LETTER_A, CASE_BIT] = [97, 32];
-const MAX_DIGITS = 9;
-const MAX_NAME_BYTES = 32;
 /** The search for a further CLIENT REPLY SKIP ends after this many other requests. */
 const MAX_GAP = 256;
 
@@ -110,76 +109,6 @@ export class SkippedReplies {
       at = end;
     }
     return concat([...parts, unrun.subarray(at)]);
-  }
-}
-
-/** Finds the ends and the command names of requests, which may be inline commands. */
-class RequestWalker {
-  readonly #bytes: Uint8Array;
-  /** The offset after the line of the last number. */
-  #at = 0;
-  /** The position of the last request's name, and of the last name that isNamed() has accepted. */
-  #nameAt = 0;
-  #nameLength = 0;
-  #acceptedAt = 0;
-  #acceptedLength = -1;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-
-  /** Returns the offset after the request at `start`, or -1 if it is incomplete, empty or invalid. */
-  endOf(start: number): number {
-    const bytes = this.#bytes;
-    if (bytes[start] !== STAR) {
-      let end = start;
-      while (bytes[end]! > SPACE) end++;
-      this.#nameAt = start;
-      this.#nameLength = end - start;
-      const lineEnd = bytes.indexOf(LF, end);
-      return lineEnd < 0 ? -1 : lineEnd + 1;
-    }
-    const count = this.#number(start, STAR);
-    for (let index = 0; index < count; index++) {
-      const length = this.#number(this.#at, DOLLAR);
-      if (length < 0) return -1;
-      if (index === 0) {
-        this.#nameAt = this.#at;
-        this.#nameLength = length;
-      }
-      this.#at += length + 2;
-    }
-    return count < 1 || this.#at > bytes.length ? -1 : this.#at;
-  }
-
-  /** Tests the lower-case name of the last request, unless it repeats the last accepted name. */
-  isNamed(accepts: (name: string) => boolean): boolean {
-    const bytes = this.#bytes;
-    const at = this.#nameAt;
-    const length = this.#nameLength;
-    if (length === this.#acceptedLength) {
-      let same = 0;
-      while (same < length && bytes[at + same] === bytes[this.#acceptedAt + same]) same++;
-      if (same === length) return true;
-    }
-    if (length > MAX_NAME_BYTES || !accepts(latin1(bytes, at, length).toLowerCase())) return false;
-    this.#acceptedAt = at;
-    this.#acceptedLength = length;
-    return true;
-  }
-
-  /** Parses the line at `from`, which has a number after `sign`. Returns -1 for any other text. */
-  #number(from: number, sign: number): number {
-    const bytes = this.#bytes;
-    if (bytes[from] !== sign) return -1;
-    let value = 0;
-    let at = from + 1;
-    for (; at <= from + MAX_DIGITS && bytes[at]! >= ZERO && bytes[at]! <= ZERO + 9; at++) {
-      value = value * 10 + bytes[at]! - ZERO;
-    }
-    if (at === from + 1 || bytes[at] !== CR || bytes[at + 1] !== LF) return -1;
-    this.#at = at + 2;
-    return value;
   }
 }
 

@@ -73,10 +73,19 @@ it.each([
   ["PING", `MULTI, EVAL ${INCREMENT}, EXEC`],
   ["PING", "MULTI, BLPOP l 0, EXEC"],
   ["HELLO 3, CLIENT TRACKING ON", "INCR n"],
+  ["PING", "INCR n, PUBLISH news n"],
+  ["PING", "MULTI, INCR n, EXEC, SPUBLISH news n"],
 ])("after %s, 100 times %s needs few Raft entries", async (setup, text) => {
   const client = await connect(members[0]!);
   await client.send(lines(setup));
   expect(await entriesOf(client, () => client.send(times(100, text)))).toBeLessThan(50);
+});
+
+it("embedded calls that publish after each write need few Raft entries", async () => {
+  const member = members[0]!;
+  const calls = () =>
+    Promise.all(times(100, "INCR n, PUBLISH news n").map((words) => member.execute(words)));
+  expect(await entriesOf(await connect(member), calls)).toBeLessThan(50);
 });
 
 it("CLIENT REPLY discards the right replies, and its pipelines need few Raft entries", async () => {

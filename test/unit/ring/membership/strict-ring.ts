@@ -11,12 +11,9 @@ import { SimulatedRing } from "../simulated-ring.ts";
 
 export const groupOf = (node: SimNode) => node.served!.dispatcher.strict!.group;
 
-export async function strictRing(
-  shape: readonly NodePlace[],
-  settings: Partial<SettingValues>,
-  facts: Partial<ClusterFacts> = {},
-): Promise<SimulatedRing> {
-  const services: ClusterFacts["services"] = (node, disk) => {
+export const strictServices =
+  (settings: Partial<SettingValues>): NonNullable<ClusterFacts["services"]> =>
+  (node, disk) => {
     const shards = settings.strictShards ? new Shards(node) : undefined;
     const strict = openStrict({ node, disk, shards, makeKernel: loadTypes, lua: loadLua });
     return {
@@ -25,6 +22,13 @@ export async function strictRing(
       forwarding: (...parts: ConstructorParameters<typeof Forwarding>) => new Forwarding(...parts),
     };
   };
+
+export async function strictRing(
+  shape: readonly NodePlace[],
+  settings: Partial<SettingValues>,
+  facts: Partial<ClusterFacts> = {},
+): Promise<SimulatedRing> {
+  const services = strictServices(settings);
   const all = { strictDatabases: "all", ...settings };
   const ring = await SimulatedRing.start(shape, all, { services, disks: true, ...facts });
   await ring.until(() => ring.nodes.every((node) => groupOf(node).isReady));
