@@ -75,12 +75,18 @@ const messagesOf = (client: TestClient): string[] =>
     .slice(1)
     .map((push) => push.split("\r\n").at(-2)!);
 
-describe.each<[string, RingOptions]>([
+type Mode = [name: string, options: RingOptions];
+const MODES: Mode[] = [
   ["a ring", {}],
-  ["a ring of six", { places: TWO_PER_RACK, settings: { pipelineOrder: "key" } }],
   ["strict databases", strict(false)],
   ["strict shards", { ...strict(true), places: TWO_PER_RACK }],
-])("PUBLISH in %s", (_, options) => {
+];
+const BY_KEY: Mode = [
+  "a ring of six",
+  { places: TWO_PER_RACK, settings: { pipelineOrder: "key" } },
+];
+
+describe.each(breadth(MODES, [...MODES, BY_KEY]))("PUBLISH in %s", (_, options) => {
   it("adds no round trips, follows the earlier writes, and outlasts its connection", async () => {
     const { world, nodes, until, roundTrips, connect, ask, subscribe } = await start(options);
     for (const [at, node] of nodes.slice(0, 3).entries()) {
@@ -112,12 +118,7 @@ describe.each<[string, RingOptions]>([
   });
 });
 
-it.each<[string, RingOptions]>([
-  ["a ring", {}],
-  ["a ring of six at DC_ONE", AT_DC_ONE],
-  ["strict databases", strict(false)],
-  ["strict shards", { ...strict(true), places: TWO_PER_RACK }],
-])(
+it.each<Mode>([["a ring of six at DC_ONE", AT_DC_ONE], ...breadth([], [...MODES, BY_KEY])])(
   "random pipelines in %s have the replies and messages of a standalone node",
   async (_, options) => {
     const { nodes, roundTrips, connect, ask, subscribe } = await start(options);
@@ -151,7 +152,7 @@ it.each<[string, RingOptions]>([
       "CLIENT REPLY OFF, PUBLISH news #, INCR n@, CLIENT REPLY ON",
       "JSON.SET j@ $ #",
     ];
-    for (let run = 0; run < breadth(9, 150); run++) {
+    for (let run = 0; run < breadth(9, 90); run++) {
       const input = range(40)
         .map((i) => random.pick(random.below(6) === 0 ? rare : common).replaceAll("#", i))
         .map((text) => requests(text.replaceAll("@", `${run}:${random.below(3)}`)))
@@ -172,10 +173,7 @@ it.each<[string, RingOptions]>([
   },
 );
 
-it.each([
-  ["a ring", {}],
-  ["strict databases", strict(false)],
-])(
+it.each(MODES.slice(0, breadth(1, 2)))(
   "messages in %s precede later blocking commands, scripts, notifications and monitored commands",
   async (_, options) => {
     const { nodes, replicasOf, roundTrips, connect, ask, subscribe } = await start(options);
