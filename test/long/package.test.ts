@@ -2,7 +2,7 @@
 // runtime.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, symlinkSync, unlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, symlinkSync, unlinkSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { bundle } from "../../bench/bundle.ts";
 import { COMMAND_NAMES } from "../../src/cli/arguments/commands.ts";
 import { commandHelp, helpText } from "../../src/cli/arguments/help.ts";
+import { linksOf } from "../../tools/docs/links.ts";
 import { breadth } from "../breadth.ts";
 import hashVectors from "../fixtures/hash-vectors.json" with { type: "json" };
 import { freePorts } from "../system/cluster-harness.ts";
@@ -212,8 +213,10 @@ describe("the package", () => {
   it("contains only the compiled code, the documentation and the examples", () => {
     const others = installed.files.filter((file) => !/^(dist|docs|examples)\//.test(file));
     expect(others.sort()).toEqual([
-      ...[".ci/ringlet.mjs", "CHANGELOG.md", "LICENSE", "README.md"],
-      ...["bin/bun.js", "bin/ringlet.mjs", "package.json"],
+      ...[".ci/ringlet.mjs", ".github/SECURITY.md", "ARCHITECTURE.md", "CHANGELOG.md"],
+      ...["CONTRIBUTING.md", "LICENSE", "README.md", "bin/bun.js", "bin/ringlet.mjs"],
+      ...["deploy/grafana-dashboard.json", "deploy/kubernetes.yaml"],
+      ...["deploy/prometheus-alerts.yaml", "package.json"],
     ]);
     const compiled = installed.files.filter((file) => file.startsWith("dist/"));
     const rest = compiled.filter((file) => !/\.(c?js|d\.c?ts|wasm)$/.test(file));
@@ -221,6 +224,16 @@ describe("the package", () => {
     expect(compiled).toContain("dist/codec.wasm");
     expect(compiled).toContain("dist/kernel.wasm");
     expect(compiled).toContain("dist/types.wasm");
+  });
+
+  it("contains every file to which its pages link", () => {
+    const root = join(installed.folder, "node_modules/ringlet");
+    const pages = installed.files.filter((file) => file.endsWith(".md"));
+    const targets = pages.flatMap((page) =>
+      linksOf(readFileSync(join(root, page), "utf8")).map(({ path }) => join(dirname(page), path)),
+    );
+    expect(targets).toContain("deploy/prometheus-alerts.yaml");
+    expect(targets.filter((target) => !existsSync(join(root, target)))).toEqual([]);
   });
 
   it("has stack traces that name functions and lead to readable code", async () => {
