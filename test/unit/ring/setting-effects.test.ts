@@ -54,6 +54,18 @@ it("repairBytesPerSecond slows a repair down", async () => {
   );
 });
 
+it.each([
+  [{}, true],
+  [{ dialTimeoutMs: 50 }, false],
+])("with %j, a member that is 100 ms away reconnects: %s", async (settings, isWhole) => {
+  let latencyMs = 1;
+  const { nodes, world, cluster } = await startRing({ settings, latencyMs: () => latencyMs });
+  nodes[0].crash("process");
+  latencyMs = 100;
+  nodes[0].start();
+  expect(await world.until(() => cluster.isWhole, 10_000)).toBe(isWhole);
+});
+
 it("a longer memberGossipMs reduces the membership messages", async () => {
   async function messages(settings: Given): Promise<number> {
     const { world } = await startRing({ settings });
