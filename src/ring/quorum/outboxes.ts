@@ -33,17 +33,19 @@ export class Outboxes {
    * turns of the event loop write to one link at most.
    */
   flushBusy(): void {
-    const { peers, store } = this.#parts;
-    for (const peer of peers.open) {
-      const address = store.kernel.linkAddress(peer.member.index) >>> 2;
-      const { words } = store.memory;
-      const isIdle =
-        words[address + LINK.flags] === LINK_FLAG.up &&
-        words[address + LINK.outLength] === 0 &&
-        words[address + LINK.acks] === 0 &&
-        peer.session?.bufferedBytes === 0;
-      if (!isIdle) this.flush(peer);
-    }
+    for (const peer of this.#parts.peers.open) if (!this.#isIdle(peer)) this.flush(peer);
+  }
+
+  #isIdle({ member, session }: Peer): boolean {
+    const { kernel, memory } = this.#parts.store;
+    const address = kernel.linkAddress(member.index) >>> 2;
+    const { words } = memory;
+    return (
+      words[address + LINK.flags] === LINK_FLAG.up &&
+      words[address + LINK.outLength] === 0 &&
+      words[address + LINK.acks] === 0 &&
+      session?.bufferedBytes === 0
+    );
   }
 
   /** Sends a peer's outbox now. */
@@ -65,10 +67,10 @@ export class Outboxes {
     if ((heldBack.settle(session) & LINK_FLAG.overflow) !== 0) session.close("overflow");
   }
 
-  /** Calls flush() for a link number. */
+  /** Calls flush() for a link number, unless the link is idle. */
   flushLink(link: number): void {
     const peer = this.#parts.peers.of(link);
-    if (peer !== undefined) this.flush(peer);
+    if (peer !== undefined && !this.#isIdle(peer)) this.flush(peer);
   }
 
   /**
