@@ -20,6 +20,7 @@ interface Streak {
   /** Both replicas must have promised the ballot, because either may have to acknowledge a write. */
   readonly ballot: number;
   agreements: number;
+  /** Undefined after a late answer, until a replica answers in time again. */
   partner: Member | undefined;
   askedBothAt: number;
 }
@@ -56,8 +57,9 @@ export class LookPartners {
       streak = { ballot, agreements: 0, partner: undefined, askedBothAt: now };
       this.#streaks.set(replicas, streak);
     }
-    return streak.agreements >= MIN_AGREEMENTS && now - streak.askedBothAt < ASK_BOTH_MS
-      ? this.#askPartner(look, streak.partner!)
+    const { agreements, partner, askedBothAt } = streak;
+    return partner !== undefined && agreements >= MIN_AGREEMENTS && now - askedBothAt < ASK_BOTH_MS
+      ? this.#askPartner(look, streak, partner)
       : this.#askBoth(look, streak, now);
   }
 
@@ -69,28 +71,30 @@ export class LookPartners {
       void answer.then((said) => {
         const isFirst = answers++ === 0;
         const isLate = isFirst && this.#runtime.monotonic() - now > PARTNER_WAIT_MS;
-        if (said !== "held" || isLate || look.hasDifferences()) this.#streaks.delete(look.replicas);
-        else if (isFirst) streak.partner = member;
+        if (said !== "held" || look.hasDifferences()) this.#streaks.delete(look.replicas);
+        else if (isFirst) streak.partner = isLate ? undefined : member;
         else streak.agreements++;
       });
       return answer;
     });
   }
 
-  #askPartner(look: PartnerLook, partner: Member): Promise<Said>[] {
+  #askPartner(look: PartnerLook, streak: Streak, partner: Member): Promise<Said>[] {
     const ofPartner = look.ask(partner);
     const ofOther = new Promise<Said>((resolve) => {
       let isAsked = false;
       const askOther = () => {
         if (isAsked) return;
         isAsked = true;
-        this.#streaks.delete(look.replicas);
+        streak.partner = undefined;
         resolve(look.ask(look.others.find((member) => member !== partner)!));
       };
       const timer = this.#runtime.after(PARTNER_WAIT_MS, askOther);
       void ofPartner.then((said) => {
         timer.cancel();
-        if (said !== "held" || look.hasDifferences()) askOther();
+        if (said === "held" && !look.hasDifferences()) return;
+        this.#streaks.delete(look.replicas);
+        askOther();
       });
     });
     return [ofPartner, ofOther];

@@ -44,6 +44,14 @@ describe("the choice of replicas", () => {
     expect([await look(), await look()]).toEqual([BOTH, PARTNER]);
   });
 
+  it("is the faster replica again as soon as it answers in time", async () => {
+    const { clock, look } = await afterAgreements();
+    clock.now += 20;
+    const slow = { takesMs: 3 };
+    expect([await look(slow), await look(slow), await look()]).toEqual([BOTH, BOTH, BOTH]);
+    expect(await look()).toEqual(PARTNER);
+  });
+
   it.each([
     ["a new ballot", 0, { ballot: 8 }],
     ["a failure of the partner", 0, { failing: 2 }],
