@@ -155,8 +155,10 @@ function replyRaces(codec: Codec): Race<Buffer[]>[] {
     race("100 replies of 100 bytes", bulk("v".repeat(100)).repeat(100), 0.6),
     race("an array of 100 × 10 bytes", `*100\r\n${bulk("0123456789").repeat(100)}`, 0.6),
     race("100 replies of 100 bytes, not ASCII", bulk(`é${"v".repeat(98)}`).repeat(100)),
-    race("100 integers", ":12345\r\n".repeat(100)),
-    race("one reply of 100 bytes", bulk("v".repeat(100))),
+    race("100 integers", ":12345\r\n".repeat(100), 1),
+    race("one reply of 100 bytes", bulk("v".repeat(100)), 1.2),
+    race("one OK", "+OK\r\n", 1.2),
+    race("one integer", ":12345\r\n", 1.2),
     race("one reply of 10 MB, in chunks", bulk("v".repeat(10_000_000))),
   ];
 }

@@ -3,10 +3,9 @@
  * values that calls return. It yields what plainReply() and formatReply() do, without their copies.
  * Any other reply, such as an error, a push or an incomplete reply, is left to the codec.
  */
+import { type DecodeText, decodeView, isOk } from "../codec/resp-build.ts";
+import { LineReader } from "../codec/resp-direct.ts";
 import type { ReplyFormat } from "./reply-format.ts";
-
-/** Decodes a range of bytes as UTF-8, and preserves a byte order mark. */
-export type DecodeText = (bytes: Uint8Array, start: number, end: number) => string;
 
 /** The result of read() for a reply that the codec must parse. */
 export const UNREAD = Symbol("unread");
@@ -20,29 +19,16 @@ const ARRAY = 0x2a;
 const SET = 0x7e;
 const MAP = 0x25;
 const MINUS = 0x2d;
-const ZERO = 0x30;
-const CR = 0x0d;
-const LF = 0x0a;
-const LETTER_O = 0x4f;
-const LETTER_K = 0x4b;
 const BYTE_ORDER_MARK = 0xfeff;
 
-/** Every integer with this many digits is a safe integer. */
-const MAX_DIGITS = 15;
-/** These limits are far below those of the codec, which therefore still enforces its own. */
+/** This limit is far below that of the codec, which therefore still enforces its own. */
 const MAX_DEPTH = 8;
-const MAX_LINE_BYTES = 64;
-const MAX_LENGTH = 1024 * 1024;
 
-const TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
-const decodeView: DecodeText = (bytes, start, end) => TEXT.decode(bytes.subarray(start, end));
-
-export class DirectReader {
-  /** The offset after the reply that read() has returned. */
-  end = 0;
+export class DirectReader extends LineReader {
   readonly #decode: DecodeText;
 
   constructor(decode = decodeView) {
+    super();
     this.#decode = decode;
   }
 
@@ -55,10 +41,10 @@ export class DirectReader {
       case SIMPLE:
         return this.#line(bytes, at + 1);
       case NULL:
-        return this.#endsLine(bytes, at + 1) ? null : UNREAD;
+        return this.endsLine(bytes, at + 1) ? null : UNREAD;
       case INTEGER: {
         const isNegative = bytes[at + 1] === MINUS;
-        const size = this.#digits(bytes, isNegative ? at + 2 : at + 1);
+        const size = this.digits(bytes, isNegative ? at + 2 : at + 1);
         if (size < 0) return UNREAD;
         return isNegative ? 0 - size : size;
       }
@@ -78,10 +64,10 @@ export class DirectReader {
   }
 
   #bulk(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
-    const length = this.#digits(bytes, at);
+    const length = this.length(bytes, at);
     const start = this.end;
     const end = start + length;
-    if (length < 0 || length > MAX_LENGTH || !this.#endsLine(bytes, end)) return UNREAD;
+    if (length < 0 || !this.endsLine(bytes, end)) return UNREAD;
     // slice() would not copy if `bytes` is a Buffer.
     if (format === "bytes") return new Uint8Array(bytes.subarray(start, end));
     const text = this.#decode(bytes, start, end);
@@ -94,8 +80,8 @@ export class DirectReader {
   }
 
   #array(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
-    const length = this.#digits(bytes, at);
-    if (length < 0 || length > MAX_LENGTH) return UNREAD;
+    const length = this.length(bytes, at);
+    if (length < 0) return UNREAD;
     const items: unknown[] = [];
     for (let i = 0; i < length; i++) {
       const item = this.read(bytes, this.end, format, depth);
@@ -106,8 +92,8 @@ export class DirectReader {
   }
 
   #map(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
-    const length = this.#digits(bytes, at);
-    if (length < 0 || length > MAX_LENGTH) return UNREAD;
+    const length = this.length(bytes, at);
+    if (length < 0) return UNREAD;
     const entries = new Map<string, unknown>();
     for (let i = 0; i < length; i++) {
       const name = this.read(bytes, this.end, "text", depth);
@@ -120,34 +106,10 @@ export class DirectReader {
     return entries.size === length ? entries : UNREAD;
   }
 
-  /** Reads a short line of ASCII text. */
+  /** Reads a short line of text. */
   #line(bytes: Uint8Array, start: number): string | typeof UNREAD {
-    const isOk = bytes[start] === LETTER_O && bytes[start + 1] === LETTER_K;
-    if (isOk && this.#endsLine(bytes, start + 2)) return "OK";
-    const last = Math.min(bytes.length, start + MAX_LINE_BYTES);
-    for (let at = start; at < last && bytes[at]! < 0x80; at++) {
-      if (this.#endsLine(bytes, at)) return this.#decode(bytes, start, at);
-    }
-    return UNREAD;
-  }
-
-  /** Reads a line of decimal digits. Returns -1 for any other line. */
-  #digits(bytes: Uint8Array, start: number): number {
-    const last = Math.min(bytes.length, start + MAX_DIGITS);
-    let number = 0;
-    let at = start;
-    for (; at < last; at++) {
-      const digit = bytes[at]! - ZERO;
-      if (digit < 0 || digit > 9) break;
-      number = number * 10 + digit;
-    }
-    return at !== start && this.#endsLine(bytes, at) ? number : -1;
-  }
-
-  /** If CRLF is at `at`, moves `end` after it and returns true. */
-  #endsLine(bytes: Uint8Array, at: number): boolean {
-    if (at + 2 > bytes.length || bytes[at] !== CR || bytes[at + 1] !== LF) return false;
-    this.end = at + 2;
-    return true;
+    const end = this.lineEnd(bytes, start);
+    if (end < 0) return UNREAD;
+    return isOk(bytes, start, end - start) ? "OK" : this.#decode(bytes, start, end);
   }
 }

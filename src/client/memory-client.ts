@@ -4,10 +4,11 @@
 import { RingletError } from "../base/errors.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
+import type { DecodeText } from "../codec/resp-build.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import { Call } from "./call.ts";
-import { type DecodeText, DirectReader, NULL, UNREAD } from "./direct-reader.ts";
+import { DirectReader, NULL, UNREAD } from "./direct-reader.ts";
 import { PipelinedClient, type Waiter } from "./pipelined-client.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 import type { Commands } from "./transaction.ts";

@@ -12,6 +12,9 @@ export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExpor
   readonly exports: Exports;
   #bytes: Uint8Array;
   #data: DataView;
+  /** The address of scratch memory, and the largest size that has been reserved there. */
+  #scratch = 0;
+  #reserved = -1;
 
   constructor(exports: Exports) {
     this.exports = exports;
@@ -39,8 +42,11 @@ export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExpor
    * and always the same. Throws RangeError if the memory cannot grow enough.
    */
   reserve(length: number): number {
+    if (length <= this.#reserved) return this.#scratch;
     const pointer = this.exports.reserve(length) >>> 0;
     if (pointer === 0) throw new RangeError(`codec memory cannot hold ${length} bytes`);
+    this.#scratch = pointer;
+    this.#reserved = length >>> 0;
     return pointer;
   }
 

@@ -5,6 +5,7 @@
 import { latin1 } from "../base/latin1.ts";
 import { CodecError } from "./codec-error.ts";
 import { concat } from "./concat.ts";
+import { ScalarReader } from "./resp-direct.ts";
 import type { RespEntry, RespValue } from "./resp-value.ts";
 
 export const TOKEN_BYTES = 12;
@@ -17,8 +18,61 @@ const NULL: RespValue = Object.freeze({ type: "null" });
 const NULL_ARRAY: RespValue = Object.freeze({ type: "null-array" });
 const OK: RespValue = Object.freeze({ type: "simple", text: "OK" });
 
+/** Creates one representation of replies, either straight from the input or from tokens. */
+export interface ReplyModel<Value> extends ScalarReader<Value> {
+  /** Returns a reader of the tokens at the address `at`. Their offsets are relative to `bytes`. */
+  builder(data: DataView, at: number, bytes: Uint8Array): { value(): Value };
+}
+
+/** Represents replies as RespValues. */
+export class RespModel extends ScalarReader<RespValue> {
+  builder(data: DataView, at: number, bytes: Uint8Array): RespBuilder {
+    return new RespBuilder(data, at, bytes);
+  }
+
+  protected null(): RespValue {
+    return NULL;
+  }
+
+  protected integer(value: number): RespValue {
+    return integerValue(value);
+  }
+
+  protected integers(numbers: readonly number[], count: number): RespValue[] {
+    const values = new Array<RespValue>(count);
+    for (let i = 0; i < count; i++) values[i] = integerValue(numbers[i]!);
+    return values;
+  }
+
+  protected simple(bytes: Uint8Array, start: number, end: number): RespValue {
+    return simple(bytes, start, end - start);
+  }
+
+  protected bulk(bytes: Uint8Array, start: number, end: number): RespValue {
+    return {
+      type: "bulk",
+      bytes: new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start),
+    };
+  }
+}
+
+/** All integers come from this literal. V8 slows a second one down once this one holds a double. */
+function integerValue(value: number | bigint): RespValue {
+  return { type: "integer", value };
+}
+
+function simple(bytes: Uint8Array, offset: number, length: number): RespValue {
+  return isOk(bytes, offset, length)
+    ? OK
+    : { type: "simple", text: decodeText(bytes, offset, length) };
+}
+
+export function isOk(bytes: Uint8Array, offset: number, length: number): boolean {
+  return length === 2 && bytes[offset] === 79 /* O */ && bytes[offset + 1] === 75 /* K */;
+}
+
 /** Reads tokens in sequence. Offsets in the tokens are relative to the input `bytes`. */
-export class RespBuilder {
+class RespBuilder {
   readonly #data: DataView;
   readonly #bytes: Uint8Array;
   #at: number;
@@ -47,12 +101,11 @@ export class RespBuilder {
       case 36 /* $ */:
         return { type: "bulk", bytes: this.#view(a, b) };
       case 43 /* + */:
-        if (b === 2 && this.#bytes[a] === 79 && this.#bytes[a + 1] === 75) return OK;
-        return { type: "simple", text: this.#text(a, b) };
+        return simple(this.#bytes, a, b);
       case 45 /* - */:
         return { type: "error", text: this.#text(a, b) };
       case 58 /* : */:
-        return { type: "integer", value: integer(a, b | 0) };
+        return integerValue(integer(a, b | 0));
       case 95 /* _ */:
         return a === 1 ? NULL_ARRAY : NULL;
       case 42 /* * */:
@@ -150,24 +203,32 @@ export class RespBuilder {
   }
 }
 
-/** ASCII text up to this length is faster to decode one character at a time. */
+/** ASCII text up to this length is faster to decode in JavaScript. */
 const SHORT_TEXT_BYTES = 12;
+/** The same limit if the runtime has supplied a faster decoder than TextDecoder. */
+const SHORT_NATIVE_BYTES = 6;
 
 const UTF8 = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const decodeUtf8 = (bytes: Uint8Array): string => UTF8.decode(bytes);
 
+/** Decodes a range of bytes as UTF-8, and preserves a byte order mark. */
+export type DecodeText = (bytes: Uint8Array, start: number, end: number) => string;
+
+export const decodeView: DecodeText = (bytes, start, end) => decodeUtf8(bytes.subarray(start, end));
+
 /** Decodes the `length` bytes at `offset` as UTF-8. */
-export function decodeText(bytes: Uint8Array, offset: number, length: number): string {
+export function decodeText(
+  bytes: Uint8Array,
+  offset: number,
+  length: number,
+  decode = decodeView,
+): string {
   const end = offset + length;
-  if (length > SHORT_TEXT_BYTES) return decodeUtf8(bytes.subarray(offset, end));
-  let text = "";
-  for (let i = offset; i < end; i++) {
-    const byte = bytes[i]!;
-    if (byte > 127) return decodeUtf8(bytes.subarray(offset, end));
-    text += String.fromCharCode(byte);
-  }
-  return text;
+  if (length > (decode === decodeView ? SHORT_TEXT_BYTES : SHORT_NATIVE_BYTES))
+    return decode(bytes, offset, end);
+  for (let i = offset; i < end; i++) if (bytes[i]! > 127) return decode(bytes, offset, end);
+  return latin1(bytes, offset, length);
 }
 
 export function unknownToken(kind: number): CodecError {

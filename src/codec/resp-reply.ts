@@ -2,10 +2,18 @@
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
-import { RespBuilder } from "./resp-build.ts";
+import { type ReplyModel, RespModel } from "./resp-build.ts";
 import type { RespEntry, RespValue } from "./resp-value.ts";
 import { RespWriter } from "./resp-writer.ts";
-import { type Ending, errorsOf, FIRST_WINDOW_BYTES, inWindows, WINDOW_BYTES } from "./windows.ts";
+import {
+  type Ending,
+  errorsOf,
+  FIRST_WINDOW_BYTES,
+  inWindows,
+  WINDOW_BYTES,
+  WINDOW_INCOMPLETE,
+  type WindowResult,
+} from "./windows.ts";
 
 /** The result of `parseReply()`. */
 export type RespReply =
@@ -35,7 +43,7 @@ export interface RespReplyFace {
    * RESP_BAD_COUNT, RESP_TOO_MANY, RESP_TOO_DEEP, RESP_NO_CRLF, RESP_BAD_VERBATIM, RESP_BAD_CHUNK,
    * RESP_BAD_END, RESP_NESTED_PUSH.
    *
-   * Each call copies its input into WebAssembly memory, so use `parseReplies` for a buffer that
+   * A call may copy its input into WebAssembly memory, so use `parseReplies` for a buffer that
    * holds many replies.
    */
   parseReply(bytes: Uint8Array, offset?: number): RespReply;
@@ -88,19 +96,23 @@ const errorOf = errorsOf("reply", [
 const HEADER_WORDS = 5;
 /** Initial capacity of the token buffer, in 32-bit words. */
 const TOKEN_WORDS = 12 * 1024;
-const MOST = 0xffffffff;
+/** More replies than fit in an array. V8 would allocate a larger number on the heap. */
+const MOST = 0x3fffffff;
 
 export function respReplyFace(instance: CodecInstance<RespReplyExports>): RespReplyFace {
   const writer = new RespWriter();
+  const model = new RespModel();
 
   return {
     parseReply(bytes, offset = 0) {
-      const { values, end, wanted, error } = parseReplies(instance, RespBuilder, bytes, offset, 1);
+      const value = model.scalar(bytes, offset, 0);
+      if (value !== undefined) return { status: "complete", value, end: model.end };
+      const { values, end, wanted, error } = parseTokens(instance, model, bytes, offset, 1);
       if (values.length === 1) return { status: "complete", value: values[0]!, end };
       if (error !== null) return { status: "error", error };
       return { status: "incomplete", wanted: Math.max(wanted, 1) };
     },
-    parseReplies: (bytes, offset = 0) => parseReplies(instance, RespBuilder, bytes, offset),
+    parseReplies: (bytes, offset = 0) => parseReplies(instance, model, bytes, offset),
     writeReply(value, protocol) {
       writer.protocol = protocol;
       try {
@@ -113,64 +125,93 @@ export function respReplyFace(instance: CodecInstance<RespReplyExports>): RespRe
   };
 }
 
-/** Turns the tokens at the address `at` into values. Their offsets are relative to `bytes`. */
-export type BuilderClass<Value> = new (
-  data: DataView,
-  at: number,
-  bytes: Uint8Array,
-) => { value(): Value };
-
-/** Parses up to `most` replies. */
+/** Parses all complete replies. */
 export function parseReplies<Value>(
   instance: CodecInstance<RespReplyExports>,
-  Builder: BuilderClass<Value>,
+  model: ReplyModel<Value>,
+  bytes: Uint8Array,
+  offset: number,
+): Ending & { readonly values: Value[] } {
+  const values = model.leading(bytes, offset);
+  if (values === undefined) return parseTokens(instance, model, bytes, offset);
+  const { end } = model;
+  if (end === bytes.length) return { values, end, status: "complete", wanted: 0, error: null };
+  const rest = parseTokens(instance, model, bytes, end);
+  rest.values = values.concat(rest.values);
+  return rest;
+}
+
+/** Parses up to `most` replies in WebAssembly. */
+function parseTokens<Value>(
+  instance: CodecInstance<RespReplyExports>,
+  model: ReplyModel<Value>,
   bytes: Uint8Array,
   offset: number,
   most = MOST,
-): Ending & { readonly values: Value[] } {
-  const { replyIndex } = instance.exports;
-  let values: Value[] = [];
+): Ending & { values: Value[] } {
+  const first = most === 1 ? FIRST_WINDOW_BYTES : WINDOW_BYTES;
+  if (offset !== 0 || bytes.length > first)
+    return parseWindows(instance, model, bytes, offset, first, most);
+  const { values, consumed: end, status, wanted } = parseWindow(instance, model, bytes, most);
+  if (status > WINDOW_INCOMPLETE)
+    return { values, end, status: "error", wanted: 0, error: errorOf(status) };
+  return { values, end, status: status === 0 ? "complete" : "incomplete", wanted, error: null };
+}
 
-  function parseWindow(window: Uint8Array) {
-    const { length } = window;
-    // A token takes three words, and the shortest value that produces one takes three bytes.
-    let capacity = Math.min(TOKEN_WORDS, HEADER_WORDS + 3 + length);
-    const input = instance.place(window, capacity * 4 + 4);
-    const out = (input + length + 3) & ~3;
-    let consumed = 0;
-    while (true) {
-      const status = replyIndex(
-        input + consumed,
-        length - consumed,
-        out,
-        capacity,
-        most - values.length,
-      );
-      const data = instance.data;
-      const read = data.getUint32(out + 4, true);
-      const replies = data.getUint32(out + 8, true);
-      const builder = new Builder(
-        data,
-        out + HEADER_WORDS * 4,
-        consumed === 0 ? window : window.subarray(consumed),
-      );
-      if (values.length === 0) values = build(builder, replies);
-      else for (let i = 0; i < replies; i++) values.push(builder.value());
-      consumed += read;
-      const done = values.length >= most;
-      if (status !== TOKENS_FULL) {
-        return { consumed, status, wanted: data.getUint32(out + 12, true), done };
-      }
-      if (read === 0) {
-        capacity = Math.min(capacity * 4, HEADER_WORDS + 3 + length);
-        instance.reserve(out + capacity * 4 - input);
-      }
+function parseWindows<Value>(
+  instance: CodecInstance<RespReplyExports>,
+  model: ReplyModel<Value>,
+  bytes: Uint8Array,
+  offset: number,
+  firstBytes: number,
+  most: number,
+): Ending & { values: Value[] } {
+  let values: Value[] | undefined;
+  const parse = (window: Uint8Array) => {
+    const result = parseWindow(instance, model, window, most, values);
+    values = result.values;
+    return result;
+  };
+  const { end, status, wanted, error } = inWindows(bytes, offset, firstBytes, parse, errorOf);
+  return { values: values!, end, status, wanted, error };
+}
+
+/** Parses one window, and appends its replies to those of the `earlier` windows. */
+function parseWindow<Value>(
+  instance: CodecInstance<RespReplyExports>,
+  model: ReplyModel<Value>,
+  window: Uint8Array,
+  most: number,
+  earlier?: Value[],
+): WindowResult & { readonly values: Value[] } {
+  const { replyIndex } = instance.exports;
+  const { length } = window;
+  // A token takes three words, and the shortest value that produces one takes three bytes.
+  let capacity = Math.min(TOKEN_WORDS, HEADER_WORDS + 3 + length);
+  const input = instance.place(window, capacity * 4 + 4);
+  const out = (input + length + 3) & ~3;
+  let values = earlier;
+  let consumed = 0;
+  while (true) {
+    const left = most - (values?.length ?? 0);
+    const status = replyIndex(input + consumed, length - consumed, out, capacity, left);
+    const data = instance.data;
+    const read = data.getUint32(out + 4, true);
+    const replies = data.getUint32(out + 8, true);
+    const rest = consumed === 0 ? window : window.subarray(consumed);
+    const builder = model.builder(data, out + HEADER_WORDS * 4, rest);
+    if (values === undefined) values = build(builder, replies);
+    else for (let i = 0; i < replies; i++) values.push(builder.value());
+    consumed += read;
+    if (status !== TOKENS_FULL) {
+      const wanted = data.getUint32(out + 12, true);
+      return { values, consumed, status, wanted, done: replies === left };
+    }
+    if (read === 0) {
+      capacity = Math.min(capacity * 4, HEADER_WORDS + 3 + length);
+      instance.reserve(out + capacity * 4 - input);
     }
   }
-
-  const first = most === 1 ? FIRST_WINDOW_BYTES : WINDOW_BYTES;
-  const { end, status, wanted, error } = inWindows(bytes, offset, first, parseWindow, errorOf);
-  return { values, end, status, wanted, error };
 }
 
 /** Allocates the array once, because growing it takes a tenth of the time of a batch. */

@@ -1,10 +1,10 @@
 /** The RESP methods for clients and proxies: stream readers, and replies as text. */
 import type { CodecError } from "./codec-error.ts";
 import type { CodecInstance } from "./instance.ts";
-import { RespBuilder } from "./resp-build.ts";
-import { type BuilderClass, parseReplies, type RespReplyExports } from "./resp-reply.ts";
+import { type DecodeText, type ReplyModel, RespModel } from "./resp-build.ts";
+import { parseReplies, type RespReplyExports } from "./resp-reply.ts";
 import type { RespRequestFace } from "./resp-request.ts";
-import { TextBuilder, type TextReply } from "./resp-text.ts";
+import { TextModel, type TextReply } from "./resp-text.ts";
 import type { RespValue } from "./resp-value.ts";
 import {
   type Messages,
@@ -96,7 +96,13 @@ type Instance = CodecInstance<RespStreamExports>;
 /** REPLY_STATE_BYTES of assembly/codec/resp-reply.ts. */
 const REPLY_STATE_BYTES = 272;
 
-export function respStreamFace(instance: Instance, requests: RespRequestFace): RespStreamFace {
+export function respStreamFace(
+  instance: Instance,
+  requests: RespRequestFace,
+  decode?: DecodeText,
+): RespStreamFace {
+  const typed = new RespModel();
+  const text = new TextModel(decode);
   return {
     requestReader(options = {}) {
       const format = new RequestFormat(instance, requests);
@@ -109,11 +115,9 @@ export function respStreamFace(instance: Instance, requests: RespRequestFace): R
         },
       };
     },
-    replyReader: (options = {}) =>
-      new StreamReader(new ReplyFormat(instance, RespBuilder), options),
-    textReplyReader: (options = {}) =>
-      new StreamReader(new ReplyFormat(instance, TextBuilder), options),
-    parseTextReplies: (bytes, offset = 0) => parseReplies(instance, TextBuilder, bytes, offset),
+    replyReader: (options = {}) => new StreamReader(new ReplyFormat(instance, typed), options),
+    textReplyReader: (options = {}) => new StreamReader(new ReplyFormat(instance, text), options),
+    parseTextReplies: (bytes, offset = 0) => parseReplies(instance, text, bytes, offset),
   };
 }
 
@@ -167,19 +171,19 @@ class RequestFormat implements StreamFormat<Uint8Array[]> {
 
 class ReplyFormat<Value> implements StreamFormat<Value> {
   readonly #instance: Instance;
-  readonly #builder: BuilderClass<Value>;
+  readonly #model: ReplyModel<Value>;
   /** The scanner's state, which is saved here because all streams share the scratch memory. */
   readonly #state = new Uint8Array(REPLY_STATE_BYTES);
   /** The offset at which the scanner continues. */
   #at = 0;
 
-  constructor(instance: Instance, builder: BuilderClass<Value>) {
+  constructor(instance: Instance, model: ReplyModel<Value>) {
     this.#instance = instance;
-    this.#builder = builder;
+    this.#model = model;
   }
 
   parse(bytes: Uint8Array): Messages<Value> & Ending {
-    return parseReplies(this.#instance, this.#builder, bytes, 0);
+    return parseReplies(this.#instance, this.#model, bytes, 0);
   }
 
   scan(bytes: Uint8Array): number {

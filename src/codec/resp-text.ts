@@ -3,15 +3,19 @@ import { concat } from "./concat.ts";
 import {
   bigNumber,
   CHUNK,
+  type DecodeText,
   decodeText,
   decodeUtf8,
+  decodeView,
   double,
   END,
   integer,
+  isOk,
   STREAMED,
   TOKEN_BYTES,
   unknownToken,
 } from "./resp-build.ts";
+import { ScalarReader } from "./resp-direct.ts";
 
 /**
  * A reply as a plain value.
@@ -43,8 +47,43 @@ const PAGE_BYTES = 4096;
 const SLICED_BYTES = 1024;
 const CR = 13;
 
+/** Represents replies as plain values. */
+export class TextModel extends ScalarReader<TextReply> {
+  readonly #decode: DecodeText;
+
+  constructor(decode = decodeView) {
+    super();
+    this.#decode = decode;
+  }
+
+  builder(data: DataView, at: number, bytes: Uint8Array): TextBuilder {
+    return new TextBuilder(data, at, bytes, this.#decode);
+  }
+
+  protected null(): null {
+    return null;
+  }
+
+  protected integer(value: number): number {
+    return value;
+  }
+
+  protected integers(numbers: readonly number[], count: number): number[] {
+    return numbers.slice(0, count);
+  }
+
+  protected simple(bytes: Uint8Array, start: number, end: number): string {
+    return isOk(bytes, start, end - start) ? "OK" : this.bulk(bytes, start, end);
+  }
+
+  protected bulk(bytes: Uint8Array, start: number, end: number): string {
+    return decodeText(bytes, start, end - start, this.#decode);
+  }
+}
+
 /** Reads tokens in sequence, like RespBuilder. */
-export class TextBuilder {
+class TextBuilder {
+  readonly #decode: DecodeText;
   readonly #data: DataView;
   readonly #bytes: Uint8Array;
   #at: number;
@@ -56,7 +95,8 @@ export class TextBuilder {
   /** True if each byte of the page has become one character. */
   #isSingleByte = true;
 
-  constructor(data: DataView, at: number, bytes: Uint8Array) {
+  constructor(data: DataView, at: number, bytes: Uint8Array, decode: DecodeText) {
+    this.#decode = decode;
     this.#data = data;
     this.#bytes = bytes;
     this.#at = at;
@@ -159,7 +199,8 @@ export class TextBuilder {
     const end = offset + length;
     if (end >= this.#pageEnd) {
       const isLast = end + 2 === this.#bytes.length;
-      if (isLast || length > SLICED_BYTES) return decodeText(this.#bytes, offset, length);
+      if (isLast || length > SLICED_BYTES)
+        return decodeText(this.#bytes, offset, length, this.#decode);
       this.#decodePage(offset);
     }
     const start = offset - this.#shift;
@@ -167,11 +208,10 @@ export class TextBuilder {
   }
 
   #decodePage(offset: number): void {
-    const bytes = this.#bytes.subarray(offset, offset + PAGE_BYTES);
-    this.#page = decodeUtf8(bytes);
-    this.#pageEnd = offset + bytes.length;
+    this.#pageEnd = Math.min(offset + PAGE_BYTES, this.#bytes.length);
+    this.#page = this.#decode(this.#bytes, offset, this.#pageEnd);
     this.#shift = offset;
-    this.#isSingleByte = this.#page.length === bytes.length;
+    this.#isSingleByte = this.#page.length === this.#pageEnd - offset;
   }
 
   /**

@@ -74,10 +74,17 @@ export class StreamReader<Message> {
         "a chunk must be a Uint8Array, so nothing was read: encode a string, or wrap an ArrayBuffer",
       );
     }
-    if (this.#error === null) return this.#readParts(chunk);
+    if (this.#error !== null) return this.#readAfterError(chunk, this.#error);
+    if (this.#length > 0 || chunk.length > this.#maxBytes) return this.#readParts(chunk);
+    const parsed = this.#format.parse(chunk);
+    if (parsed.end < chunk.length) this.#append(chunk.subarray(parsed.end));
+    return this.#result(parsed.values, parsed);
+  }
+
+  #readAfterError(chunk: Uint8Array, error: CodecError): Messages<Message> {
     const unread = this.#take();
-    if (unread.length === 0 || !this.#format.isLifted?.(this.#error)) {
-      return { values: [], status: "error", wanted: 0, error: this.#error };
+    if (unread.length === 0 || !this.#format.isLifted?.(error)) {
+      return { values: [], status: "error", wanted: 0, error };
     }
     this.#error = null;
     return this.#readParts(concat([unread, chunk]));
@@ -93,16 +100,21 @@ export class StreamReader<Message> {
       at = end;
       if (values.length === 0) values = part.values;
       else for (const value of part.values) values.push(value);
-      const { status, wanted } = part;
-      const error = this.#length + wanted > this.#maxBytes ? tooLong(this.#maxBytes) : part.error;
-      if (error !== null) {
-        this.#error = error;
-        // The next call drops these bytes, unless the error has been lifted.
-        this.#append(chunk.subarray(at));
-        return { values, status: "error", wanted: 0, error };
-      }
-      if (at === chunk.length) return { values, status, wanted, error };
+      const result = this.#result(values, part);
+      // The next call drops these bytes, unless the error has been lifted.
+      if (result.error !== null) this.#append(chunk.subarray(at));
+      if (result.error !== null || at === chunk.length) return result;
     }
+  }
+
+  /** Checks the partial message against the limit, and records an error. */
+  #result(values: Message[], state: ReaderState): Messages<Message> {
+    const { status, wanted } = state;
+    const isTooLong = this.#length + wanted > this.#maxBytes;
+    const error = isTooLong ? tooLong(this.#maxBytes) : state.error;
+    if (error === null) return { values, status, wanted, error };
+    this.#error = error;
+    return { values, status: "error", wanted: 0, error };
   }
 
   #readPart(part: Uint8Array): Messages<Message> {
