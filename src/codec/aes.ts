@@ -136,7 +136,7 @@ export function decryptFailed(): CodecError {
   );
 }
 
-function checkKey(key: Uint8Array, iv: Uint8Array): void {
+export function checkKey(key: Uint8Array, iv: Uint8Array): void {
   if (key.length !== BLOCK_BYTES) {
     throw new CodecError("AES_BAD_KEY", `an AES-128 key must be 16 bytes, got ${key.length}`);
   }

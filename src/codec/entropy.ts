@@ -146,7 +146,7 @@ export function entropyFace(instance: CodecInstance<EntropyExports>, aes: AesFac
       const body = cipher === undefined ? bytes : aes.aesEncrypt(cipher.key, cipher.iv, bytes);
       checkChunk(body.length);
       const chunk = new Uint8Array(CHUNK_LENGTH_BYTES + body.length);
-      chunk.set(words([body.length]));
+      for (let i = 0; i < CHUNK_LENGTH_BYTES; i++) chunk[i] = body.length >>> (24 - 8 * i);
       chunk.set(body, CHUNK_LENGTH_BYTES);
       return chunk;
     },

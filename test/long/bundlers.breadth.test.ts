@@ -78,7 +78,7 @@ import { smoke as codec } from "../codec.mjs";
 import { smoke as edge } from "../edge.mjs";
 export const runtime = "edge";
 export const GET = async () =>
-  Response.json([EdgeRuntime, codec() > 0, await client("${url}"), await edge("${url}")]);
+  Response.json([EdgeRuntime, (await codec()) > 0, await client("${url}"), await edge("${url}")]);
 `;
 
 // With webpack, Next.js 16.5 does not find its own client reference manifest for this route.

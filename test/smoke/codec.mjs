@@ -1,11 +1,11 @@
 // The smoke test of the installed `ringlet/codec`. It uses only plain JavaScript, so that one
 // module runs in every runtime. It is copied next to an installed package, together with the hash
 // vectors as `vectors.mjs`.
-import { CodecError, DNODE_TYPE, loadCodec } from "ringlet/codec";
+import { CodecError, createAsyncCipher, DNODE_TYPE, loadCodec } from "ringlet/codec";
 import { vectors } from "./vectors.mjs";
 
 /** Runs all checks and returns their number. Throws at the first failure. */
-export function smoke() {
+export async function smoke() {
   const codec = loadCodec();
   const checks = [
     ...hashChecks(codec),
@@ -30,6 +30,8 @@ export function smoke() {
     ]),
     ["a chunk there and back", () => chunk(codec)],
     ["a chunk under another key", () => foreignChunk(codec)],
+    ["chunks through WebCrypto", () => asyncChunks(codec)],
+    ["single replies and integers", () => scalars(codec)],
     ["requests in RESP", () => requests(codec)],
     ["replies in RESP 2 and 3", () => replies(codec)],
     ["streams that are split at every byte", () => streams(codec)],
@@ -44,7 +46,7 @@ export function smoke() {
   ];
   for (const [name, check] of checks) {
     try {
-      check();
+      await check();
     } catch (error) {
       throw new Error(`${name}: ${error.message}`, { cause: error });
     }
@@ -134,6 +136,27 @@ function foreignChunk(codec) {
   const sealed = codec.sealChunk(bytes("a snapshot's bytes"), CIPHER);
   const cipher = { key: fromHex("ff0102030405060708090a0b0c0d0e0f"), iv: KEY };
   refused(() => codec.openChunk(sealed, { cipher }), "DECRYPT_FAILED");
+}
+
+async function asyncChunks(codec) {
+  const cipher = await createAsyncCipher(codec, CIPHER);
+  for (const length of [1, 5000, 16_384]) {
+    const plain = Uint8Array.from({ length }, (_, index) => index * 31);
+    const sealed = codec.sealChunk(plain, CIPHER);
+    const inputs = [plain.slice(), sealed.slice()];
+    const results = [cipher.sealChunk(inputs[0]), cipher.openChunk(inputs[1])];
+    for (const input of inputs) input.fill(0);
+    equal(await Promise.all(results), [sealed, { plain, end: sealed.length }]);
+    sealed[sealed.length - 1] ^= 1;
+    equal(await cipher.openChunk(sealed).catch((error) => error.code), "DECRYPT_FAILED");
+  }
+}
+
+function scalars(codec) {
+  equal(codec.parseTextReplies(bytes(":1\r\n:-20\r\n")).values, [1, -20]);
+  // A byte order mark, a truncated character, a surrogate and an overlong encoding.
+  const reply = bytes("$12\r\n\xef\xbb\xbf\xf0\x9f\x98a\xed\xa0\x80\xc0\xaf\r\n");
+  equal(codec.parseTextReplies(reply).values, [`\ufeff\ufffda${"\ufffd".repeat(5)}`]);
 }
 
 function requests(codec) {

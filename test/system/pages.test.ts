@@ -29,6 +29,7 @@ it.for([
   ["README.md", "Import only the codec"],
   ["docs/library/codec.md", "The codec"],
   ["docs/library/codec.md", "Parsing a stream"],
+  ["docs/library/codec.md", "Encrypting chunks in a Worker"],
   ["docs/library/capabilities.md", "Capabilities"],
   ["docs/library/collections.md", "Replicated collections"],
   ["docs/cluster/gossip.md", "Gossip and failure detection"],

@@ -10,6 +10,7 @@ import { nodeAes } from "../node/cluster/aes.ts";
 import { readModule } from "../node/wasm/wasm-file.ts";
 
 export * from "../../codec/exports.ts";
+export { type AsyncCipher, createAsyncCipher } from "../web/async-cipher.ts";
 
 /**
  * Creates a new, independent codec instance synchronously.

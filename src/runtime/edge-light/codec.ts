@@ -9,6 +9,7 @@ import type { ModuleSource } from "../../codec/instance.ts";
 import module from "../../codec.wasm?module";
 
 export * from "../../codec/exports.ts";
+export { type AsyncCipher, createAsyncCipher } from "../web/async-cipher.ts";
 
 /**
  * Creates a new, independent codec instance synchronously.

@@ -5,9 +5,11 @@ import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
 import { nodeAes } from "./cluster/aes.ts";
 import { withAddressSpace } from "./wasm/address-space.ts";
+import { textDecoder } from "./wasm/text-decoder.ts";
 import { readModule } from "./wasm/wasm-file.ts";
 
 export * from "../../codec/exports.ts";
+export { type AsyncCipher, createAsyncCipher } from "../web/async-cipher.ts";
 
 /**
  * Creates a new, independent codec instance synchronously.
@@ -16,6 +18,6 @@ export * from "../../codec/exports.ts";
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
   return withAddressSpace(() =>
-    createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes }),
+    createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes, decodeText: textDecoder() }),
   );
 }

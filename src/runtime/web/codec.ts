@@ -10,6 +10,7 @@ import { codecText } from "./codec-text.ts";
 import { bytesOf } from "./module-text.ts";
 
 export * from "../../codec/exports.ts";
+export { type AsyncCipher, createAsyncCipher } from "./async-cipher.ts";
 
 /**
  * Creates a new, independent codec instance synchronously.
