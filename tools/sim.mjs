@@ -14,6 +14,7 @@ import { loadCodec } from "../dist/runtime/node/codec.js";
 import { eventLoopTurns } from "../dist/runtime/node/turns.js";
 import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
 import { loadLua, nodeScripts } from "../dist/runtime/node/wasm/lua.js";
+import { SHORTCUT_SABOTAGES } from "../dist/sim/shortcut-sabotages.js";
 import {
   describeRun,
   drawShortPlan,
@@ -58,7 +59,7 @@ const HELP = `npm run sim -- [options]
                     ${SHORT_RUNS} short runs, and every ${CHANGES_EVERY}th seed by a run with --changes
   --ms N            stop after N ms, even if --runs has not been reached
   --duration N      inject faults for N simulated ms in each run (default: random)
-  --sabotage NAME   break a rule on purpose: ${Object.keys(SABOTAGES).join("; ")}
+  --sabotage NAME   break a rule on purpose: ${Object.keys({ ...SABOTAGES, ...SHORTCUT_SABOTAGES }).join("; ")}
   --focus NAME      run the scenarios that expose a sabotage, without breaking the rule
   --changes         make members join, leave, die and be replaced during the run
   --short           use short runs: one membership change in a small cluster, with a fault during it
@@ -269,7 +270,7 @@ function race({ seed, record }) {
 }
 
 function sabotage(name) {
-  const found = SABOTAGES[name];
+  const found = SABOTAGES[name] ?? SHORTCUT_SABOTAGES[name];
   if (found !== undefined) return found;
   console.error(`sim: unknown sabotage ${name}\n${HELP}`);
   process.exit(2);

@@ -88,6 +88,8 @@ export interface Focus {
    * every role.
    */
   readonly roles?: readonly Role[];
+  /** With `roles`, replaces the random keys. workload/typed-keys.ts describes their names. */
+  readonly keys?: readonly string[];
   /** Selects these scenarios of degraded-plan.ts. An empty list allows every scenario. */
   readonly scenarios?: readonly string[];
   /** The number of racks in each datacenter. */

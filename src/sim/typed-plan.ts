@@ -99,7 +99,7 @@ export function drawTypedPlan(seed: string, focus: Focus, hasScripts = false): R
     paths: { near, far: { ...near, latencyMs: 10 }, client: CALM_PATH },
     clients,
     workload: {
-      keys: drawKeys(random.fork("keys"), focus.roles),
+      keys: focus.keys ?? drawKeys(random.fork("keys"), focus.roles),
       bulk: random.chance(0.1) ? 150 : 0,
       indirect: drawIndirect(random.fork("indirect"), hasScripts),
     },

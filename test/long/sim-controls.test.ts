@@ -3,6 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { type RunOptions, type RunReport, runSimulation } from "../../src/sim/run.ts";
 import { SABOTAGES, type Sabotage } from "../../src/sim/sabotage.ts";
+import { SHORTCUT_SABOTAGES } from "../../src/sim/shortcut-sabotages.ts";
 import { breadth } from "../breadth.ts";
 import { seedsToSearch } from "../seed.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
@@ -44,7 +45,9 @@ const FIRST = ALL.filter(
   ([, sabotage], i) => ALL.findIndex(([, other]) => checkerOf(other) === checkerOf(sabotage)) === i,
 );
 
-describe.each(breadth(FIRST, ALL))("%s", (name, sabotage: Sabotage) => {
+const CONTROLS = [...breadth(FIRST, ALL), ...Object.entries(SHORTCUT_SABOTAGES)];
+
+describe.each(CONTROLS)("%s", (name, sabotage: Sabotage) => {
   it("is detected, and the same seed passes without the sabotage", async () => {
     for (const seed of seedsToSearch(1, SEEDS, KNOWN_SEEDS[name]).map(String)) {
       const sabotaged = await run(seed, { sabotage });

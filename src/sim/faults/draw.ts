@@ -148,6 +148,23 @@ export function drawRivals(_: Random, { places, durationMs }: FaultSurroundings)
   return [{ kind: "partition", atMs: 0, forMs: durationMs, shape: "bridge", blocked }];
 }
 
+/** Interval and duration of the stalls that cause takeovers, in ms. */
+const TAKEOVER = { everyMs: 200, forMs: 100 } as const;
+
+/**
+ * Generates rivals that take the claim from each other without a handover. The traffic from the first
+ * to the third member stalls repeatedly, so its writes arrive after the second has taken over.
+ */
+export function drawTakeovers(random: Random, around: FaultSurroundings): Fault[] {
+  const faults = drawRivals(random, around);
+  const [from, , to] = hostsOf(around.places) as [string, string, string];
+  const { everyMs, forMs } = TAKEOVER;
+  for (let atMs = everyMs; atMs + forMs <= around.durationMs; atMs += everyMs) {
+    faults.push({ kind: "stall", atMs, forMs, from, to });
+  }
+  return faults;
+}
+
 /** Generates one fault of the given kind. Returns undefined if the cluster is too small for it. */
 export function drawFault(
   kind: FaultKind,
