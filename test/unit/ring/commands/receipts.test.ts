@@ -1,7 +1,10 @@
 // Tests quorum writes whose acknowledgement the client's member counts itself.
 
 import { describe, expect, it, vi } from "vitest";
+import { CommandClient } from "../../../../src/client/command-client.ts";
+import { loadCodec } from "../../../../src/runtime/node/codec.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { Connection } from "../../../../src/sim/races/connection.ts";
 import { type RingOptions, startRing } from "./simulated-ring.ts";
 
 const ROUND_TRIP_MS = 10;
@@ -23,7 +26,7 @@ async function start(options: RingOptions = {}) {
     return [await run(text), Math.round((ring.world.nowMs - startedAt) / ROUND_TRIP_MS)];
   };
   await run("SET k 0");
-  return { ...ring, executor, sender, third, send, run, counted };
+  return { ...ring, executor, sender, third, run, counted };
 }
 
 it("answers every kind of write after one round trip", async () => {
@@ -88,20 +91,28 @@ describe('with fsync "always"', () => {
   const SYNC_MS = 100;
   const ON_DISK = { disks: true, settings: { fsync: "always" } } as const;
 
-  it("completes a write only after both syncs, also for callers without a socket", async () => {
-    const { executor, sender, world, run } = await start(ON_DISK);
-    const { receipts } = sender.served!.node.ring!.claims!;
-    const confirm = vi.spyOn(receipts, "confirm");
-    for (const { disk } of [executor, sender]) disk!.delayMs = SYNC_MS;
-    const startedAt = world.nowMs;
-    let early: unknown;
-    world.schedule(2 * SYNC_MS, "check", () => {
-      early = confirm.mock.settledResults.filter(({ type }) => type === "fulfilled");
+  it("no Redis, memcached or embedded client gets its reply before both syncs", async () => {
+    const { executor, sender, world, network, finish } = await start({
+      ...ON_DISK,
+      memcached: true,
     });
-    expect(await run("INCR k")).toBe(1);
-    expect(world.nowMs - startedAt).toBeGreaterThan(2 * SYNC_MS);
-    expect(early).toEqual([]);
-    expect(confirm).toHaveResolvedWith(true);
+    const transport = network.transport(world.process("more clients"), CLIENT);
+    const remote = await finish(Connection.open(transport, sender.host));
+    const embedded = new CommandClient(sender.served!.clientParts(loadCodec()));
+    for (const { disk } of [executor, sender]) disk!.delayMs = SYNC_MS;
+    const writes: (() => Promise<unknown>)[] = [
+      () => remote.ask("INCR", "k"),
+      () => remote.memcached("incr k 1"),
+      () => embedded.execute(["INCR", "k"]),
+    ];
+    const confirm = vi.spyOn(sender.served!.node.ring!.claims!.receipts, "confirm");
+    for (const [i, write] of writes.entries()) {
+      await world.advance(3 * SYNC_MS);
+      const startedAt = world.nowMs;
+      expect(Number(await finish(write()))).toBe(i + 1);
+      expect(world.nowMs - startedAt).toBeGreaterThan(2 * SYNC_MS);
+      expect(confirm).toHaveNthResolvedWith(i + 1, true);
+    }
   });
 
   it.each([

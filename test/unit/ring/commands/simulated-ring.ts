@@ -31,15 +31,16 @@ export const TWO_PER_RACK: NodePlace[] = [0, 1, 2, 3, 4, 5].map((i) => ({
 
 export interface RingOptions extends Partial<Omit<ClusterFacts, "settings">> {
   readonly settings?: Partial<SettingValues>;
+  readonly path?: typeof CALM_PATH;
   /** Returns the one-way latency between two hosts, in ms. */
   readonly latencyMs?: (from: string, to: string) => number;
 }
 
 /** Starts three racks at DC_QUORUM, unless the options say otherwise. */
-export async function startRing({ latencyMs, ...options }: RingOptions = {}) {
+export async function startRing({ latencyMs, path = CALM_PATH, ...options }: RingOptions = {}) {
   const world = new World({ seed: "executor", settle });
   const network = new Network(world, {
-    path: (from, to) => ({ ...CALM_PATH, latencyMs: latencyMs?.(from, to) ?? CALM_PATH.latencyMs }),
+    path: (from, to) => ({ ...path, latencyMs: latencyMs?.(from, to) ?? path.latencyMs }),
   });
   const cluster = new SimCluster(world, network, platform, {
     places: places({ dc1: 3 }),
@@ -116,7 +117,9 @@ export async function startRing({ latencyMs, ...options }: RingOptions = {}) {
   }
 
   cluster.startAll();
-  await whole();
+  await (cluster.nodes.length === 1
+    ? until(() => cluster.nodes[0]!.served !== undefined)
+    : whole());
   const nodes = cluster.nodes as [SimNode, SimNode, SimNode, ...SimNode[]];
   return {
     world,
