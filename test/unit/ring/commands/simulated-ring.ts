@@ -117,9 +117,8 @@ export async function startRing({ latencyMs, path = CALM_PATH, ...options }: Rin
   }
 
   cluster.startAll();
-  await (cluster.nodes.length === 1
-    ? until(() => cluster.nodes[0]!.served !== undefined)
-    : whole());
+  // A standalone node has no members to wait for.
+  await (cluster.nodes.length === 1 ? world.advance(1000) : whole());
   const nodes = cluster.nodes as [SimNode, SimNode, SimNode, ...SimNode[]];
   return {
     world,
