@@ -38,9 +38,9 @@ async function connect(shell: PageShell, move: number, username = "default") {
   return client;
 }
 
-async function start(shell: PageShell, move: number) {
-  await shell.start(commandsOf(move, MODES[move]!));
-  for (const member of membersOf(MODES[move]!)) await shell.listens(8000 + move * 10 + member);
+async function start(shell: PageShell, move: number, mode = MODES[move]!) {
+  await shell.start(commandsOf(move, mode));
+  for (const member of membersOf(mode)) await shell.listens(8000 + move * 10 + member);
   const status = () => shell.run(`npx ringlet status --node 127.0.0.1:80${move}1`);
   await expect.poll(status, { interval: 500 }).toMatch(/^Healthy/);
   return await connect(shell, move);
@@ -86,6 +86,12 @@ it("keys, users, functions and indexes survive each change of mode", async () =>
 
   // Each mode refuses the directory of the previous mode, and prints the commands for the move.
   for (let move = 1; move < MODES.length; move++) {
+    if (MODES[move - 1] === "Shards" && MODES[move] === "Strict") {
+      // The directory of a shard implies --strict-shards.
+      const member = await start(shell, move - 1, "Strict");
+      expect(await member.config("GET", "strict-shards")).toEqual(["strict-shards", "yes"]);
+      continue;
+    }
     const onOldData = commandsOf(9, MODES[move]!)
       .replace("in 1 2 3", "in 1")
       .replace("data-9", `data-${move - 1}`);
