@@ -3,6 +3,7 @@
  * and everything else goes through the Raft log.
  */
 
+import { Copies } from "../../base/copies.ts";
 import { inNextTurn, nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -27,6 +28,7 @@ import { NeedsLog } from "../scripts/script-time-limit.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
 import type { SlotRouter } from "../shards/slot-router.ts";
 import { completeReplies } from "./complete-replies.ts";
+import { DistantExpiry } from "./distant-expiry.ts";
 import { MAX_UNLIMITED_COMMANDS } from "./pipeline-window.ts";
 import type { LongRead, ProposalClient, ProposalTaker, WindowShare } from "./strict-driver.ts";
 
@@ -89,11 +91,14 @@ export class Proposals implements ProposalTaker {
   #sliceAt: number | undefined;
   /** The latest read that was proposed only to supply the time. */
   #timeRead: TimeRead | undefined;
+  readonly #distantExpiry: DistantExpiry;
+  readonly #copies = new Copies();
   /** Cached copies of the settings that are read for every chunk of input. */
   readonly #limits: Record<(typeof LIMITS)[number], number>;
 
   constructor(parts: ProposalsParts) {
     this.#parts = parts;
+    this.#distantExpiry = new DistantExpiry(parts.machine);
     const { settings } = parts;
     const of = (name: (typeof LIMITS)[number]) => settings.get(name);
     this.#limits = {
@@ -205,7 +210,7 @@ export class Proposals implements ProposalTaker {
       if (replies !== undefined) return this.#send(client, replies);
       client.awaitAnswer();
       // The socket's buffer is valid only during this turn.
-      const copy = { ...proposal, bytes: proposal.bytes.slice() };
+      const copy = { ...proposal, bytes: this.#copies.of(proposal.bytes) };
       void this.#answerLater(client, copy, count, this.#untilRecent(copy, needsLog));
       return false;
     }
@@ -215,6 +220,18 @@ export class Proposals implements ProposalTaker {
   /** Resolves when the local table is recent enough for a read. Rejects with StrictError. */
   #untilRecent(read: Proposal, needsLog: boolean): Promise<unknown> {
     if (!needsLog) return this.catchUp();
+    const { member, machine } = this.#parts;
+    const isCovered = () => this.#distantExpiry.covers(read, member.age);
+    if (member.isLinearizable || !isCovered()) return this.#advanceTime(read);
+    const { index } = machine;
+    // The entries that this member has yet to apply may set an earlier expiry.
+    return this.catchUp().then(
+      (): unknown => machine.index === index || isCovered() || this.#advanceTime(read),
+    );
+  }
+
+  /** Resolves when an entry with a recent time has been applied. Rejects with StrictError. */
+  #advanceTime(read: Proposal): Promise<unknown> {
     const { member, runtime } = this.#parts;
     const { routedBy } = read;
     const at = runtime?.monotonic() ?? Number.NaN;
@@ -441,13 +458,11 @@ export class Proposals implements ProposalTaker {
    * Resolves when this member has applied every write acknowledged before the call. Rejects with
    * StrictError.
    */
-  async catchUp(): Promise<void> {
+  catchUp(): Promise<void> {
     const { member } = this.#parts;
-    try {
-      await member.catchUp(this.#limits.requestTimeoutMs);
-    } catch {
+    return member.catchUp(this.#limits.requestTimeoutMs).catch(() => {
       throw member.busy ?? notRun(member.reason);
-    }
+    });
   }
 
   /**
@@ -472,16 +487,19 @@ export class Proposals implements ProposalTaker {
     count: number,
     recent?: Promise<unknown>,
   ): Promise<void> {
-    const { member } = this.#parts;
+    const { member, machine } = this.#parts;
     let long: LongRead | undefined;
+    const read = () => {
+      const copy = this.#copies.of(this.#read(proposal, this.#sliceNow()));
+      long = this.#long;
+      return copy;
+    };
     let replies: Uint8Array;
     try {
       await recent;
-      replies = await member.whenSettled(() => {
-        const read = this.#read(proposal, this.#sliceNow()).slice();
-        long = this.#long;
-        return read;
-      }, this.#limits.requestTimeoutMs);
+      replies = machine.isSettled
+        ? read()
+        : await member.whenSettled(read, this.#limits.requestTimeoutMs);
     } catch (error) {
       if (!(error instanceof NeedsLog)) this.#answerFailed(client, count, error, proposal);
       else if (this.#order(client, throughLog(proposal, error), count)) client.answer(NOTHING);
@@ -582,10 +600,13 @@ export class Proposals implements ProposalTaker {
    * Returns true if a proposal can be read from a member's state without a log entry. If the result
    * depends on the time, the log's time must be recent.
    */
-  #needsNoLog({ database, isRead, reads, readsClock }: Proposal): boolean {
+  #needsNoLog(proposal: Proposal): boolean {
+    const { database, isRead, reads, readsClock } = proposal;
     const { member, machine } = this.#parts;
     if (!isRead || reads === "logged" || machine.store === undefined) return false;
-    return (readsClock !== true && !machine.hasVolatile(database)) || member.age < FRESH_MS;
+    if (readsClock !== true && !machine.hasVolatile(database)) return true;
+    const { age } = member;
+    return age < FRESH_MS || (member.isLinearizable && this.#distantExpiry.covers(proposal, age));
   }
 }
 

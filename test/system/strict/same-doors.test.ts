@@ -3,6 +3,7 @@
  * strict clusters of one and three members.
  */
 import { createConnection } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import type { Reply } from "../../../src/client/plain-reply.ts";
@@ -251,9 +252,25 @@ describe.each([
     expect(info).toMatch(/cmdstat_blpop:.*failed_calls=1\r/);
   });
 
+  const entries = async () =>
+    Number(/master_repl_offset:(\d+)/.exec(String(await last.execute(["INFO"])))![1]);
+
+  it("reads a key with a distant expiry without log entries", async () => {
+    await last.execute(["SET", "session", "v", "EX", 1000]);
+    for (const node of nodes) {
+      const before = await entries();
+      for (let i = 0; i < 20; i++) {
+        // Any read is local while the last entry is recent.
+        await sleep(10);
+        const socket = createConnection(node.address);
+        socket.write("*2\r\n$3\r\nGET\r\n$7\r\nsession\r\nQUIT\r\n");
+        expect(String(Buffer.concat(await socket.toArray()))).toBe("$1\r\nv\r\n+OK\r\n");
+      }
+      expect((await entries()) - before).toBeLessThan(10);
+    }
+  });
+
   it("batches many inline commands into few log entries", async () => {
-    const entries = async () =>
-      Number(/master_repl_offset:(\d+)/.exec(String(await last.execute(["INFO"])))![1]);
     const before = await entries();
     const socket = createConnection(last.address);
     const lines = Array.from({ length: 5000 }, (_, n) => `SET line${n} "value ${n}"\r\n`);

@@ -15,7 +15,7 @@ it.each([
   "two reads $gapMs ms apart need $entries proposals (lease: $isLinearizable)",
   async ({ isLinearizable, gapMs, entries }) => {
     const table = new Member().begin();
-    table.run("SET k v EX 100");
+    table.run("SET k v PX 500");
     const proposed: Requester[] = [];
     let now = 0;
     const proposals = new Proposals({
