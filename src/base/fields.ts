@@ -113,7 +113,11 @@ export class FieldReader {
   /** Reads a u64 that must be a safe integer. */
   integer(): number {
     const at = this.#take(8);
-    const value = u32At(this.#bytes, at + 4) * WORD + u32At(this.#bytes, at);
+    const low = u32At(this.#bytes, at);
+    const high = u32At(this.#bytes, at + 4);
+    // V8 would allocate the result of the multiplication, and then every field that stores it.
+    if (high === 0) return low;
+    const value = high * WORD + low;
     if (!Number.isSafeInteger(value)) throw malformed();
     return value;
   }

@@ -154,9 +154,9 @@ export class Log {
    * are skipped, and conflicting entries are truncated.
    */
   append(entries: readonly Entry[]): void {
-    const isNew = (entry: Entry): boolean => !this.holds(entry);
-    const first = entries.findIndex(isNew);
-    if (first === -1) return;
+    let first = 0;
+    while (first < entries.length && this.holds(entries[first]!)) first++;
+    if (first === entries.length) return;
     const { index } = entries[first]!;
     if (index <= this.last.index) this.#truncate(index);
     this.#push(first === 0 ? entries : entries.slice(first), this.#memory);
@@ -182,6 +182,12 @@ export class Log {
       );
     }
     this.#committed = index;
+  }
+
+  /** Whether takeUnwritten() or takeCommitted() would return entries. */
+  get hasPending(): boolean {
+    const last = this.#start.index + this.#entries.length;
+    return this.#written !== last || this.#applied !== this.#committed;
   }
 
   /** Returns the entries that the host has to persist. Each entry is returned only once. */

@@ -71,12 +71,27 @@ export function isOfLeader({ type }: MessageBody): boolean {
 }
 
 /**
- * Builds a message from its body and header. The two types sent for every batch of commands are
- * built field by field, because an object spread would be most of their cost.
+ * Builds a message from its body and header. The frequent types are built field by field, because
+ * an object spread would be most of their cost.
  */
 export function addressed(body: MessageBody, from: NodeId, to: NodeId, term: Term): Message {
-  if (body.type === "appended") return { type: body.type, from, to, term, matches: body.matches };
-  if (body.type !== "append") return { ...body, from, to, term };
-  const { type, previous, entries, committed, durable } = body;
-  return { type, from, to, term, previous, entries, committed, durable };
+  const { type } = body;
+  switch (type) {
+    case "append": {
+      const { previous, entries, committed, durable } = body;
+      return { type, from, to, term, previous, entries, committed, durable };
+    }
+    case "appended":
+      return { type, from, to, term, matches: body.matches };
+    case "heartbeat":
+      return { type, from, to, term, committed: body.committed, round: body.round };
+    case "alive":
+      return { type, from, to, term, round: body.round };
+    case "ask-read":
+      return { type, from, to, term, id: body.id };
+    case "read":
+      return { type, from, to, term, id: body.id, index: body.index };
+    default:
+      return { ...body, from, to, term };
+  }
 }

@@ -60,8 +60,12 @@ export class Outbox {
   /** Returns the next Ready, or undefined if there is nothing to do. */
   take(state: HardState): Ready | undefined {
     const log = this.#log;
-    const entries = log.takeUnwritten();
     const snapshot = this.#restored;
+    const { term, vote, committed } = this.#persisted;
+    const isSame = state.term === term && state.vote === vote && state.committed === committed;
+    const queued = this.#messages.length + this.#replies.length + this.#reads.length;
+    if (isSame && queued === 0 && snapshot === undefined && !log.hasPending) return undefined;
+    const entries = log.takeUnwritten();
     const ready: Ready = {
       messages: this.#messages,
       persist: persistOf(this.#persisted, { state, entries, snapshot }),
@@ -70,9 +74,6 @@ export class Outbox {
       committed: log.takeCommitted(this.#maxAppliedBytes),
       reads: this.#reads,
     };
-    const { messages, persist, replies, committed, reads } = ready;
-    const count = messages.length + replies.length + committed.length + reads.length;
-    if (persist === undefined && count === 0) return undefined;
     this.#messages = [];
     this.#replies = [];
     this.#reads = [];

@@ -372,9 +372,12 @@ export class Raft {
   }
 
   #isDurableFurther(): void {
-    this.#commitWithLeader();
-    this.#leadership()?.madeDurable();
-    this.#considerRemoval();
+    const leadership = this.#leadership();
+    if (leadership === undefined) this.#commitWithLeader();
+    else {
+      leadership.madeDurable();
+      this.#considerRemoval();
+    }
     this.#invariants?.changed();
   }
 

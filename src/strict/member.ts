@@ -653,6 +653,7 @@ export class StrictMember {
     this.splits?.step(raft);
     if (leader === undefined) return;
     this.#reads.ask(raft);
+    if (this.#requests.isEmpty) return;
     // Hold batches back during a long script, so that they can still be refused with BUSY.
     if (this.#scriptEntries.longEntry !== undefined) return;
     const { machine, runtime } = this.#parts;

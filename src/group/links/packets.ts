@@ -6,7 +6,7 @@ import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { KnownNames } from "../../base/known-names.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import type { Entry, Snapshot } from "../../raft/entry.ts";
-import { addressed, type Message } from "../../raft/message.ts";
+import type { Message } from "../../raft/message.ts";
 import type { NodeId, Position } from "../../raft/position.ts";
 import type { WrittenEntry } from "../state/written-entry.ts";
 import { oneOf, readPosition, writePosition } from "./message-fields.ts";
@@ -206,7 +206,9 @@ function writeMessage(writer: FieldWriter, message: Message): void {
 
 function readMessage(reader: FieldReader, ids: KnownNames): Message {
   const type = oneOf(MESSAGE_TYPES, reader.u8());
-  const head = { from: reader.name(ids), to: reader.name(ids), term: reader.integer() };
+  const from = reader.name(ids);
+  const to = reader.name(ids);
+  const term = reader.integer();
   switch (type) {
     case "append": {
       const previous = readPosition(reader);
@@ -214,35 +216,34 @@ function readMessage(reader: FieldReader, ids: KnownNames): Message {
       const durable = reader.integer();
       const entries: Entry[] = [];
       for (let left = reader.u32(); left > 0; left--) entries.push(readEntry(reader));
-      const body = { type, previous, committed, durable, entries };
-      return addressed(body, head.from, head.to, head.term);
+      return { type, from, to, term, previous, entries, committed, durable };
     }
     case "appended":
-      return addressed({ type, matches: reader.integer() }, head.from, head.to, head.term);
+      return { type, from, to, term, matches: reader.integer() };
     case "mismatch":
-      return { ...head, type, previous: reader.integer(), hint: readPosition(reader) };
+      return { type, from, to, term, previous: reader.integer(), hint: readPosition(reader) };
     case "heartbeat":
-      return { ...head, type, committed: reader.integer(), round: reader.integer() };
+      return { type, from, to, term, committed: reader.integer(), round: reader.integer() };
     case "alive":
-      return { ...head, type, round: reader.integer() };
+      return { type, from, to, term, round: reader.integer() };
     case "snapshot":
-      return { ...head, type, snapshot: readSnapshot(reader) };
+      return { type, from, to, term, snapshot: readSnapshot(reader) };
     case "ask-vote": {
       const bits = reader.u8();
       const [isPre, isForced] = unflag(bits);
-      const request = { ...head, type, isPre, isForced, last: readPosition(reader) };
+      const request = { type, from, to, term, isPre, isForced, last: readPosition(reader) };
       return (bits & LACKS_VOTERS) === 0 ? request : { ...request, lacksVoters: true };
     }
     case "vote": {
       const [isPre, isGranted] = unflag(reader.u8());
-      return { ...head, type, isPre, isGranted };
+      return { type, from, to, term, isPre, isGranted };
     }
     case "take-over":
-      return { ...head, type };
+      return { type, from, to, term };
     case "ask-read":
-      return { ...head, type, id: reader.integer() };
+      return { type, from, to, term, id: reader.integer() };
     case "read":
-      return { ...head, type, id: reader.integer(), index: reader.integer() };
+      return { type, from, to, term, id: reader.integer(), index: reader.integer() };
   }
 }
 

@@ -5,7 +5,6 @@ import type { Message } from "../../raft/message.ts";
 import type { NodeId } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { Founding } from "../membership/founding.ts";
-import { nodeOf } from "../membership/member-id.ts";
 import type { Operator } from "../membership/operator.ts";
 import type { Standstill } from "../membership/standstill.ts";
 import type { WrittenEntry } from "../state/written-entry.ts";
@@ -72,7 +71,7 @@ export class Received {
 
   /** Handles a packet. Throws RaftError if this node cannot continue in the group. */
   packet(from: string, bytes: Uint8Array): void {
-    const { append, operator, states, touch } = this.#parts;
+    const { append, founding, operator, states, touch } = this.#parts;
     const packet = decodePacket(bytes, this.#ids);
     switch (packet.type) {
       case "hello":
@@ -83,7 +82,7 @@ export class Received {
         break;
       case "propose":
         // If the batch is dropped, the sender notices that it is missing from the log.
-        if (!this.#parts.isOutdated(from)) append(packet.batch, this.#idOf(from) ?? from);
+        if (!this.#parts.isOutdated(from)) append(packet.batch, founding.idOf(from) ?? from);
         break;
       case "written":
         this.#parts.written?.(packet);
@@ -123,12 +122,8 @@ export class Received {
 
   /** Handles a member's failure to fetch a snapshot. Raft then offers the latest snapshot. */
   #missedState(from: string): void {
-    const id = this.#idOf(from);
+    const id = this.#parts.founding.idOf(from);
     if (id !== undefined) this.#parts.raft()?.snapshotFailed(id);
-  }
-
-  #idOf(node: string): NodeId | undefined {
-    return this.#parts.founding.present.find((member) => nodeOf(member) === node);
   }
 
   #message(from: string, message: Message): void {

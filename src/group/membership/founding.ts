@@ -57,6 +57,11 @@ export class Founding {
     return [this.id, ...[...this.#heard.values()].map(({ id }) => id)];
   }
 
+  /** Returns the member id of another node, or undefined if that node is not connected. */
+  idOf(node: string): NodeId | undefined {
+    return this.#heard.get(node)?.id;
+  }
+
   get presentNames(): readonly string[] {
     return [this.#parts.self, ...this.#heard.keys()];
   }

@@ -26,18 +26,20 @@ export class ReadRequests {
   /** Adds a read, which times out at the monotonic time `deadline`, in ms. */
   add(deadline: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const fresh = { asked: undefined, index: undefined };
-      this.#waiting.add({ resolve, reject, deadline, ...fresh });
+      this.#waiting.add({ resolve, reject, deadline, asked: undefined, index: undefined });
     });
   }
 
   /** Sends one ReadIndex request for all reads that do not have one. */
   ask(raft: Pick<Raft, "readIndex">): void {
     if (this.#waiting.size === 0) return;
-    const fresh = [...this.#waiting].filter(({ asked }) => asked === undefined);
-    if (fresh.length === 0 || !raft.readIndex(this.#asked + 1)) return;
-    this.#asked++;
-    for (const reading of fresh) reading.asked = this.#asked;
+    const id = this.#asked + 1;
+    for (const reading of this.#waiting) {
+      if (reading.asked !== undefined) continue;
+      if (this.#asked !== id && !raft.readIndex(id)) return;
+      this.#asked = id;
+      reading.asked = id;
+    }
   }
 
   /** Marks unanswered reads for a new request, because requests may be lost. */

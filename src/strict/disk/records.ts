@@ -10,6 +10,7 @@
 import { crc32 } from "../../base/crc32.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { setU32 } from "../../base/little-endian.ts";
 
 export const HEAD = fromLatin1("ringlet strict 1\n");
 
@@ -74,9 +75,8 @@ export class RecordWriter {
   /** Returns the encoded record, which is valid until the next begin(). */
   done(): Uint8Array {
     const bytes = this.#fields.done();
-    const view = new DataView(bytes.buffer, bytes.byteOffset);
-    view.setUint32(0, bytes.length - RECORD_HEAD_BYTES, true);
-    view.setUint32(4, crc32(bytes.subarray(RECORD_HEAD_BYTES)), true);
+    setU32(bytes, 0, bytes.length - RECORD_HEAD_BYTES);
+    setU32(bytes, 4, crc32(bytes.subarray(RECORD_HEAD_BYTES)));
     return bytes;
   }
 }

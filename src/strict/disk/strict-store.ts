@@ -268,7 +268,7 @@ export class StrictStore implements MemberStore {
    * A copy is synced in every --fsync mode. Its members will be the only ones with the keys that
    * move, and must not lose entries that were acknowledged long before.
    */
-  get #syncsAlways(): boolean {
+  #syncsAlways(): boolean {
     return this.#copyOf !== undefined || this.#parts.fsync() === "always";
   }
 
@@ -280,7 +280,7 @@ export class StrictStore implements MemberStore {
    */
   append({ state, entries }: Persist): boolean {
     const log = this.#log!;
-    const isSafe = this.#syncsAlways;
+    const isSafe = this.#syncsAlways();
     const isHeld = this.#held !== undefined;
     const isNewMode = !isHeld && isSafe !== this.#isSafe;
     if (isNewMode) {
@@ -329,7 +329,7 @@ export class StrictStore implements MemberStore {
     const now = runtime.monotonic();
     if (this.#log === undefined || now < this.#syncAt) return;
     this.#syncAt = now + SYNC_MS;
-    if (fsync() === "everysec" && !this.#syncsAlways) await this.sync();
+    if (fsync() === "everysec" && !this.#syncsAlways()) await this.sync();
     await this.#noteLength();
   }
 
@@ -380,7 +380,7 @@ export class StrictStore implements MemberStore {
 
   /** Makes `file`, which already contains HEAD, the current log file. */
   #enter(number: number, file: DiskFile, before: number): void {
-    this.#isSafe = this.#syncsAlways;
+    this.#isSafe = this.#syncsAlways();
     const [previous = 0] = this.#older.slice(-1).map((log) => log.number);
     const { power } = this.#parts.disk;
     const record = this.#records.begin(RECORD.begin);

@@ -190,7 +190,7 @@ export class LogHost {
     Promise.resolve().then(this.#runGuarded);
   }
 
-  readonly #runGuarded = (): void => this.#parts.guard(() => this.#run());
+  readonly #runGuarded = (): void => this.#parts.guard(this.#run);
 
   /** Sends all deferred entries and commits to the other members. */
   sendDeferred(): void {
@@ -211,18 +211,22 @@ export class LogHost {
     await this.#written;
   }
 
-  #run(): void {
+  readonly #run = (): void => {
     if (this.#isClosed) return;
-    const { raft, begin, flush } = this.#parts;
+    const { raft, machine, begin, flush } = this.#parts;
+    const appliedBefore = machine.index;
     begin();
     this.#doWhatIsReady();
-    this.#applyAll();
-    // Send the requests that were waiting for a batch that has just been applied.
-    begin();
-    this.#doWhatIsReady();
+    if (this.isBehind) this.#applyAll();
+    // Applying can release requests that were waiting for a batch, and propose a script's outcome.
+    if (machine.index !== appliedBefore || this.isBehind) {
+      begin();
+      this.#doWhatIsReady();
+    }
+    this.#parts.applied();
     if (this.#announceTimer === undefined && raft.hasDeferred) this.#announceLater();
     flush();
-  }
+  };
 
   /**
    * Sends deferred entries and commits when no new entries follow, when the commit index stalls, or
@@ -231,7 +235,8 @@ export class LogHost {
   #announceLater(times = 1): void {
     const { raft, runtime, scheduler } = this.#parts;
     const { log } = raft;
-    const [last, committed] = [log.last.index, log.committed];
+    const { committed } = log;
+    const last = log.last.index;
     this.#announceTimer = runtime.after(scheduler.isBusy ? BUSY_SILENT_MS : SILENT_MS, () => {
       this.#announceTimer = undefined;
       if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
@@ -260,9 +265,11 @@ export class LogHost {
       } else this.#persistReady(store, ready);
       // Flush first, so that the other members work while this one applies. No local read can run
       // before the announced commits have been applied here.
-      if (ready.committed.length !== 0) this.#parts.flush();
-      this.#applyLater(ready.committed);
-      this.#parts.answerReads(ready.reads);
+      if (ready.committed.length !== 0) {
+        this.#parts.flush();
+        this.#applyLater(ready.committed);
+      }
+      if (ready.reads.length !== 0) this.#parts.answerReads(ready.reads);
     }
   }
 
@@ -274,8 +281,8 @@ export class LogHost {
     const { raft, send } = this.#parts;
     // A change of only the commit index is not written, because the leader announces it again.
     const isToSync = persist?.isOptional === false && store.append(persist);
-    const mark = raft.log.beginDurable();
     if (isToSync || this.#isSyncing) {
+      const mark = raft.log.beginDurable();
       const mayLeave = (message: Message) => isFree(message) && message.term <= this.#syncedTerm;
       for (const message of replies) if (mayLeave(message)) send(message);
       const rest = replies.filter((message) => !mayLeave(message));
@@ -285,8 +292,7 @@ export class LogHost {
       return;
     }
     for (const message of replies) send(message);
-    raft.advance(false);
-    raft.durable(mark);
+    raft.advance();
   }
 
   /**

@@ -140,7 +140,7 @@ export class ProposalRunner {
     this.#isSliceOver = isSliceOver;
     this.#scripts = scripts;
     this.#scriptsDone = 0;
-    const { lua } = this.#lua ?? {};
+    const lua = this.#lua()?.lua;
     if (lua !== undefined) lua.notesWrites = scripts?.noted !== undefined;
   }
 
@@ -152,7 +152,7 @@ export class ProposalRunner {
   *steps(proposal: Proposal, take: TakeReply = IGNORED): RunSteps<WaitRequest | undefined> {
     const { waits } = this.#store;
     const transaction = proposal.isTransaction ? decodeTransaction(proposal.bytes) : undefined;
-    const { lua } = this.#lua ?? {};
+    const lua = this.#lua()?.lua;
     if (lua !== undefined) lua.rights.isFull = proposal.isFull === true;
     this.#missing = undefined;
     this.#isHeard = take !== IGNORED;
@@ -311,9 +311,9 @@ export class ProposalRunner {
         if (unfinished === undefined) return;
         this.#unfinished = undefined;
         let reply = yield* unfinished.steps;
-        if (reply.length > this.#leftBytes) {
+        if (reply.length > this.#leftBytes()) {
           reply = TEXT.encode(
-            `-${this.#errorTextOf(tooLong(this.#leftBytes), unfinished.name)}\r\n`,
+            `-${this.#errorTextOf(tooLong(this.#leftBytes()), unfinished.name)}\r\n`,
           );
         }
         this.#store.afterCommand();
@@ -371,9 +371,9 @@ export class ProposalRunner {
     const store = this.#store;
     const before = reply.length;
     let name = "";
-    const limitBytes = this.#leftBytes;
+    const limitBytes = this.#leftBytes();
     try {
-      if (this.#isWithin && this.#lua!.applyEffect(args, this.#client)) {
+      if (this.#isWithin && this.#lua()!.applyEffect(args, this.#client)) {
         store.memory.words[(this.#client.kernelConnection >>> 2) + 1] = this.#client.database;
         return undefined;
       }
@@ -469,7 +469,7 @@ export class ProposalRunner {
   /** Caches the script of an EVAL. Every member does so, whether or not it runs the script. */
   #remember(args: Arguments): void {
     try {
-      this.#lua?.load(args, 1);
+      this.#lua()?.load(args, 1);
     } catch (error) {
       // The runner will hit the same error and reply with it.
       if (!(error instanceof CommandError)) throw error;
@@ -506,12 +506,12 @@ export class ProposalRunner {
     return this.#within.#client.database;
   }
 
-  /** The maximum size of the running command's reply, in bytes. */
-  get #leftBytes(): number {
+  /** Returns the maximum size of the running command's reply, in bytes. */
+  #leftBytes(): number {
     return this.#collector?.leftBytes ?? this.#store.replyLimitBytes;
   }
 
-  get #lua(): LogScripts | undefined {
+  #lua(): LogScripts | undefined {
     return this.#store.scripts as LogScripts | undefined;
   }
 
@@ -532,7 +532,7 @@ export class ProposalRunner {
    * script must run instead.
    */
   #hasWritten(): boolean {
-    const { lua } = this.#lua ?? {};
+    const lua = this.#lua()?.lua;
     const writes = this.#scripts?.told?.[this.#scriptsDone];
     // Keyspace notifications need to see the script's own commands.
     if (writes === undefined || lua === undefined || this.#store.watch !== undefined) {
@@ -546,7 +546,7 @@ export class ProposalRunner {
 
   #noteScript(): void {
     this.#scriptsDone++;
-    this.#scripts?.noted?.push(this.#lua?.lua.takeWrites());
+    this.#scripts?.noted?.push(this.#lua()?.lua.takeWrites());
   }
 
   #errorTextOf(error: unknown, command: string): string {
