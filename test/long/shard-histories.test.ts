@@ -3,11 +3,13 @@
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
 import { SEEDS_PER_ROUND, shardsRunner } from "../../src/sim/shards/shards-run.ts";
+import { seedsToSearch } from "../seed.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 
 interface Control extends Change {
   readonly finding: RegExp;
   readonly joiningDelayMs?: number;
+  readonly seed?: number;
 }
 
 const BROKEN: Record<string, Control> = {
@@ -20,6 +22,7 @@ const BROKEN: Record<string, Control> = {
   "the leader does not wait until the new members have the whole log": {
     // The new members learn of the split before they have its last entries.
     joiningDelayMs: 60,
+    seed: 9,
     file: "strict/split/handover.ts",
     from: " || !ids.every((id) => raft.matchOf(id) === index)",
     to: "",
@@ -43,10 +46,12 @@ describe("the checkers detect that", () => {
     const options = { makeKernel: loadTypes, joiningDelayMs };
     const run = (mutant.shardsRunner as typeof shardsRunner)(options);
     let isFound = false;
-    for (let seed = 0; seed < SEEDS_PER_ROUND && !isFound; seed++) {
+    for (const seed of seedsToSearch(0, SEEDS_PER_ROUND, BROKEN[rule]!.seed)) {
       const { problems } = await run(String(seed));
       isFound = problems.some((problem) => finding.test(problem));
-      if (isFound) expect((await shardsRunner(options)(String(seed))).problems).toEqual([]);
+      if (!isFound) continue;
+      expect((await shardsRunner(options)(String(seed))).problems).toEqual([]);
+      break;
     }
     expect(isFound).toBe(true);
   });
