@@ -297,7 +297,7 @@ export class RespConnection
     const turn =
       this.#slice.admit(isInTransaction) ??
       this.#door.untilServed(this.#isHidden) ??
-      this.#untilMayUnmute();
+      this.#untilGateOpens(args, isInTransaction);
     if (turn !== undefined) return new ComesAgain(turn);
     const before = reply.length;
     const { bytesAfterCommand } = driver;
@@ -319,9 +319,14 @@ export class RespConnection
     return outcome;
   }
 
-  /** A command on the host may turn replies on, so the gate must first release the muted replies. */
-  #untilMayUnmute(): Promise<void> | undefined {
-    if (!this.#isMuted || !this.#isGated()) return undefined;
+  /**
+   * Returns a promise if a command on the host must wait for the replies in the gate. A message follows
+   * the earlier commands. On a muted connection, any command may turn replies on.
+   */
+  #untilGateOpens(args: Arguments, isInTransaction: boolean): Promise<void> | undefined {
+    if (this.#door.gate === undefined) return undefined;
+    const waits = this.#isMuted || (!isInTransaction && args.word(0).endsWith("publish"));
+    if (!waits || !this.#isGated()) return undefined;
     return this.#door.gate!.settled(this.kernelConnection);
   }
 

@@ -54,6 +54,27 @@ it("delivers each message once to every member, in the sender's order", async ()
   expect(names.flat().map((reply) => decodeReply(reply!))).toEqual([["news"], ["news"], ["news"]]);
 });
 
+it("replicates the writes of a pipeline together, although a message follows each", async () => {
+  const member = cluster.members[0]!;
+  const listener = await subscribed(member, "SUBSCRIBE", "changed");
+  const replicatedBytes = async () => {
+    const [info] = await member.send(["INFO", "stats"]);
+    const totals = [...info!.matchAll(/total_net_repl_(?:in|out)put_bytes:(\d+)/g)];
+    return Number(totals[0]![1]) + Number(totals[1]![1]);
+  };
+  const numbers = Array.from({ length: 500 }, (_, n) => `${n}`);
+  const before = await replicatedBytes();
+  await member.send(
+    ...numbers.flatMap((n) => [
+      ["INCR", "n"],
+      ["PUBLISH", "changed", n],
+    ]),
+  );
+  expect(await heard(listener, numbers.length)).toEqual(numbers);
+  // A round of replication for each write takes more than 300 bytes.
+  expect(((await replicatedBytes()) - before) / numbers.length).toBeLessThan(100);
+});
+
 it("keeps the sender's order if some messages are large", async () => {
   const [one, two] = cluster.members as [ClusterMember, ClusterMember];
   const listener = await subscribed(two, "SUBSCRIBE", "long");

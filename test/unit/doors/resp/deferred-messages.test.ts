@@ -266,6 +266,11 @@ it("at DC_ONE, a message waits for a write to another owner, and outlasts its co
   const { nodes, replicasOf, roundTrips, connect, subscribe } = await start(AT_DC_ONE);
   const node = nodes.find((one) => !replicasOf("s").includes(one))!;
   const [heard, client] = [await subscribe(node), connect(node)];
+  client.sendBytes(requests("SET s v, PUBLISH news last"));
+  await roundTrips(0.9);
+  expect(heard()).toEqual([]);
+  await roundTrips(1);
+  expect(heard()).toEqual(["last"]);
   client.sendBytes(requests(times(3, "SET s v, PUBLISH news #")));
   await roundTrips(0.9);
   expect(heard()).toEqual([]);
