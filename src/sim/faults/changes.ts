@@ -289,7 +289,11 @@ export class MemberChanges {
   #setApart(node: SimNode | undefined): void {
     if (node === undefined || this.#apart.has(node)) return;
     const { network, nodes } = this.#cluster;
-    const others = nodes.filter((other) => other !== node).map(({ host }) => host);
+    // Include the members that will join: the removal waits while any member can reach the node.
+    const places = [...nodes, ...[...this.#pending].map(({ place }) => place)];
+    const others = [...new Set(places.map(({ host }) => host))].filter(
+      (host) => host !== node.host,
+    );
     this.#apart.set(node, others);
     node.isApart = true;
     for (const other of others) {
