@@ -68,6 +68,17 @@ describe("in a cluster", () => {
     expect(leader.machine.changes).toBe(changes + 1);
   });
 
+  it("a follower that receives an entry late does not return a key that has expired since", async () => {
+    const cluster = await Cluster.start();
+    const follower = cluster.followers[0]!;
+    follower.node.process!.pause();
+    await cluster.run(cluster.leader, "SET", "key", "v", "PX", "4000");
+    await cluster.advance(4000);
+    follower.node.process!.resume();
+    await cluster.ready();
+    expect(await cluster.settle(read(follower, "EXISTS key"))).toBe(":0\r\n");
+  });
+
   it("a follower notices an expiry that it receives while its read waits", async () => {
     const cluster = await Cluster.start();
     const follower = cluster.followers[0]!;
