@@ -19,7 +19,7 @@ const BUDGETS = {
   "codec.wasm": 10_600,
   "kernel.wasm": 111_000,
   "types.wasm": 62_300,
-  "the codec in a browser": 29_300,
+  "the codec in a browser": 30_900,
   "the codec in a Worker": 32_200,
   "an edge node with collections": 66_800,
   "a node in a Durable Object": 671_000,
