@@ -26,9 +26,6 @@ const MAX_SERIES_BYTES = 64 * 1024;
 const MIN_PARTIAL_SERIES = 16;
 const LONG_INPUT_BYTES = 2048;
 
-/** Collects a series. Copying it is faster than growing a new array. */
-const SERIES: number[] = [];
-
 /** Reads the lines of replies, within limits that are far below those of the WebAssembly parser. */
 export class LineReader {
   /** The offset after the last line or reply that was read. */
@@ -71,6 +68,9 @@ export class LineReader {
 
 /** Reads scalar replies. A subclass creates their values. */
 export abstract class ScalarReader<Value> extends LineReader {
+  /** Collects a series. Copying it is faster than growing a new array. */
+  readonly #numbers: number[] = [];
+
   protected abstract null(): Value;
   protected abstract integer(value: number): Value;
   /** Converts the first `count` numbers to a new array. */
@@ -125,7 +125,7 @@ export abstract class ScalarReader<Value> extends LineReader {
 
   /** Reads consecutive integers. The loop calls nothing, so that its state stays in registers. */
   #series(bytes: Uint8Array, start: number): Value[] | undefined {
-    const series = SERIES;
+    const series = this.#numbers;
     // The loop over digits needs no limit, because it stops at `last` or earlier.
     let last = Math.min(bytes.length - 2, start + MAX_SERIES_BYTES) | 0;
     while (last > start && bytes[last]! >= MINUS && bytes[last]! < INTEGER) last--;
