@@ -3,6 +3,7 @@
  * assembly/codec/entropy.ts, which documents the layout.
  */
 import type { AesFace } from "./aes.ts";
+import { CodecError } from "./codec-error.ts";
 import {
   CHUNK_LENGTH_BYTES,
   checkChunk,
@@ -150,7 +151,12 @@ export function entropyFace(instance: CodecInstance<EntropyExports>, aes: AesFac
       chunk.set(body, CHUNK_LENGTH_BYTES);
       return chunk;
     },
-    openChunk(bytes, { cipher, cipherBytes = MAX_CHUNK_BYTES, offset = 0 } = {}) {
+    openChunk(bytes, options = {}) {
+      const { cipher, cipherBytes = MAX_CHUNK_BYTES, offset = 0 } = options;
+      // With the argument of sealChunk(), the ciphertext would be returned as the plaintext.
+      if (cipher === undefined && "key" in options && "iv" in options) {
+        throw new CodecError("AES_BAD_KEY", "pass the key as { cipher: { key, iv } }");
+      }
       const length = reader.chunkLength(bytes.subarray(offset), cipherBytes);
       const start = offset + CHUNK_LENGTH_BYTES;
       const end = start + length;

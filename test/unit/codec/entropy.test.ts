@@ -192,6 +192,11 @@ describe("chunks", () => {
     );
   });
 
+  it("fail with AES_BAD_KEY if the cipher is passed in place of the options", () => {
+    const chunk = codec.sealChunk(plain, cipher);
+    expect(codeOf(() => codec.openChunk(chunk, cipher as never))).toBe("AES_BAD_KEY");
+  });
+
   it("fail with ENTROPY_TRUNCATED when cut at any byte", () => {
     const chunk = codec.sealChunk(plain, cipher);
     for (let cut = 0; cut < chunk.length; cut++) {
