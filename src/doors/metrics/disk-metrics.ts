@@ -41,7 +41,7 @@ export function addDiskMetrics(
   metrics.add({
     name: "ringlet_disk_syncs",
     type: "counter",
-    help: "Disk syncs (fsync).",
+    help: "Disk syncs (fsync), except those of Raft logs.",
     read: () => counters.syncs,
   });
   metrics.add({
