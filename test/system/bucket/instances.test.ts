@@ -262,6 +262,8 @@ describe.concurrent("instances with a home", () => {
     const site = new Site(context);
     const owner = await ready(site);
     const standby = await ready(site);
+    // With a change from the start still pending, the owner would be ready before it accepts writes.
+    await owner.execute(["SAVE"]);
     const reconnect = site.cutOff();
     await until(async () => /^Degraded: the owner .* cannot reach/.test(await healthOf(standby)));
     await until(() => !owner.status().isReady && !standby.status().isReady);
