@@ -113,9 +113,12 @@ describe("the periodic checks of an idle member", () => {
     const [near, far, strict] = [await ring.client(0), await ring.client(1), await ring.client(1)];
     await strict.ask("SELECT", "1");
     const spies = [vi.spyOn(node.ring!.keeper, "tick"), vi.spyOn(dispatcher, "tick")];
+    const ticks = vi.spyOn(node, "tick");
     const checksIn = async (ms: number) => {
-      for (const spy of spies) spy.mockClear();
+      for (const spy of [...spies, ticks]) spy.mockClear();
       await ring.world.advance(ms);
+      // Each simulated timer is up to 1 ms late, so the last tick may fall just after the interval.
+      if (ticks.mock.calls.length < ms / 100) await ring.world.advance(ms / 100);
       return spies.map(({ mock }) => mock.calls.length);
     };
     const events = {
