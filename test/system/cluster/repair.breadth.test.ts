@@ -77,7 +77,7 @@ it("background repair makes replicas equal, and removes tombstones that all repl
     places: places(3),
     flags: [
       "--repair-interval-ms",
-      "200",
+      "0",
       "--repair-settle-ms",
       "1000",
       "--max-stamp-ahead-ms",
@@ -86,6 +86,9 @@ it("background repair makes replicas equal, and removes tombstones that all repl
   });
   await cluster.ready();
   await differ(cluster);
+  for (const member of cluster.members) {
+    expect(await member.send(["CONFIG", "SET", "repair-interval-ms", "200"])).toEqual(["+OK\r\n"]);
+  }
   await expectRepaired(cluster);
   for (const member of cluster.members) {
     await until(
