@@ -22,6 +22,7 @@ import { untilLatestFormat, withRing } from "./ring-servers.ts";
 import type { BenchSection } from "./section.ts";
 import { type Server, startRedis, startRinglet, withReplicatedRedis } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
+import { sum } from "./sum.ts";
 import { findValkey } from "./valkey-cluster.ts";
 
 /** The servers of a side. The client connects to the first. */
@@ -125,8 +126,6 @@ async function measurePublish({ side, servers }: Running, rounds: number): Promi
     client.close();
   }
 }
-
-const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one);
 
 /** Starts the servers of all sides with empty directories, runs `work`, and stops them. */
 async function withSides(

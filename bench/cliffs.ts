@@ -13,6 +13,7 @@ import { PREPARATION, type Sample, sampleCommands } from "./sample-commands.ts";
 import type { BenchSection } from "./section.ts";
 import { ask, type Server, startRedis, startRinglet, withReplicatedRedis } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
+import { sum } from "./sum.ts";
 import { findValkey } from "./valkey-cluster.ts";
 import { commandsOf, type Setting, type Workload, workloadsOf } from "./workloads.ts";
 
@@ -86,8 +87,6 @@ async function samplesKnownTo({ port }: Server): Promise<Sample[]> {
   }
   return known;
 }
-
-const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one);
 
 /** The measurements of one mode at one pipeline depth. */
 class Run {

@@ -10,6 +10,7 @@ import { evenRacks, untilLatestFormat, withRing, withSlotRing } from "./ring-ser
 import { type Cell, type ClientKind, scalingSection } from "./scaling-report.ts";
 import type { BenchSection } from "./section.ts";
 import { type Server, untilReply } from "./servers.ts";
+import { sum } from "./sum.ts";
 import { findValkey, withValkeyCluster } from "./valkey-cluster.ts";
 
 export interface Workload {
@@ -95,7 +96,6 @@ export async function scalingBench(
 /** Pipeline 1 has no goals and runs last, so it gets fewer passes. */
 const passesOf = ({ repetitions }: BenchOptions, depth: number): number =>
   depth === 1 ? Math.ceil(repetitions / 2) : repetitions;
-const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one);
 
 async function measureSystem(
   { servers, kinds }: System,
