@@ -68,7 +68,7 @@ export class LineReader {
 
 /** Reads scalar replies. A subclass creates their values. */
 export abstract class ScalarReader<Value> extends LineReader {
-  /** Collects a series. Copying it is faster than growing a new array. */
+  /** A reused buffer for consecutive integer replies. Copying it is faster than growing an array. */
   readonly #numbers: number[] = [];
 
   protected abstract null(): Value;

@@ -320,8 +320,9 @@ export class RespConnection
   }
 
   /**
-   * Returns a promise if a command on the host must wait for the replies in the gate. A message follows
-   * the earlier commands. On a muted connection, any command may turn replies on.
+   * Returns a promise if a command must wait until the replicas have acknowledged the client's earlier
+   * commands. PUBLISH waits so that its message cannot overtake a write. After CLIENT REPLY OFF, every
+   * command on the host waits, because it may turn replies on while earlier replies are still pending.
    */
   #untilGateOpens(args: Arguments, isInTransaction: boolean): Promise<void> | undefined {
     if (this.#door.gate === undefined) return undefined;

@@ -20,7 +20,7 @@ export interface MessagePosition {
 export class DeferredMessages {
   /** The requests of the section without its messages. */
   readonly commands: Uint8Array;
-  /** The number of messages, and the size of their requests. */
+  /** The number of deferred PUBLISH requests, and their total size in bytes. */
   readonly count: number;
   readonly bytes: number;
   /** The size of the input after the section. It must not run before the last message. */

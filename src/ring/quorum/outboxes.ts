@@ -29,7 +29,7 @@ export class Outboxes {
   }
 
   /**
-   * Like flushAll(), but skips the links that have nothing to send and accept every request. Most
+   * Like flushAll(), but skips idle links, which are healthy and have nothing queued. Most
    * turns of the event loop write to one link at most.
    */
   flushBusy(): void {
