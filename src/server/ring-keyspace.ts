@@ -469,6 +469,13 @@ export class RingKeyspace extends LocalKeyspace {
     );
   }
 
+  /** Returns true if a client's keys can have different owners, and its pipeline order is `all`. */
+  ordersOwners(session: ClientState): boolean {
+    if (session.isOrderedByKey || this.#parts.strict()?.covers(session.database)) return false;
+    const { datacenters } = this.ring.topology;
+    return datacenters.some(({ racks }) => racks.some(({ members }) => members.length > 1));
+  }
+
   /** Returns true if an entry of a pipeline needs none, because this member is its sole replica. */
   #runsAtOnce(session: ClientState, args: Arguments): boolean {
     if (!this.#mayRunAtOnce(session)) return false;

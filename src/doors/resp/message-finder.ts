@@ -55,6 +55,8 @@ export class MessageFinder {
     let sectionEnd = 0;
     let isWorthwhile = false;
     let isQueued = false;
+    const ordersOwners = node.ring?.ordersOwners(session) === true;
+    let followsPlain = false;
     for (let start = 0, index = 0; index < MAX_REQUESTS && bytes[start] === STAR; index++) {
       const end = requests.endOf(start);
       const role = end < 0 ? "other" : pipelineRole(node, session, requests.name);
@@ -63,7 +65,10 @@ export class MessageFinder {
         if (isQueued || requests.words !== 3) break;
         messages.push({ start, end, after: index - messages.length });
       } else {
-        if (role !== "keys") isQueued = role === "multi";
+        // Without the message between them, two plain commands would lose their order.
+        if (followsPlain && role === "plain" && messages.at(-1)?.end === start) break;
+        followsPlain = ordersOwners && role === "plain";
+        if (role === "multi" || role === "exec") isQueued = role === "multi";
         isWorthwhile ||= !isQueued && messages.length !== 0;
       }
       if (!isQueued) sectionEnd = end;

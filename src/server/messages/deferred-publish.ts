@@ -17,6 +17,7 @@ export type PublishingNode = Pick<
   Dispatcher,
   | "access"
   | "channels"
+  | "ring"
   | "runtime"
   | "settings"
   | "statistics"
@@ -28,9 +29,10 @@ export type PublishingNode = Pick<
 
 /**
  * A command with the role "keys" has exactly one reply, and neither blocks nor publishes. A command
- * with the role "other" must wait for all earlier messages.
+ * with the role "plain" is such a command that a ring may run without waiting for plain commands at
+ * other owners. A command with the role "other" must wait for all earlier messages.
  */
-export type PipelineRole = "message" | "keys" | "multi" | "exec" | "other";
+export type PipelineRole = "message" | "keys" | "plain" | "multi" | "exec" | "other";
 
 /** Returns the role of the command with this lower-case name. */
 export function pipelineRole(
@@ -45,7 +47,8 @@ export function pipelineRole(
   const { keyspace, findKeys, facts } = row;
   if (keyspace === undefined || runsScripts(facts) || facts.flags.includes("blocking"))
     return "other";
-  return facts.keys.first !== 0 || findKeys !== undefined ? "keys" : "other";
+  if (facts.keys.first === 0 && findKeys === undefined) return "other";
+  return row.write && keyspace.ring?.leaves === undefined ? "keys" : "plain";
 }
 
 /** Returns false if the notification of a later write could overtake a message, or a link is asleep. */

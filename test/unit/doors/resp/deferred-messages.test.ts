@@ -99,6 +99,9 @@ describe.each(breadth(MODES, [...MODES, BY_KEY]))("PUBLISH in %s", (_, options) 
       expect((world.nowMs - startMs) / (2 * LATENCY_MS)).toBeLessThan(12);
       await roundTrips(1);
       expect(heard()).toEqual(range(20).flatMap((i) => [i, i]));
+      client.sendBytes(requests(times(20, "SET plain# v, PUBLISH news #")));
+      await roundTrips(8);
+      expect(heard()).toEqual(range(20));
 
       client.sendBytes(requests(PAIRS));
       await roundTrips(0.9);
@@ -271,12 +274,37 @@ it("at DC_ONE, a message waits for a write to another owner, and outlasts its co
   expect(heard()).toEqual([]);
   await roundTrips(1);
   expect(heard()).toEqual(["last"]);
+  client.sendBytes(requests("RINGLET PIPELINE-ORDER KEY"));
   client.sendBytes(requests(times(3, "SET s v, PUBLISH news #")));
   await roundTrips(0.9);
   expect(heard()).toEqual([]);
   client.hangUp();
   await roundTrips(1);
   expect(heard()).toEqual(range(3));
+});
+
+it.each<Mode>([
+  ["DC_ONE", AT_DC_ONE],
+  ["DC_QUORUM", { places: TWO_PER_RACK }],
+])("at %s, a message orders writes to different owners", async (_, options) => {
+  const { network, replicasOf, roundTrips, connect, ask } = await start(options);
+  const owners = replicasOf("first");
+  const key = range(50).find((one) => !replicasOf(one).some((node) => owners.includes(node)))!;
+  const node = replicasOf(key)[0]!;
+  for (const { host } of owners) network.block(node.host, host);
+  const earlier = ["SET # v", "SETEX # 100 v", "MSET # v", "DEL #", "GET #", "INCR #"];
+  for (const command of earlier) {
+    const first = command.replace("#", "first");
+    connect(node).sendBytes(requests(`${first}, PUBLISH news a, SET ${key} early`));
+  }
+  await roundTrips(3);
+  expect(await ask(connect(node), `GET ${key}`)).toBe("$-1\r\n");
+
+  const byKey = connect(node);
+  await ask(byKey, "RINGLET PIPELINE-ORDER KEY");
+  byKey.sendBytes(requests(`SET first v, PUBLISH news a, SET ${key} v`));
+  await roundTrips(3);
+  expect(await ask(connect(node), `GET ${key}`)).toBe("$1\r\nv\r\n");
 });
 
 it("returns the unpublished messages to the input of a connection that moves", () => {
