@@ -70,8 +70,8 @@ export async function exportRdb(
   if (!/\.rdb$/i.test(path)) line += "; it is an RDB file";
   if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
   return version >= FIRST_OF_VALKEY
-    ? `${line}; only Valkey 9 and later load it: for Redis, export with --target redis`
-    : `${line}; only Redis loads it: for Valkey, export with --target valkey`;
+    ? `${line}; only Ringlet and Valkey 9 or later load it: for Redis, export with --target redis`
+    : `${line}; only Ringlet and Redis load it: for Valkey, export with --target valkey`;
 }
 
 /**

@@ -24,8 +24,6 @@ export function rethrowForStorage(error: unknown): never {
     error.code,
     error.message
       .replace(/\/\S+ belongs to/, " belongs to")
-      // Data files store this name for their owner, so it cannot change at its source.
-      .replace("a node that is alone", "a standalone node")
       .replace(
         /: give the node its own directory.*/,
         ". To reach this data, define the class as before: with the same function (nodeObject, memberObject or regionalObject) and cluster options. To change those, import a snapshot into a new class",

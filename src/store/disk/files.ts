@@ -154,5 +154,8 @@ export function requireOwner(path: string, found: Owner, own: Owner): void {
   );
 }
 
+/** Data files store the name "a node that is alone", so it cannot change at its source. */
 const describe = ({ cluster, node }: Owner): string =>
-  cluster === "" ? node : `${node} of the cluster ${cluster}`;
+  cluster === ""
+    ? node.replace("a node that is alone", "a standalone node")
+    : `${node} of the cluster ${cluster}`;

@@ -215,7 +215,7 @@ describe("a data directory", () => {
     const disk = await written();
     const owner = { cluster: "shop", node: "the node dc1/r1 with the token 7" };
     expect(() => new PersistedStore({ disk, owner })).toThrow(
-      /a node that is alone.*the node dc1\/r1 with the token 7 of the cluster shop/,
+      /a standalone node.*the node dc1\/r1 with the token 7 of the cluster shop/,
     );
   });
 
