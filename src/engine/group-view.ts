@@ -1,6 +1,8 @@
 /**
  * The Raft group of the strict databases, as seen by operators and by Cluster and Sentinel clients.
  */
+
+import type { LogVersionState } from "../group/status/described-group.ts";
 import type { GroupStatus } from "../group/status/status.ts";
 import type { TimeOffset } from "../group/status/time-offset.ts";
 
@@ -46,6 +48,7 @@ export interface GroupView {
   readonly checks: DataCheckCounters | undefined;
   /** Undefined until a leader has compared the time with the clocks. */
   readonly timeOffset?: TimeOffset | undefined;
+  readonly logVersion?: LogVersionState;
   /** `reason` is logged if the leader changes. By default, it names an operator. */
   manage(action: "add" | "remove" | "lead", member: string, reason?: string): Promise<void>;
   recover(): void;

@@ -72,6 +72,7 @@ export function describeStrict(
     fullScanMs: group.checks?.fullScanMs ?? null,
     staleMs: staleMs ?? null,
     timeOffset: group.timeOffset,
+    logVersion: group.logVersion,
     ...(backup && { backup }),
   };
 }

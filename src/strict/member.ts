@@ -16,6 +16,7 @@ import type { LogCounters } from "../engine/group-view.ts";
 import type { Management } from "../group/membership/operator.ts";
 import { OwnMember } from "../group/own-member.ts";
 import { ReadRequests } from "../group/requests/reads.ts";
+import type { LogVersionState } from "../group/status/described-group.ts";
 import type { GroupStatus } from "../group/status/status.ts";
 import type { TimeOffset } from "../group/status/time-offset.ts";
 import type { PersistedGroup } from "../group/storage/group-store.ts";
@@ -463,6 +464,10 @@ export class StrictMember {
 
   get checks(): DataChecks | undefined {
     return this.#checks;
+  }
+
+  get logVersion(): LogVersionState {
+    return this.#versions.state;
   }
 
   get timeOffset(): TimeOffset | undefined {

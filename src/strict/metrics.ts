@@ -90,6 +90,10 @@ const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>
     help: "Duration of the last full comparison of the members' data. Always 0 on followers.",
     of: ({ fullScanMs }) => (fullScanMs ?? 0) / 1000,
   },
+  log_version: {
+    help: "The log version that the strict databases use.",
+    of: ({ logVersion }) => logVersion?.current ?? 0,
+  },
   time_offset_seconds: {
     help: "How far the time of the strict databases is ahead of the voters' clocks. Negative if it is behind.",
     of: ({ timeOffset }) => (timeOffset?.ms ?? 0) / 1000,

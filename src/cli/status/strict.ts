@@ -29,7 +29,19 @@ export function strictText(
     paint,
     paintCell: (head, cell) => (head === "ROLE" && cell === "leader" ? paint("green", cell) : cell),
   });
-  return `\n${table}${problemsText(group, paint)}\n${wrap(summaryOf(group, now))}\n`;
+  return `\n${table}${problemsText(group, paint)}\n${wrap(summaryOf(group, now))}\n${versionText(group, ring)}`;
+}
+
+/** Shows the log version, and the members that prevent the switch to the newest one. */
+function versionText(group: DescribedGroup, ring: RingDescription | undefined): string {
+  if (group.logVersion === undefined) return "";
+  const { current, latest, blockers } = group.logVersion;
+  if (blockers.length === 0) return `Log version ${current}.\n`;
+  const reasons = blockers.map(({ place, reason }) => {
+    const member = group.members.find((one) => one.place === place);
+    return `${member === undefined ? place : nameOf(member, group, ring)}: ${reason}`;
+  });
+  return `${wrap(`Log version ${current}. The permanent switch to version ${latest} waits for ${reasons.join(", ")}.`)}\n`;
 }
 
 function problemsText(group: DescribedGroup, paint: Paint): string {

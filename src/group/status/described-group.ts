@@ -48,8 +48,21 @@ export interface DescribedGroup {
   readonly staleMs: number | null;
   /** Omitted until a leader has compared the time with the clocks, and by older releases. */
   readonly timeOffset?: TimeOffset | undefined;
+  /** Omitted by older releases. */
+  readonly logVersion?: LogVersionState | undefined;
   /** Omitted if no connected member has a bucket, and by older releases. */
   readonly backup?: DescribedBackup | undefined;
+}
+
+export interface LogVersionState {
+  /** The version that this member has applied, and the newest one that its release supports. */
+  readonly current: number;
+  readonly latest: number;
+  /** The members that prevent a switch to `latest`. */
+  readonly blockers: readonly {
+    readonly place: string;
+    readonly reason: "older" | "postponed" | "unseen";
+  }[];
 }
 
 /** The backup of a strict cluster in a bucket. */

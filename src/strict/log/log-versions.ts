@@ -8,6 +8,7 @@
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../../base/log-version.ts";
+import type { LogVersionState } from "../../group/status/described-group.ts";
 import type { MemberParts } from "../member-parts.ts";
 
 type Parts = Pick<
@@ -81,6 +82,16 @@ export class LogVersions {
     return Math.min(this.#own, ...others.map((member) => this.#versionOf(member)));
   }
 
+  get state(): LogVersionState {
+    const { who, machine } = this.#parts;
+    const members = machine.logVersion < this.#own ? who().members : [];
+    const blockers = members.flatMap((place) => {
+      const reason = this.#whyBlocks(place);
+      return reason === undefined ? [] : [{ place, reason }];
+    });
+    return { current: machine.logVersion, latest: this.#own, blockers };
+  }
+
   /** Returns true if a member is not known to support the current log version. */
   isOutdated(member: string): boolean {
     return this.#versionOf(member) < this.#parts.machine.logVersion;
@@ -111,6 +122,13 @@ export class LogVersions {
       this.#olderSince.set(peer, since);
       if (now - since >= SILENT_MS) this.#report(peer);
     }
+  }
+
+  #whyBlocks(member: string): LogVersionState["blockers"][number]["reason"] | undefined {
+    if (member === this.#parts.links.self) return this.#postpones ? "postponed" : undefined;
+    if (!this.#announced.has(member) && !this.#greeted.has(member)) return "unseen";
+    if (this.#versionOf(member) < this.#own) return "older";
+    return this.#postponing.has(member) ? "postponed" : undefined;
   }
 
   #report(peer: string): void {

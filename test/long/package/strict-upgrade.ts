@@ -6,6 +6,7 @@ import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
 import { type ClusterMember, places, startCluster } from "../../system/cluster-harness.ts";
+import { runRinglet } from "../../system/harness.ts";
 import { newDirectory } from "../../system/killed-under-load.ts";
 import { until } from "../../system/until.ts";
 import { FORMATS, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
@@ -99,7 +100,17 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
       }
     }
     const switches = postpones || logVersion < LATEST_LOG_VERSION;
-    if (switches) expect(first.log + second.log).not.toContain(SWITCHED);
+    const status = async () =>
+      (await runRinglet(["status", "--node", `127.0.0.1:${first.port}`])).stdout.replace(
+        /\s+/g,
+        " ",
+      );
+    if (switches) {
+      expect(first.log + second.log).not.toContain(SWITCHED);
+      expect(await status()).toMatch(
+        postpones ? /waits for \S+ \(this\): postponed, \S+: postponed/ : /waits for \S+: older\./,
+      );
+    }
     await restart(last);
     if (postpones) {
       await load.goesOn();
@@ -111,6 +122,10 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
     if (switches) for (const member of members) await member.logs(SWITCHED);
     await load.goesOn();
     await load.stop();
+    expect(await status()).toContain(`Log version ${LATEST_LOG_VERSION}.`);
+    expect(await first.page("/metrics")).toContain(
+      `ringlet_strict_log_version{group="0"} ${LATEST_LOG_VERSION}`,
+    );
 
     const ids = [...load.acknowledged.keys()];
     const expected = [...load.acknowledged.values()].map((n) => `$${n.length}\r\n${n}\r\n`);
