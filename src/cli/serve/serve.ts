@@ -84,7 +84,7 @@ export async function drain(node: Node, log: Logger): Promise<void> {
   const left = await node.drain();
   if (left > 0)
     log.warn(
-      "Draining timed out. The node closed the connections of clients that had not read their replies.",
+      "Draining timed out. The node closed the connections of clients that had a paused or running command, or had not read their replies.",
       { clients: left },
     );
 }
