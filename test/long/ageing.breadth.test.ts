@@ -12,19 +12,11 @@ const STEADY = Object.entries(WORKLOADS)
   .filter(([name]) => new RegExp(SELECTION ?? "").test(name))
   .map(([, workload]) => workload);
 
-/**
- * Each member sweeps expired collections on its own 100 ms timer. A comparison between two members'
- * sweeps finds a difference, and costs much more than others. The load makes keys expire every 500 ms,
- * so at a multiple of that interval, many comparisons in a row would do so. At this interval, they
- * pass through all phases of the load twice in each sample.
- */
-const REPAIRED = { settings: { repairIntervalMs: 1600 }, samplePeriods: 2 } as const;
-
 const MODES = {
   "a standalone node": { members: { east: 1 } },
-  "a ring": { members: { east: 3 }, ...REPAIRED },
-  "a ring in two datacenters": { members: { east: 2, west: 2 }, ...REPAIRED },
-  "a ring cache": { members: { east: 3 }, settings: { cache: true } },
+  "a ring": { members: { east: 3 }, samplePeriods: 2 },
+  "a ring in two datacenters": { members: { east: 2, west: 2 }, samplePeriods: 2 },
+  "a ring cache": { members: { east: 3 }, settings: { cache: true }, samplePeriods: 2 },
   "strict databases": { members: { east: 3 }, settings: { strictDatabases: "all" } },
   shards: { members: { east: 6 }, settings: { strictDatabases: "all", strictShards: true } },
 } satisfies Record<string, Mode>;
@@ -32,11 +24,12 @@ const MODES = {
 type Measure = keyof Sample;
 
 /** The highest value that does not count as growth, given an earlier value. */
-const LIMITS: Record<Measure, (earlier: number) => number> = {
+const LIMITS: Record<Measure, (earlier: number, mode: Mode) => number> = {
   memory: (bytes) => bytes * 1.15,
   // Compaction leaves up to 4 MiB of dead records, so small data can take this much.
   pages: (bytes) => Math.max(bytes * 1.25, 7168 * KIB),
-  disk: (bytes) => bytes * 1.25,
+  // A strict member also retains the previous log file if it has entries after the snapshot.
+  disk: (bytes, { settings }) => Math.max(bytes * 1.25, settings?.strictDatabases ? 416 * KIB : 0),
   heap: (bytes) => bytes + 1536 * KIB,
   buffers: (bytes) => bytes + 4096 * KIB,
   kernelSteps: (steps) => steps * 1.2,
@@ -58,7 +51,7 @@ async function growthOf(mode: Mode, workloads: readonly Workload[]): Promise<str
   function compare(when: string, measures: Measure[], earlier: Sample, later: Sample): void {
     if (SELECTION !== undefined) console.table({ [when]: earlier, later });
     for (const name of measures) {
-      if (later[name] <= LIMITS[name](earlier[name])) continue;
+      if (later[name] <= LIMITS[name](earlier[name], mode)) continue;
       findings.push(`${name} grew ${when}, from ${earlier[name]} to ${later[name]}`);
     }
   }
@@ -103,7 +96,7 @@ describe("negative controls", () => {
   const measuresIn = (findings: string[]) => new Set(findings.map((line) => line.split(" ")[0]));
 
   it("detects a ring that does not free its tombstones", async () => {
-    const settings = { ...REPAIRED.settings, repairSettleMs: 3_600_000 };
+    const settings = { repairSettleMs: 3_600_000 };
     const mode = { ...MODES["a ring"], settings };
     const measures = measuresIn(await growthOf(mode, [WORKLOADS.cache!]));
     expect(measures).toContain("memory");

@@ -42,6 +42,12 @@ export interface Sample {
 /** A sample is longer than the life of a tombstone, and than the time between two rewrites. */
 const TICKS_PER_PERIOD = 16;
 const TICK_MS = 500;
+/**
+ * Comparisons between replicas start only this long before the end of a tick. Earlier, they could
+ * fall between two members' sweeps of the same expired keys. Such a comparison costs much more than
+ * others, so the work in a sample would depend on chance.
+ */
+const REPAIR_WINDOW_MS = 200;
 const ROUNDS_PER_TICK = 15;
 const WAIT_MS = 60_000;
 /** The time that members get to elect a leader, or to agree on their formats. */
@@ -136,13 +142,14 @@ export class AgedCluster {
     const peak = { memory: 0, pages: 0, disk: 0 };
     for (let tick = 0; tick < periods * TICKS_PER_PERIOD; tick++) {
       await this.#tick(async () => {
-        for (const [node, client] of this.#clients) {
+        for (const client of this.#clients.values()) {
           const info = String(await client.ask("INFO", "memory"));
           peak.memory = Math.max(peak.memory, fieldOf(info, "used_memory"));
           peak.pages = Math.max(peak.pages, fieldOf(info, "allocator_active"));
-          peak.disk = Math.max(peak.disk, node.disk!.usedBytes);
         }
       });
+      // By the end of a tick, a rewrite has removed the files that it replaces.
+      for (const { disk } of this.#clients.keys()) peak.disk = Math.max(peak.disk, disk!.usedBytes);
     }
     const perCommand = (total: number) => Math.round(total / this.#commands);
     return {
@@ -161,11 +168,19 @@ export class AgedCluster {
   async #tick(afterCommands?: () => Promise<void>): Promise<void> {
     const endMs = this.#world.nowMs + TICK_MS;
     const rounds = Array.from({ length: ROUNDS_PER_TICK }, () => this.#round++);
+    this.#setRepairInterval(0);
     // The first two members stay up, so each workload uses the same member throughout.
     const sent = this.#workloads.map(({ round }, i) => this.#send(i % 2, rounds.flatMap(round)));
     await this.#wait(Promise.all(sent).then(afterCommands));
     expect(this.#world.nowMs, "the cluster keeps up with the load").toBeLessThan(endMs + CALM_MS);
+    await this.#world.advance(Math.max(0, endMs - REPAIR_WINDOW_MS - this.#world.nowMs));
+    this.#setRepairInterval(SETTINGS.repairIntervalMs);
     await this.#world.advance(Math.max(0, endMs - this.#world.nowMs));
+  }
+
+  #setRepairInterval(ms: number): void {
+    for (const { served } of this.#clients.keys())
+      served!.node.settings.set("repairIntervalMs", ms);
   }
 
   async #send(member: number, commands: readonly Command[]): Promise<void> {
