@@ -1,5 +1,5 @@
 // Programs for releases 0.4.0 and 0.3.0 compile against the current types.
+import { describe } from "vitest";
 import { testTypesOf } from "./package/released-types.ts";
 
-testTypesOf("14b285cd");
-testTypesOf("d12fcb36");
+describe.each(["14b285cd", "d12fcb36"] as const)("release %s", testTypesOf);

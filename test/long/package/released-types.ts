@@ -25,11 +25,12 @@ const CONDITIONS = [...new Set<string>(typedEntryPoints(ROOT).map(({ condition }
 /** A project with the current types, and a folder of programs for each export condition. */
 let project: string;
 
-/** Defines the tests. A test file may call this only once. */
+/** Defines the tests. Each release needs a suite of its own, because of the hooks. */
 export function testTypesOf(commit: Release): void {
+  let isPrepared = false;
   // Only a hook of a test can skip it if the release or the compiler is missing.
   beforeEach(async (context) => {
-    if (project !== undefined) return;
+    if (isPrepared) return;
     requireRuntime(context, "typescript5/bin/tsc");
     const release = join(releasedMain(context, commit), "../../..");
     project = mkdtempSync(join(tmpdir(), "ringlet-types-"));
@@ -46,6 +47,7 @@ export function testTypesOf(commit: Release): void {
     execFileSync(process.execPath, [join(ROOT, "tools/released-programs.mjs"), release, project]);
     const { TYPED_REPLIES } = await import(join(release, "test/long/typed-replies-program.ts"));
     writeFileSync(join(project, "node/replies.mts"), TYPED_REPLIES);
+    isPrepared = true;
   });
   afterAll(() => {
     if (project !== undefined) rmSync(project, { recursive: true, force: true });
