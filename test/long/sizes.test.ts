@@ -16,22 +16,22 @@ import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
  * as an import that pulls in a whole feature. Each release resets them to the size plus HEADROOM.
  */
 const BUDGETS = {
-  "codec.wasm": 10_600,
-  "kernel.wasm": 111_000,
-  "types.wasm": 62_300,
-  "the codec in a browser": 30_900,
-  "the codec in a Worker": 32_200,
-  "an edge node with collections": 66_800,
-  "a node in a Durable Object": 671_000,
-  "a node from ringlet/workers/standalone": 556_000,
-  "a node with search in a Durable Object": 639_000,
-  "a member in a Durable Object": 1_000_000,
-  "a store in several regions": 972_000,
-  "ringlet/offline": 197_000,
-  "ringlet/local with persistence": 340_000,
-  "the console": 53_000,
-  "startup code, in characters": 935_000,
-  "the package, in bytes on disk": 18_000_000,
+  "codec.wasm": 10_900,
+  "kernel.wasm": 115_000,
+  "types.wasm": 63_200,
+  "the codec in a browser": 31_000,
+  "the codec in a Worker": 33_700,
+  "an edge node with collections": 69_700,
+  "a node in a Durable Object": 676_000,
+  "a node from ringlet/workers/standalone": 562_000,
+  "a node with search in a Durable Object": 645_000,
+  "a member in a Durable Object": 1_010_000,
+  "a store in several regions": 977_000,
+  "ringlet/offline": 201_000,
+  "ringlet/local with persistence": 351_000,
+  "the console": 54_000,
+  "startup code, in characters": 981_000,
+  "the package, in bytes on disk": 18_100_000,
 };
 
 const HEADROOM = 0.05;
