@@ -44,11 +44,15 @@ const QUICK_SYSTEM = [
 ];
 const QUICK_SERIAL = SYSTEM_SERIAL.filter((path) => QUICK_SYSTEM.includes(path));
 
+/** Node.js opens all imports of a module at once. Windows reports no limit. */
+const HAS_FEW_DESCRIPTORS = process.report.getReport().userLimits?.open_files.soft < 2048;
+
 /**
  * Tests import the compiled modules if the build is up to date, as it is under every npm script.
  * Otherwise they import the sources, so that a unit test can run after a change without a build.
+ * The sources also need fewer file descriptors.
  */
-const IS_BUILT = parts.every(isFresh);
+const USES_COMPILED = parts.every(isFresh) && !HAS_FEW_DESCRIPTORS;
 
 const COMMON = {
   setupFiles: ["test/setup.ts"],
@@ -107,7 +111,7 @@ export default defineConfig({
     // Caches transformed modules between runs.
     experimental: {
       fsModuleCache: true,
-      fsModuleCachePath: `build/vitest-cache/${IS_BUILT ? "compiled" : "sources"}`,
+      fsModuleCachePath: `build/vitest-cache/${USES_COMPILED ? "compiled" : "sources"}`,
     },
     projects: [
       unitProject("unit-quick", QUICK_UNIT, [BREADTH]),
@@ -139,6 +143,6 @@ export default defineConfig({
         exclude: [],
       }),
       { test: { name: "soak", include: ["test/soak/**/*.test.ts"], testTimeout: 21_600_000 } },
-    ].map((project) => ({ ...project, plugins: IS_BUILT ? [compiledSources] : [] })),
+    ].map((project) => ({ ...project, plugins: USES_COMPILED ? [compiledSources] : [] })),
   },
 });
