@@ -110,6 +110,9 @@ describe("a ring of six", () => {
     // Scripts are loaded on first use, which ends a pipeline.
     send([["SELECT", String(database)], ...setup, ["EVAL", "return 'loaded'", "1", "large"]]);
     await until(() => tail.endsWith("loaded\r\n"));
+    // The first pipeline compiles its code, which can use up its time slice.
+    send([...keys, "large"].map((key) => ["EVAL", "return KEYS[1]", "1", key]));
+    await until(() => tail.endsWith("large\r\n"));
     socket.pause();
     send([
       ["EVAL", "return string.rep('x', 12e6)", "1", "large"],
