@@ -295,7 +295,8 @@ it.each<Mode>([
   const earlier = ["SET # v", "SETEX # 100 v", "MSET # v", "DEL #", "GET #", "INCR #"];
   for (const command of earlier) {
     const first = command.replace("#", "first");
-    connect(node).sendBytes(requests(`${first}, PUBLISH news a, SET ${key} early`));
+    for (const second of [`SET ${key} early`, `APPEND ${key} early`])
+      connect(node).sendBytes(requests(`${first}, PUBLISH news a, ${second}`));
   }
   await roundTrips(3);
   expect(await ask(connect(node), `GET ${key}`)).toBe("$-1\r\n");
