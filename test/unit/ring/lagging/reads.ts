@@ -99,6 +99,8 @@ export function comparable(name: string, reply: Reply): unknown {
     const isTime = name.endsWith("TTL") || (name.startsWith("X") && reply > 1e12);
     return isTime ? reply.toPrecision(2) : reply;
   }
+  // A hash stays a hashtable after a field with an expiry, which a lagging replica may never see.
+  if (name === "OBJECT ENCODING" && reply === "hashtable") return "listpack";
   // The payload of a stream has the times of its deliveries.
   if (name.endsWith("DUMP") && typeof reply === "string" && reply.includes("g1"))
     return reply.length;
