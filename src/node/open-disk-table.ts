@@ -10,7 +10,7 @@ import type { Topology } from "../ring/placement/topology.ts";
 import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import { loadLimits } from "../store/disk/entry-taker.ts";
-import { FOUNDING_NODE, type Owner } from "../store/disk/files.ts";
+import { FOUNDING_NODE, type Owner, STANDALONE_NODE } from "../store/disk/files.ts";
 import { storedRingFormat } from "../store/disk/manifest.ts";
 import { PersistedTable, type PersistedTableParts } from "../store/disk/persisted-table.ts";
 import type { Restored } from "../store/disk/restore.ts";
@@ -158,7 +158,7 @@ function memoryIn(
 
 /** Returns the names that identify the owner of a data directory to an operator. */
 function ownerOf(topology: Topology | undefined, isFounding: boolean): Owner {
-  if (topology === undefined) return { cluster: "", node: "a node that is alone" };
+  if (topology === undefined) return { cluster: "", node: STANDALONE_NODE };
   const { cluster, self } = topology;
   // No key moves in a switch of the hash function, so the files keep their owner.
   const hash = topology.formerHash ?? topology.hash;

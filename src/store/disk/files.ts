@@ -42,6 +42,8 @@ export interface Owner {
  * in the same directory identifies the member.
  */
 export const FOUNDING_NODE = "a founding member";
+/** The `node` of a standalone node. Existing data files contain this text, so it must not change. */
+export const STANDALONE_NODE = "a node that is alone";
 
 /** The metadata of a file. */
 export interface Facts extends Owner {
@@ -154,8 +156,7 @@ export function requireOwner(path: string, found: Owner, own: Owner): void {
   );
 }
 
-/** Data files store the name "a node that is alone", so it cannot change at its source. */
 const describe = ({ cluster, node }: Owner): string =>
   cluster === ""
-    ? node.replace("a node that is alone", "a standalone node")
+    ? node.replace(STANDALONE_NODE, "a standalone node")
     : `${node} of the cluster ${cluster}`;
