@@ -28,9 +28,10 @@ export type PublishingNode = Pick<
 >;
 
 /**
- * A command with the role "keys" has exactly one reply, and neither blocks nor publishes. A command
- * with the role "plain" is such a command that a ring may run without waiting for plain commands at
- * other owners. A command with the role "other" must wait for all earlier messages.
+ * - keys: a command on keys that has exactly one reply, and neither blocks nor publishes.
+ * - plain: like "keys", but it only reads, overwrites or deletes keys, as GET, SET and DEL do. A ring
+ *   may run consecutive plain commands in parallel if their keys have different owners.
+ * - other: a command that must wait for every earlier PUBLISH.
  */
 export type PipelineRole = "message" | "keys" | "plain" | "multi" | "exec" | "other";
 
