@@ -120,6 +120,7 @@ async function bundleLibrary() {
   const chunks = [...code, await offlinePage(), await wsAsModule(), ...optionalImporters()];
   chunks.push(...(await testClient("ioredis")), ...(await testClient("redis")));
   chunks.push(await reactHook(), ...(await localDatabase()), await playgroundPage());
+  chunks.push(await workersClient(), workersOnNode(code));
   return chunks;
 }
 
@@ -375,6 +376,36 @@ async function localDatabase() {
     },
   });
   return output;
+}
+
+/** Bundles ringlet/workers/client into one file, because the shared chunks would add a node's code. */
+async function workersClient() {
+  const { output } = await build({
+    input: join(dist, "runtime/workers/client-exports.js"),
+    platform: "neutral",
+    plugins: [leaveOutHelp(), await inlineLayouts(dist)].map(mustApply),
+    write: false,
+    experimental: { attachDebugInfo: "none" },
+    output: { entryFileNames: "lib/workers-client.js", comments: { jsdoc: false } },
+  });
+  return output[0];
+}
+
+/**
+ * The module that Node.js loads instead of ringlet/workers, which it cannot run. package.json selects
+ * it with the condition "node-addons", because some bundlers for Workers also set "node". It has the
+ * same exports, or else a named import would fail before the message is shown.
+ */
+function workersOnNode(chunks) {
+  const { exports } = chunks.find(({ fileName }) => fileName === "lib/workers-nodes.js");
+  const message =
+    'ringlet/workers runs only in Cloudflare Workers, not on Node.js. Export the Durable Object from a Worker of its own, and reach it with storeClient() from "ringlet/workers/client". See docs/edge/frameworks.md in the package';
+  const code = [
+    'import { RingletError as Failure } from "./workers-client.js";',
+    `export let ${exports.join(", ")};`,
+    `throw new Failure("WORKERS_ONLY", ${JSON.stringify(message)});`,
+  ];
+  return { fileName: "lib/workers-on-node.js", code: `${code.join("\n")}\n`, isEntry: true };
 }
 
 /** Bundles ringlet/react. Its directive tells React Server Components that it is client code. */

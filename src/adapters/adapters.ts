@@ -4,4 +4,9 @@
  */
 export { type IoredisOptions, ioredisOptions } from "./ioredis.ts";
 export type { AdapterOptions, AdapterTarget, EmbeddedNode, ObjectStub } from "./options.ts";
-export { type UpstashRequest, type UpstashRequester, upstashRequester } from "./upstash.ts";
+export {
+  type UpstashOptions,
+  type UpstashRequest,
+  type UpstashRequester,
+  upstashRequester,
+} from "./upstash.ts";

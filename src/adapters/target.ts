@@ -4,7 +4,9 @@ import { readOptions } from "../base/options/options.ts";
 import { callable, text } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 import type { ServedNode } from "../doors/served-node.ts";
-import { dialWebSocket, noWebSocket, type WebSocketClass } from "../runtime/web/web-socket.ts";
+import { nodeDialer } from "../runtime/web/dial-node.ts";
+import { httpBase, httpUrl, NO_ORIGIN, readUrl } from "../runtime/web/node-url.ts";
+import { noWebSocket, type WebSocketClass } from "../runtime/web/web-socket.ts";
 import { CLIENT_PATH } from "../runtime/workers/client-path.ts";
 import type { WorkerResponse } from "../runtime/workers/platform.ts";
 import { opened } from "../runtime/workers/socket.ts";
@@ -44,11 +46,8 @@ type Embedded = Pick<ServedNode, "acceptEmbedded" | "answerEmbedded" | "isDraini
 /** Loads a WebSocket class for a runtime that has no global one. */
 export type LoadWebSocket = () => Promise<WebSocketClass>;
 
-/** The origin of requests that never reach a network. */
-const NO_ORIGIN = "http://ringlet.invalid";
-
-const READERS = { password: text, WebSocket: callable<WebSocketClass>() } as const;
-const NAMING = { alsoCalled: { requirepass: "password", token: "password" } } as const;
+export const READERS = { password: text, WebSocket: callable<WebSocketClass>() } as const;
+export const NAMING = { alsoCalled: { requirepass: "password", token: "password" } } as const;
 
 /** Validates the arguments of an adapter. Throws RingletError BAD_SETTING or BAD_URL. */
 export function readTarget(
@@ -126,52 +125,22 @@ function remoteRoute(
   loadWebSocket: LoadWebSocket | undefined,
 ): Route {
   const socketUrl = url.href.replace(/^http/, "ws");
-  // A Worker serves HTTP next to the path of its WebSockets, so one URL suits both adapters.
-  const folder = url.pathname.replace(/\/$/, "");
-  const prefix = folder.endsWith(CLIENT_PATH) ? folder.slice(0, -CLIENT_PATH.length) : folder;
-  const base = url.origin.replace(/^ws/, "http") + prefix;
+  const dial = nodeDialer();
   return {
     open() {
       const implementation = given ?? globalThis.WebSocket;
-      if (implementation !== undefined) return dialWebSocket(socketUrl, implementation);
+      if (implementation !== undefined) return dial(socketUrl, implementation);
       if (loadWebSocket === undefined) throw noWebSocket();
-      return loadWebSocket().then((loaded) => dialWebSocket(socketUrl, loaded));
+      return loadWebSocket().then((loaded) => dial(socketUrl, loaded));
     },
     fetch: (path, request) =>
-      fetch(
-        base + path + (path.includes("?") ? url.search.replace("?", "&") : url.search),
-        request,
-      ).catch((cause: unknown) => {
+      fetch(httpUrl(url, path), request).catch((cause: unknown) => {
         if (request.signal?.aborted) throw cause;
         throw new RingletError(
           "DIAL_FAILED",
-          `no response from ${base}, which must be the node's --web-listen address; if the request arrived, its commands may have been run`,
+          `no response from ${httpBase(url)}, which must be the node's --web-listen address; if the request arrived, its commands may have been run`,
           { cause },
         );
       }),
   };
-}
-
-/** Parses a node's URL. Error messages never include the URL, because it may hold a password. */
-function readUrl(given: string): { withoutPassword: URL; password: string | undefined } {
-  const url = URL.canParse(given) ? new URL(given) : undefined;
-  if (url === undefined || !/^(?:ws|http)s?:$/.test(url.protocol)) {
-    const hint = /^rediss?:$/.test(url?.protocol ?? "")
-      ? ". A redis:// URL needs no adapter: pass it to ioredis itself"
-      : "";
-    throw new RingletError(
-      "BAD_URL",
-      `expected the URL of a node's --web-listen address, as in ws://host:port or wss://host:port${hint}`,
-    );
-  }
-  let password: string;
-  try {
-    password = decodeURIComponent(url.password);
-  } catch {
-    throw new RingletError("BAD_URL", "the password in the URL is invalid: write % as %25");
-  }
-  url.username = "";
-  url.password = "";
-  url.hash = "";
-  return { withoutPassword: url, password: password || undefined };
 }

@@ -1,8 +1,18 @@
 /** Implements the `Requester` of @upstash/redis with the node's HTTP API. */
 import { RingletError } from "../base/errors.ts";
+import { readOptions } from "../base/options/options.ts";
+import { truth } from "../base/options/readers.ts";
+import { ClientToken, NO_TOKEN_HEADER, withToken } from "../regions/client-token.ts";
+import { credentialsOf } from "../runtime/web/node-url.ts";
 import { AutoPipeline } from "./auto-pipeline.ts";
 import type { AdapterOptions, AdapterTarget } from "./options.ts";
-import { readTarget, type Target } from "./target.ts";
+import { NAMING, READERS, readTarget } from "./target.ts";
+
+/** The options of upstashRequester(). */
+export interface UpstashOptions extends AdapterOptions {
+  /** If false, no sync token is sent, so reads in regions can miss own writes. Default: true. */
+  readonly readYourWrites?: boolean | undefined;
+}
 
 /** A request, as @upstash/redis passes it. */
 export interface UpstashRequest {
@@ -15,6 +25,10 @@ export interface UpstashRequest {
 
 /** The argument for `new Redis()` of @upstash/redis. */
 export interface UpstashRequester {
+  /** The sync token, which @upstash/redis exposes as `readYourWritesSyncToken`. */
+  upstashSyncToken?: string;
+  /** The option of the same name. */
+  readYourWrites?: boolean;
   request<Result = unknown>(request: UpstashRequest): Promise<{ result?: Result; error?: string }>;
 }
 
@@ -31,20 +45,43 @@ export interface UpstashRequester {
  */
 export function upstashRequester(
   target: AdapterTarget,
-  options?: AdapterOptions,
+  options: UpstashOptions = {},
 ): UpstashRequester {
-  const node = readTarget(target, options);
-  const pipeline = new AutoPipeline(async (path, json) => repliesOf(await post(node, path, json)));
+  const readers = { ...READERS, readYourWrites: truth };
+  const { readYourWrites = true, ...common } = readOptions(readers, options, NAMING);
+  const { route, password } = readTarget(target, common);
+  const login = credentialsOf(password);
+  const token = new ClientToken();
+  const post = async (path: string, body: string, signal?: AbortSignal): Promise<Response> => {
+    const request = { method: "POST", body, ...(signal && { signal }) };
+    const headers = new Headers(login.headers);
+    if (requester.readYourWrites === false) headers.set(NO_TOKEN_HEADER, "1");
+    const found = await route();
+    return token.fetch(headers, (current) =>
+      found.fetch(path + login.query, { ...request, headers: withToken(headers, current) }),
+    );
+  };
+  const pipeline = new AutoPipeline(async (path, json) => repliesOf(await post(path, json)));
   const send = async ({ path = [], body, onMessage, signal }: UpstashRequest): Promise<unknown> => {
     if (path.length === 0) return pipeline.send(body);
-    const response = await post(node, pathOf(path), JSON.stringify(body), signal);
+    const response = await post(pathOf(path), JSON.stringify(body), signal);
     if (onMessage !== undefined && response.ok) return follow(response, onMessage, signal);
     const replies = await repliesOf(response);
     if (Array.isArray(replies) || replies.error === undefined) return replies;
     // The client expects one reply per command, and has no way to receive an error for them all.
     throw new RingletError("REQUEST_FAILED", replies.error);
   };
-  return { request: send as UpstashRequester["request"] };
+  const requester: UpstashRequester = {
+    request: send as UpstashRequester["request"],
+    readYourWrites,
+    get upstashSyncToken() {
+      return token.text;
+    },
+    set upstashSyncToken(text) {
+      token.text = text;
+    },
+  };
+  return requester;
 }
 
 function pathOf(segments: readonly string[]): string {
@@ -54,21 +91,6 @@ function pathOf(segments: readonly string[]): string {
     "BAD_ARGUMENT",
     `a URL cannot name the channel "${dots}"; nothing was sent`,
   );
-}
-
-async function post(
-  { route, password }: Target,
-  path: string,
-  body: string,
-  signal?: AbortSignal,
-): Promise<Response> {
-  const request = { method: "POST", body, ...(signal && { signal }) };
-  const found = await route();
-  if (!password) return found.fetch(path, request);
-  // A header cannot hold spaces or arbitrary Unicode.
-  return /^[!-~]+$/.test(password)
-    ? found.fetch(path, { ...request, headers: { authorization: `Bearer ${password}` } })
-    : found.fetch(`${path}?_token=${encodeURIComponent(password)}`, request);
 }
 
 /** The reply to one command, or an error for the whole request. */

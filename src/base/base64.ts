@@ -1,4 +1,4 @@
-// Decoders for base64 and for base64url, which URLs and tickets use (RFC 4648, sections 4 and 5).
+// Conversions for base64 and base64url, which URLs and tickets use (RFC 4648, sections 4 and 5).
 
 const DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -23,4 +23,15 @@ export function decodeBase64Url(text: string): Uint8Array<ArrayBuffer> | undefin
   if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) return undefined;
   const padding = "=".repeat((4 - (text.length % 4)) % 4);
   return decodeBase64(text.replaceAll("-", "+").replaceAll("_", "/") + padding);
+}
+
+/** Number of bytes converted per call of String.fromCharCode(). */
+const STEP_BYTES = 0x2000;
+
+export function encodeBase64(bytes: Uint8Array): string {
+  const parts: string[] = [];
+  for (let at = 0; at < bytes.length; at += STEP_BYTES) {
+    parts.push(String.fromCharCode(...bytes.subarray(at, at + STEP_BYTES)));
+  }
+  return btoa(parts.join(""));
 }

@@ -5,6 +5,7 @@
 import { typeName } from "../base/type-name.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
+import type { Result } from "./call.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 import { REPLY_FORMATS, type ReplyFormat } from "./reply-format.ts";
@@ -249,3 +250,16 @@ export function setArguments(options: AnySetOptions): CommandArgument[] {
   }
   return words;
 }
+
+/** Returns what set() resolves to. */
+export function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
+  if (get) return "value";
+  return nx === undefined && xx === undefined ? "nothing" : "isSet";
+}
+
+/**
+ * Returns the options of a call. Ignores the index and array that Array.prototype.map() passes when
+ * the method is used as its callback.
+ */
+export const ofCall = <Options>(options: Options | undefined, more: readonly unknown[]) =>
+  typeof options === "number" && Array.isArray(more[0]) ? undefined : options;

@@ -12,9 +12,11 @@ import {
   type AsBytes,
   type ExecuteOptions,
   type Formatted,
+  ofCall,
   readExecuteOptions,
   readOptions,
   readSetOptions,
+  resultOfSet,
   type SetConditions,
   type SetGetOptions,
   type SetOptions,
@@ -407,17 +409,5 @@ export class CommandClient {
   }
 }
 
-function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
-  if (get) return "value";
-  return nx === undefined && xx === undefined ? "nothing" : "isSet";
-}
-
 /** A topic without pushes. Its listener only reports that the stream has been lost. */
 const WATCH_TOPIC = "watch";
-
-/**
- * Returns the options of a call. Ignores the index and array that Array.prototype.map() passes when
- * the method is used as its callback.
- */
-const ofCall = <Options>(options: Options | undefined, more: readonly unknown[]) =>
-  typeof options === "number" && Array.isArray(more[0]) ? undefined : options;

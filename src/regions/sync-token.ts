@@ -17,7 +17,7 @@ export const ALL_WRITES = 2n ** 64n - 1n;
 export function readToken(text: string | null | undefined): SyncToken {
   const token = new Map<RegionName, bigint>();
   for (const part of (text ?? "").split("_", REGION_NAMES.length)) {
-    const [, name, mark] = /^([a-z]+)\.([\da-f]{1,16})$/.exec(part) ?? [];
+    const [, name, mark] = /^([a-z-]+)\.([\da-f]{1,16})$/.exec(part) ?? [];
     const region = REGION_NAMES.find((known) => known === name);
     if (region !== undefined) token.set(region, BigInt(`0x${mark}`));
   }

@@ -27,6 +27,8 @@ const BUDGETS = {
   "a node with search in a Durable Object": 645_000,
   "a member in a Durable Object": 1_010_000,
   "a store in several regions": 977_000,
+  // The manual promises this size, so a release must not raise it.
+  "ringlet/workers/client": 25 * 1024,
   "ringlet/offline": 201_000,
   "ringlet/local with persistence": 351_000,
   "the console": 54_000,
@@ -68,6 +70,7 @@ const MEASURES: Record<Name, (context: TestContext) => number | Promise<number>>
   ),
   "a member in a Durable Object": upload([MEMBER], [...OBJECT_WASM, "kernel"]),
   "a store in several regions": upload([REGIONAL], [...OBJECT_WASM, "kernel"]),
+  "ringlet/workers/client": upload(['* from "ringlet/workers/client"'], [], false),
   "ringlet/offline": () => builtSize("lib/offline.js"),
   "ringlet/local with persistence": localSize,
   "the console": consoleSize,
@@ -97,12 +100,12 @@ async function pageSize(exports: string[]): Promise<number> {
   return gzipped(readFileSync(outFile));
 }
 
-/** Measures what wrangler uploads for a minified Worker, and checks that its modules are `wasm`. */
-function upload(exports: string[], wasm: string[]) {
+/** Measures what wrangler uploads for a Worker, and checks that its modules are `wasm`. */
+function upload(exports: string[], wasm: string[], minify = true) {
   return async (context: TestContext): Promise<number> => {
     const folder = projectWith({
       "worker.mjs": moduleOf([...exports, "default {}"]),
-      "wrangler.json": JSON.stringify({ ...WORKER_SETTINGS, main: "worker.mjs", minify: true }),
+      "wrangler.json": JSON.stringify({ ...WORKER_SETTINGS, main: "worker.mjs", minify }),
     });
     const { stdout } = await wrangler(context, folder, ["deploy", "--dry-run", "--outdir", "out"]);
     const files = readdirSync(join(folder, "out"));

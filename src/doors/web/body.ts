@@ -8,19 +8,19 @@ import { concat } from "../../codec/concat.ts";
 export async function readBody(
   request: Request,
   maxBytes: number,
-  charge?: (bytes: number) => void,
+  charge?: (bytes: number) => void | Promise<void>,
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const declared = request.headers.get("content-length");
   if (Number(declared) > maxBytes) return undefined;
   if (declared !== null || request.body === null || maxBytes === Infinity) {
-    charge?.(Number(declared));
+    if (charge !== undefined) await charge(Number(declared));
     return new Uint8Array(await request.arrayBuffer());
   }
   const reader = request.body.getReader();
   const chunks: Uint8Array[] = [];
   try {
     for (let length = 0; length <= maxBytes; ) {
-      charge?.(length);
+      if (charge !== undefined) await charge(length);
       const { done, value } = await reader.read();
       if (done) return concat(chunks);
       chunks.push(value);

@@ -40,8 +40,11 @@ export interface WebPage {
 const WITH_BODY = ["POST", "PUT"];
 
 const WEB_PAGES: ReadonlyMap<string, WebPage> = new Map<string, WebPage>([
-  ["/", { methods: WITH_BODY, read: (_, body) => [readCommand(body)], run: runOne }],
-  ["/pipeline", { methods: WITH_BODY, read: (_, body) => readCommands(body), run: runAll }],
+  ["/", { methods: WITH_BODY, read: (_, body) => [readCommand(body)], run: inProtocol(runOne) }],
+  [
+    "/pipeline",
+    { methods: WITH_BODY, read: (_, body) => readCommands(body), run: inProtocol(runAll) },
+  ],
   [
     "/multi-exec",
     { methods: WITH_BODY, read: (_, body) => readCommands(body), run: runTransaction },
@@ -52,7 +55,7 @@ const WEB_PAGES: ReadonlyMap<string, WebPage> = new Map<string, WebPage>([
 const COMMAND_PAGE: WebPage = {
   methods: ["GET", "HEAD", ...WITH_BODY],
   read: (target, body) => [pathCommand(target, body)],
-  run: runOne,
+  run: inProtocol(runOne),
 };
 
 /** Streams published messages until the client disconnects. */
@@ -70,6 +73,16 @@ export const takesJson = ({ path }: Target): boolean => WEB_PAGES.has(path);
 export function pageAt({ path }: Target): WebPage {
   const page = isSubscription(path.slice(1).split("/")) ? SUBSCRIPTION_PAGE : COMMAND_PAGE;
   return WEB_PAGES.get(path) ?? page;
+}
+
+/** Makes an endpoint switch its connection to RESP3 first, if the reply format needs that. */
+function inProtocol(run: WebPage["run"]): WebPage["run"] {
+  return (client, commands, format, context) => {
+    if (format.protocol !== 3) return run(client, commands, format, context);
+    return reply(client, ["HELLO", "3"]).then((hello) =>
+      hello.type === "error" ? failure(hello.text) : run(client, commands, format, context),
+    );
+  };
 }
 
 async function runForever(

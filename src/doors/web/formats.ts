@@ -1,5 +1,6 @@
 /** The reply formats of the web door: JSON, or raw RESP if the application requests it. */
 import { RingletError } from "../../base/errors.ts";
+import { FORMAT_HEADER, RESP3_PADDING } from "../../client/http/protocol.ts";
 import type { Elements, ReplyMaker } from "../../client/reply-reader.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -7,14 +8,15 @@ import { jsonElement, jsonReply } from "./json-reply.ts";
 import type { Target } from "./path-command.ts";
 import { joinPieces, type Piece, WrittenReply } from "./written-reply.ts";
 
-/** The request headers that select the reply format. */
+/** The request header that selects base64 for the strings in JSON. */
 const ENCODING = "upstash-encoding";
-const FORMAT = "upstash-response-format";
 
 export type WebBody = string | Uint8Array<ArrayBuffer>;
 
 export interface ReplyFormat {
   readonly type: string;
+  /** The version of RESP in which the commands must reply. Default: 2. */
+  readonly protocol?: 2 | 3;
   /** Text that may precede a reply without changing its meaning; empty if the format has none. */
   readonly padding: string;
   /** Encodes a long reply incrementally as it arrives. */
@@ -41,7 +43,8 @@ export function formatOf(
 ): ReplyFormat {
   const isBase64 = headers.get(ENCODING)?.toLowerCase() === "base64";
   // The response to a transaction is always JSON.
-  const format = path === "/multi-exec" ? "json" : (headers.get(FORMAT)?.toLowerCase() ?? "json");
+  const format =
+    path === "/multi-exec" ? "json" : (headers.get(FORMAT_HEADER)?.toLowerCase() ?? "json");
   let total = 0;
   const count = (bytes: number) => {
     total += bytes;
@@ -71,15 +74,16 @@ export function formatOf(
         joinPieces(["[", ...values.flatMap((value, i) => withComma(item(value), i)), "]"]),
     };
   }
-  if (format !== "resp2" || isBase64) {
+  if ((format !== "resp2" && format !== "resp3") || isBase64) {
     throw new RingletError(
       "BAD_REQUEST",
-      `${FORMAT} is json or resp2, and resp2 goes without ${ENCODING}`,
+      `${FORMAT_HEADER} is json, resp2 or resp3, and only json goes with ${ENCODING}`,
     );
   }
+  const protocol = format === "resp3" ? 3 : 2;
   const all = (values: readonly (RespValue | WrittenReply)[]) => {
     const pieces = values.map((value) => {
-      const written = value.type === "written" ? value : codec.writeReply(value, 2);
+      const written = value.type === "written" ? value : codec.writeReply(value, protocol);
       count(written.length);
       return written;
     });
@@ -87,10 +91,15 @@ export function formatOf(
   };
   return {
     type: "application/octet-stream",
-    padding: "",
+    protocol,
+    padding: protocol === 3 ? RESP3_PADDING : "",
     maker: {
-      whole: (value) => codec.writeReply(value, 2),
-      begin: (_, length) => listOf(mostBytes, { head: TEXT.encode(`*${length}\r\n`) }),
+      whole: (value) => codec.writeReply(value, protocol),
+      begin: (type, length) => {
+        const heads = { array: `*${length}`, set: `~${length}`, map: `%${length / 2}` };
+        const head = heads[protocol === 3 ? type : "array"];
+        return listOf(mostBytes, { head: TEXT.encode(`${head}\r\n`) });
+      },
     },
     one: (value) => all([value]),
     all,

@@ -1,6 +1,8 @@
 /** Parses commands sent as JSON arrays of strings and numbers, without losing digits. */
+
 import { RingletError } from "../../base/errors.ts";
 import { mayLoseDigits, numberText, rewriteNumbers } from "../../base/json-numbers.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
 
 export type JsonCommand = readonly CommandArgument[];
@@ -66,15 +68,25 @@ function commandOf(command: unknown): JsonCommand {
       `commands of text and numbers, but argument ${command.indexOf(null)} of a command is null. JSON also turns undefined, NaN and Infinity into null: write an infinite score as "+inf" or "-inf"`,
     );
   }
-  if (!Array.isArray(command) || command.length === 0 || !command.every(isArgument)) {
-    throw badBody('a command as an array of text and numbers: ["SET","key","value"]');
-  }
-  return command.map((word) => (typeof word === "boolean" ? String(word) : word));
+  if (!Array.isArray(command) || command.length === 0) throw badCommand();
+  return command.map(argumentOf);
 }
 
-function isArgument(word: unknown): word is string | number | boolean {
-  return ["string", "number", "boolean"].includes(typeof word);
+/** Converts an argument. Bytes are written as `{ "base64": "AAE=" }`. */
+function argumentOf(word: unknown): CommandArgument {
+  if (typeof word === "string" || typeof word === "number") return word;
+  if (typeof word === "boolean") return String(word);
+  const { base64 } = word as { base64?: unknown };
+  if (typeof base64 !== "string" || Object.keys(word as object).length !== 1) throw badCommand();
+  try {
+    return fromLatin1(atob(base64));
+  } catch {
+    throw badBody('commands whose binary arguments are valid base64: {"base64":"AAE="}');
+  }
 }
+
+const badCommand = (): RingletError =>
+  badBody('a command as an array of text and numbers: ["SET","key","value"]');
 
 function decodeBody(body: Uint8Array): string {
   try {

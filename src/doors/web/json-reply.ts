@@ -1,5 +1,6 @@
 // Encodes replies as JSON for applications that send commands over HTTP.
 
+import { encodeBase64 } from "../../base/base64.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { doubleText } from "../../codec/resp-writer.ts";
 
@@ -20,17 +21,9 @@ export function jsonElement(value: RespValue, isBase64: boolean): string {
   return json(value, isBase64 ? base64 : (bytes) => JSON.stringify(UTF8.decode(bytes)));
 }
 
-/** Number of bytes converted per call of String.fromCharCode(). */
-const BASE64_STEP = 0x2000;
 const TEXT = new TextEncoder();
 
-function base64(bytes: Uint8Array): string {
-  const parts: string[] = [];
-  for (let at = 0; at < bytes.length; at += BASE64_STEP) {
-    parts.push(String.fromCharCode(...bytes.subarray(at, at + BASE64_STEP)));
-  }
-  return `"${btoa(parts.join(""))}"`;
-}
+const base64 = (bytes: Uint8Array): string => `"${encodeBase64(bytes)}"`;
 
 function json(value: RespValue, string: (bytes: Uint8Array) => string): string {
   switch (value.type) {

@@ -6,12 +6,13 @@ import { SettingError } from "../../base/settings/setting-error.ts";
 import { NodeClient } from "../../client/node-client.ts";
 import { StreamClient } from "../../client/stream-client.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
+import { nodeDialer } from "./dial-node.ts";
 import { webRuntime } from "./web-runtime.ts";
-import { dialWebSocket, type WebSocketClass } from "./web-socket.ts";
+import type { WebSocketClass } from "./web-socket.ts";
 
 /** The options of createClient(). */
 export interface CreateClientOptions {
-  /** The node's `--web-listen` address: `ws://host:port`, or `wss://host:port` for TLS. */
+  /** The node's `--web-listen` address or a Worker's URL: `ws://host:port`, or `wss://` for TLS. */
   readonly url: string;
   /**
    * The node's password (`--requirepass`) or a ticket (JWT). A function is called for each new
@@ -63,11 +64,12 @@ export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
       );
     }
     const codec = loadCodec();
+    const dial = nodeDialer();
     return new NodeClient({
       runtime: webRuntime,
       name: "web",
       connect: (introduce) => {
-        const client = new StreamClient(codec, dialWebSocket(url, WebSocket));
+        const client = new StreamClient(codec, dial(url, WebSocket));
         introduce(client);
         return client;
       },

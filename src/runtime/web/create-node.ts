@@ -4,9 +4,10 @@ import type { ClientCodec } from "../../codec/client-codec.ts";
 import { EdgeNode } from "../../edge/edge-node.ts";
 import { type EdgeNodeOptions, readEdgeOptions } from "../../edge/edge-options.ts";
 import { WEB_READERS } from "./client.ts";
+import { nodeDialer } from "./dial-node.ts";
 import { onWake } from "./wake.ts";
 import { webRuntime } from "./web-runtime.ts";
-import { dialWebSocket, noWebSocket, type WebSocketClass } from "./web-socket.ts";
+import { noWebSocket, type WebSocketClass } from "./web-socket.ts";
 
 /** The options of createNode() for an edge node. */
 export interface CreateEdgeNodeOptions extends EdgeNodeOptions {
@@ -32,12 +33,13 @@ export function edgeNodeMaker(loadCodec: () => ClientCodec): CreateEdgeNode {
     const { addresses, password } = readEdgeOptions(options, WEB_READERS);
     const { WebSocket = globalThis.WebSocket } = options;
     if (WebSocket === undefined) throw noWebSocket();
+    const dial = nodeDialer();
     return new EdgeNode({
       runtime: webRuntime,
       codec: loadCodec(),
       addresses,
       onWake,
-      dial: (address) => dialWebSocket(address, WebSocket),
+      dial: (address) => dial(address, WebSocket),
       password,
     });
   };

@@ -35,13 +35,17 @@ const CONFIRM_MS = 1000;
  * await store.execute(["BLPOP", "jobs", 0], { signal: request.signal });
  * ```
  *
- * @param target The object's stub, or a function that returns a new stub for each call.
+ * @param target The object's stub, or a function that returns a new stub for each call. Cloudflare
+ * preserves the order of calls only within one stub.
  */
 export function objectClient(target: NodeStub | (() => NodeStub)): NodeObject {
   if (typeof target !== "function") checked(target);
   const stub = () => (typeof target === "function" ? checked(target()) : target);
   return clientOver(
-    (method, args) => callObject(stub(), { method, args }),
+    (method, args) => {
+      const callee = stub();
+      return callObject((send) => send(callee), { method, args });
+    },
     (request) => stub().fetch(request),
   );
 }
@@ -74,8 +78,11 @@ export function clientOver(
 }
 
 /** Sends a call to an object. The `signal` among its options cancels the command in the object. */
-export const callObject = (stub: NodeStub, call: ObjectCall): Promise<unknown> =>
-  callThrough((prepared) => sendTo(stub, prepared), call);
+export const callObject = (withStub: WithStub, call: ObjectCall): Promise<unknown> =>
+  callThrough((prepared) => sendTo(withStub, prepared), call);
+
+/** Calls `send` with the object's stub. */
+type WithStub = (send: (stub: NodeStub) => Promise<CallOutcome>) => Promise<CallOutcome>;
 
 type Send = (call: ObjectCall) => Promise<CallOutcome>;
 
@@ -156,10 +163,10 @@ function sendCancellable(
 const aborted = ({ reason: cause }: AbortSignal): RingletError =>
   new RingletError("ABORTED", "the command was aborted; it may have been run", { cause });
 
-async function sendTo(stub: NodeStub, call: ObjectCall): Promise<CallOutcome> {
-  const callee = stub as unknown as { ringletCall(call: ObjectCall): Promise<CallOutcome> };
+async function sendTo(withStub: WithStub, call: ObjectCall): Promise<CallOutcome> {
+  type Callee = NodeStub & { ringletCall: Send };
   try {
-    return await callee.ringletCall(call);
+    return await withStub((stub) => (stub as Callee).ringletCall(call));
   } catch (cause) {
     throw notCloned(cause) ?? callFailed(cause);
   }

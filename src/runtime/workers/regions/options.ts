@@ -1,7 +1,7 @@
 /** The options of regionalObject(), and their validation. */
 import { messageOf } from "../../../base/errors.ts";
 import { type OptionReader, readOptions, wrongOption } from "../../../base/options/options.ts";
-import { choice, text, wholeNumber } from "../../../base/options/readers.ts";
+import { text, wholeNumber } from "../../../base/options/readers.ts";
 import { CLIENT_SETTINGS } from "../../../base/settings/client-settings.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { REGION_NAMES, type RegionName } from "../../../regions/places.ts";
@@ -9,6 +9,7 @@ import type { AnyEnv } from "../object-api.ts";
 import type { NodeStub } from "../object-client.ts";
 import { type NodeObjectOptions, OBJECT_READERS, readObjectOptions } from "../object-options.ts";
 import type { ObjectState } from "../platform.ts";
+import { ROUTING_READERS, readRouting, regionList } from "./routing-options.ts";
 
 /** The options of regionalObject(). The options of nodeObject() apply to every region. */
 export interface RegionalObjectOptions extends NodeObjectOptions {
@@ -74,19 +75,9 @@ const namespaceOption: OptionReader<RegionNamespace> = (value, at) => {
   throw wrongOption(at, "the binding that wrangler.jsonc gives this class, as in env.STORE", value);
 };
 
-const region: OptionReader<RegionName> = (value, at) =>
-  choice(REGION_NAMES)(typeof value === "string" ? value.trim().toLowerCase() : value, at);
-
-const regionList: OptionReader<readonly RegionName[]> = (value, at) => {
-  if (!Array.isArray(value)) throw wrongOption(at, 'an array, as in ["enam", "weur"]', value);
-  return [...new Set(value.map((each, i) => region(each, `${at}[${i}]`)))];
-};
-
 const READERS = {
   namespace: namespaceOption,
-  regions: regionList,
-  primary: region,
-  writes: choice(["primary", "nearest"] as const),
+  ...ROUTING_READERS,
   retired: regionList,
   idleMs: wholeNumber(100, MAX_IDLE_MS),
   jurisdiction: text,
@@ -98,12 +89,7 @@ export function readRegionalOptions(given: RegionalObjectOptions): RegionalConfi
   const own = readOptions(READERS, given);
   const { namespace, regions, primary, writes, retired, idleMs, jurisdiction, ...node } = given;
   const { settings } = readObjectOptions(node);
-  const places = {
-    regions: regionList(regions, "regions"),
-    primary: region(primary, "primary"),
-    retired: own.retired ?? [],
-  };
-  checkPlaces(places);
+  const places = readPlaces(own);
   if (settings.aclUsers) {
     throw new SettingError(
       "aclUsers",
@@ -121,7 +107,6 @@ export function readRegionalOptions(given: RegionalObjectOptions): RegionalConfi
   const objects = own.jurisdiction === undefined ? whole : within(whole, own.jurisdiction);
   return {
     ...places,
-    writes: own.writes ?? "primary",
     idleMs: own.idleMs ?? DEFAULT_IDLE_MS,
     maxBodyBytes: settings.webMessageBytes ?? CLIENT_SETTINGS.webMessageBytes.default,
     node,
@@ -130,24 +115,25 @@ export function readRegionalOptions(given: RegionalObjectOptions): RegionalConfi
   };
 }
 
-function checkPlaces(places: Pick<RegionalConfig, "regions" | "primary" | "retired">): void {
-  const { regions, primary, retired } = places;
-  if (retired.includes(primary)) {
+type Places = Pick<RegionalConfig, "regions" | "primary" | "writes" | "retired">;
+
+function readPlaces(given: Partial<Places>): Places {
+  const { primary, retired = [] } = given;
+  if (primary !== undefined && retired.includes(primary)) {
     throw new SettingError(
       "retired",
       `the primary, ${primary}, cannot be retired. To move it, import a snapshot into a new class`,
     );
   }
-  if (!regions.includes(primary)) {
-    throw new SettingError("primary", `${primary} is not listed: add it to regions`);
-  }
-  const both = retired.find((name) => regions.includes(name));
+  const routing = readRouting(given);
+  const both = retired.find((name) => routing.regions.includes(name));
   if (both !== undefined) {
     throw new SettingError(
       "retired",
       `${both} is also in regions: remove it from one of the lists`,
     );
   }
+  return { ...routing, retired };
 }
 
 function within(namespace: RegionNamespace, jurisdiction: string): RegionNamespace {

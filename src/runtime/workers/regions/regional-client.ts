@@ -1,5 +1,7 @@
 /** Implements the clients of Store.nearest() and Store.primary(), which run in a Worker. */
 import { RingletError } from "../../../base/errors.ts";
+import { CallOrder } from "../../../regions/call-order.ts";
+import { ClientToken } from "../../../regions/client-token.ts";
 import type { RegionName } from "../../../regions/places.ts";
 import {
   BLOCKING_WRITE,
@@ -9,17 +11,11 @@ import {
   WRITE,
 } from "../../../regions/request-kind.ts";
 import { type Routed, route } from "../../../regions/routing.ts";
-import {
-  mergeTokens,
-  readToken,
-  SYNC_TOKEN_HEADER,
-  type SyncToken,
-  tokenText,
-} from "../../../regions/sync-token.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
 import type { NodeObject } from "../object-api.ts";
 import type { CallOutcome, Method, ObjectCall } from "../object-calls.ts";
 import { callThrough, clientOver, notCloned } from "../object-client.ts";
+import { SharedStubs } from "../shared-stubs.ts";
 import type { RoutedCalls } from "./client-protocol.ts";
 import { forwardRequest } from "./forward-request.ts";
 import type { RegionalConfig } from "./options.ts";
@@ -43,33 +39,40 @@ export function regionalClient(config: RegionalConfig, from: From): RegionalClie
       (request) => session.fetch(request),
     ),
     get syncToken() {
-      return tokenText(session.token);
+      return session.token.text;
     },
     set syncToken(text) {
-      session.token = readToken(text);
+      session.assignToken(text);
     },
   };
 }
 
 class Session {
-  token: SyncToken = new Map();
+  readonly token = new ClientToken();
+  readonly #order = new CallOrder();
+  readonly #stubs: SharedStubs<RegionName>;
   readonly #config: RegionalConfig;
   readonly #position: From;
   /** The number of running transactions whose commands come from a function. */
   #transactions = 0;
+  /** True if the next write may have to wait for the writes of an assigned token. */
+  #mayCatchUp = false;
 
   constructor(config: RegionalConfig, position: From) {
     this.#config = config;
     this.#position = position;
+    this.#stubs = new SharedStubs(config.stub);
   }
 
-  async fetch(request: Request): Promise<Response> {
-    const before = this.token;
-    const token = mergeTokens(readToken(request.headers.get(SYNC_TOKEN_HEADER)), before);
-    const response = await forwardRequest(this.#config, request, { from: this.#from, token });
-    const next = response.headers.get(SYNC_TOKEN_HEADER);
-    if (next !== null) this.#advance(before, readToken(next));
-    return response;
+  assignToken(text: string): void {
+    this.token.text = text;
+    this.#mayCatchUp = this.#config.writes === "nearest" && this.token.current.size > 0;
+  }
+
+  fetch(request: Request): Promise<Response> {
+    return this.token.fetch(request.headers, (token) =>
+      forwardRequest(this.#config, request, { from: this.#from, token }),
+    );
   }
 
   async call(method: Method, args: unknown[]): Promise<unknown> {
@@ -77,7 +80,7 @@ class Session {
     const kind = hasCallback ? BLOCKING_WRITE : kindOfCall(method, args[0]);
     if (hasCallback) this.#transactions++;
     try {
-      return await callThrough((call) => this.#route(call, kind), { method, args });
+      return await callThrough((call) => this.#sendInOrder(call, kind), { method, args });
     } finally {
       if (hasCallback) this.#transactions--;
     }
@@ -88,24 +91,32 @@ class Session {
     return this.#transactions > 0 && this.#config.writes === "primary" ? "primary" : this.#position;
   }
 
-  async #route(call: ObjectCall, kind: RequestKind): Promise<CallOutcome> {
-    const { token } = this;
+  /** Reads and writes can run in different regions, so each kind waits for the other. */
+  #sendInOrder(call: ObjectCall, kind: RequestKind): Promise<CallOutcome> {
+    const from = this.#from;
+    const send = () => this.#route(call, kind, from);
+    const route = kind.writes || from === "primary" ? "writer" : "reader";
+    if (kind.blocks) return this.#order.runBlocking(route, send);
+    if (route === "reader" || !this.#mayCatchUp) return this.#order.run(route, send);
+    // A region does not preserve the order of calls that wait for writes from other regions.
+    this.#mayCatchUp = false;
+    return this.#order.run(Symbol("alone"), send);
+  }
+
+  async #route(call: ObjectCall, kind: RequestKind, from: From): Promise<CallOutcome> {
+    const [token, receive] = this.token.begin();
     const send = async (region: RegionName) => {
-      const stub = this.#config.stub(region) as unknown as RoutedCalls;
-      const answer = await stub.ringletRouted(call, kind, token).catch((cause: Error) => {
-        throw notCloned(cause) ?? cause;
-      });
+      const answer = await this.#stubs
+        .use(region, (stub) => (stub as unknown as RoutedCalls).ringletRouted(call, kind, token))
+        .catch((cause: Error) => {
+          throw notCloned(cause) ?? cause;
+        });
       if ("code" in answer) throw new RingletError(answer.code, answer.message);
       return answer;
     };
-    const served = await route(this.#config, { kind, token, from: this.#from, send }, webRuntime);
-    this.#advance(token, served.token);
+    const served = await route(this.#config, { kind, token, from, send }, webRuntime);
+    receive(served.token);
     return served.result;
-  }
-
-  /** Adopts the token of a response, without losing the writes of concurrent requests. */
-  #advance(sent: SyncToken, received: SyncToken): void {
-    this.token = this.token === sent ? received : mergeTokens(this.token, received);
   }
 }
 

@@ -3,16 +3,17 @@
  * them itself, so the Worker knows no password.
  */
 import { RingletError } from "../../../base/errors.ts";
+import { FORMAT_HEADER, jsonArgument, withoutPadding } from "../../../client/http/protocol.ts";
 import { plainReply, type Reply } from "../../../client/plain-reply.ts";
 import { wholeReplies } from "../../../client/reply-reader.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import type { RespValue } from "../../../codec/resp-value.ts";
-import { readBody } from "../../../doors/web/body.ts";
 import { failure, pageAt, takesJson } from "../../../doors/web/commands.ts";
 import { isSubscription } from "../../../doors/web/event-stream.ts";
 import { errorJson, formatOf, JSON_TYPE, type ReplyFormat } from "../../../doors/web/formats.ts";
 import { hasTooManyValues, MAX_JSON_VALUES } from "../../../doors/web/json-command.ts";
 import { readTarget } from "../../../doors/web/path-command.ts";
+import { type BodyRules, withBody } from "../held-bodies.ts";
 import { mergeEventStreams } from "./events.ts";
 import type { Shards } from "./methods.ts";
 import { argumentText, bytesOf, FIRST_SHARD, mergeReplies, type Plan, type Words } from "./plan.ts";
@@ -31,11 +32,12 @@ const TOO_MANY_PARTS = `the request would send more than ${MAX_PARTS} commands t
 
 export async function answerSharded(parts: HttpParts, request: Request): Promise<Response> {
   if (request.headers.has("upgrade")) return refusal(400, NO_SOCKETS);
-  const body = await readBody(request, parts.maxBodyBytes);
-  if (body === undefined) {
-    return refusal(413, `the body is longer than ${parts.maxBodyBytes} bytes (webMessageBytes)`);
-  }
-  return new ShardedRequest(parts, request, body).answer();
+  const rules: BodyRules = {
+    maxBytes: parts.maxBodyBytes,
+    ask: (...login) => parts.objects.fetch(FIRST_SHARD, () => new Request(...login)),
+    refuse: refusal,
+  };
+  return withBody(request, rules, (body) => new ShardedRequest(parts, request, body).answer());
 }
 
 export function refusal(status: number, reason: string): Response {
@@ -167,7 +169,7 @@ class ShardedRequest {
       response = await this.#parts.objects.fetch(shard, () => this.#requestFor(batch, isPipeline));
       if (response.ok) {
         const bytes = new Uint8Array(await response.arrayBuffer());
-        const values = wholeReplies(this.#parts.codec(), bytes);
+        const values = wholeReplies(this.#parts.codec(), withoutPadding(bytes));
         if (values.length === batch.length) return { response, replies: values };
         throw new Error("its response is incomplete, and the commands may have been run");
       }
@@ -191,12 +193,13 @@ class ShardedRequest {
     for (const name of ["content-length", "transfer-encoding", "upstash-encoding"]) {
       headers.delete(name);
     }
-    headers.set("upstash-response-format", "resp2");
+    if (headers.get(FORMAT_HEADER)?.toLowerCase() !== "resp3") headers.set(FORMAT_HEADER, "resp2");
     const { origin } = this.#url;
     const { path, token } = this.#target;
     const query = token === undefined ? "" : `?_token=${percentEncoded(token)}`;
     if (["/", "/pipeline", "/multi-exec"].includes(path)) {
-      const body = JSON.stringify(isPipeline ? batch : batch[0]);
+      const commands = batch.map((command) => command.map(jsonArgument));
+      const body = JSON.stringify(isPipeline ? commands : commands[0]);
       const url = `${origin}${isPipeline ? "/pipeline" : "/"}${query}`;
       return new Request(url, { method, headers, signal, body });
     }
@@ -228,12 +231,21 @@ function refused(error: unknown): Plan {
 const percentEncoded = (word: unknown): string =>
   Array.from(bytesOf(word), (byte) => `%${byte.toString(16).padStart(2, "0")}`).join("");
 
-/** Converts a merged reply back to RESP2. */
+/** Converts a merged reply back to RESP. */
 function respValue(reply: Reply): RespValue {
   if (reply === null) return { type: "null" };
   if (reply instanceof RingletError) return { type: "error", text: reply.message };
   if (reply instanceof Uint8Array) return { type: "bulk", bytes: reply };
-  if (typeof reply === "string") return { type: "simple", text: reply };
+  if (typeof reply === "string") {
+    if (!/[\r\n]/.test(reply)) return { type: "simple", text: reply };
+    return { type: "verbatim", format: "txt", bytes: bytesOf(reply) };
+  }
+  if (reply instanceof Map) {
+    const entries = [...reply].map(
+      ([name, item]) => [respValue(bytesOf(name)), respValue(item)] as const,
+    );
+    return { type: "map", entries };
+  }
   if (Array.isArray(reply)) return { type: "array", items: reply.map(respValue) };
   return { type: "integer", value: reply as number | bigint };
 }

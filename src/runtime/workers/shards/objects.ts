@@ -1,7 +1,8 @@
 /** Reaches the objects of a sharded store by their index, and claims each on its first use. */
 import { hasCode, type RingletError } from "../../../base/errors.ts";
-import type { Method } from "../object-calls.ts";
+import type { Method, ObjectCall } from "../object-calls.ts";
 import { callFailed, callObject, type NodeStub } from "../object-client.ts";
+import { SharedStubs } from "../shared-stubs.ts";
 import { type Layout, layoutRefusal, SHARD_HEADER, UNCLAIMED } from "./record.ts";
 
 /** The binding of a Durable Object class, such as `env.STORE`. */
@@ -13,6 +14,7 @@ export class ShardObjects {
   readonly #namespace: ObjectNamespace;
   readonly #name: string;
   readonly #count: number;
+  readonly #stubs = new SharedStubs((shard: number) => this.#stub(shard));
 
   constructor(namespace: ObjectNamespace, name: string, count: number) {
     this.#namespace = namespace;
@@ -24,14 +26,14 @@ export class ShardObjects {
   async call(shard: number, method: Method, args: readonly unknown[]): Promise<unknown> {
     const call = { method, args, layout: this.#layout(shard) };
     try {
-      return await callObject(this.#stub(shard), call);
+      return await this.#call(shard, call);
     } catch (error) {
       if (!hasCode(error, UNCLAIMED)) throw error;
       // Only an error reply begins with its code, so this error is the result of a script.
       if (error.message.startsWith(UNCLAIMED)) throw error;
     }
     await this.#claim(shard);
-    return callObject(this.#stub(shard), call);
+    return this.#call(shard, call);
   }
 
   /** Sends a request to one shard. `request` is called again if the shard has to be claimed. */
@@ -46,6 +48,10 @@ export class ShardObjects {
       return layoutRefusal(error as RingletError);
     }
     return this.#send(shard, request());
+  }
+
+  #call(shard: number, call: ObjectCall): Promise<unknown> {
+    return callObject((send) => this.#stubs.use(shard, send), call);
   }
 
   #send(shard: number, request: Request): Promise<Response> {
@@ -66,7 +72,7 @@ export class ShardObjects {
    */
   async #claim(shard: number): Promise<void> {
     for (const each of new Set([0, shard])) {
-      await callObject(this.#stub(each), { method: "claim", args: [], layout: this.#layout(each) });
+      await this.#call(each, { method: "claim", args: [], layout: this.#layout(each) });
     }
   }
 

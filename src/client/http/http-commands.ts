@@ -1,0 +1,96 @@
+/** Implements get(), set(), del(), execute() and transaction() with the HTTP API. */
+import type { TimeoutRuntime } from "../../base/application-time.ts";
+import { RingletError } from "../../base/errors.ts";
+import { copyArguments } from "../../codec/request-writer.ts";
+import { Call, type Result } from "../call.ts";
+import {
+  type Formatted,
+  ofCall,
+  readExecuteOptions,
+  readOptions,
+  readSetOptions,
+  resultOfSet,
+  setArguments,
+  TRANSACTION_OPTIONS,
+  type TransactionOptions,
+} from "../call-options.ts";
+import type { CommandMethods } from "../command-client.ts";
+import { badArgument, notSent } from "../not-sent.ts";
+import type { CommandArgument } from "../pipelined-client.ts";
+import { wayOf } from "../shared-commands.ts";
+import { type Commands, enclosed, resultsOf, type TransactionCommands } from "../transaction.ts";
+import { Pipelines, type Post } from "./pipelines.ts";
+import { jsonArgument } from "./protocol.ts";
+
+type Options = Formatted<TransactionOptions>;
+
+export function httpCommands(post: Post, runtime: TimeoutRuntime): CommandMethods {
+  const pipelines = new Pipelines(post);
+
+  /** Sends one command, or the commands of a transaction. */
+  const send = (commands: Commands, options: Options, result: Result, blocks = false) => {
+    check(options);
+    const encoded = commands.map(encode);
+    const call = new Call(result, options.as ?? "bytes", undefined);
+    call.limit(options, runtime);
+    pipelines.add({
+      commands: encoded,
+      blocks,
+      promise: call.promise,
+      answered: (replies) => call.made(replies.length === 1 ? replies[0]! : resultsOf(replies)),
+      failed: (error) => call.failed(error),
+    });
+    return call.promise;
+  };
+
+  return {
+    async get(key: CommandArgument, options?: Options, ...more: unknown[]) {
+      return send([["GET", key]], readExecuteOptions(ofCall(options, more)), "value");
+    },
+    async set(key: CommandArgument, value: CommandArgument, options?: Options) {
+      const read = readSetOptions(options);
+      return send([["SET", key, value, ...setArguments(read)]], read, resultOfSet(read));
+    },
+    async del(keys: CommandArgument | CommandArgument[], options?: Options, ...more: unknown[]) {
+      const command = ["DEL", keys].flat();
+      if (command.length === 1) return 0;
+      return send([command], readExecuteOptions(ofCall(options, more)), "reply");
+    },
+    async execute(command: readonly CommandArgument[], options?: Options) {
+      const way = wayOf(command);
+      if (way === "parted") throw needsConnection(String(command[0]));
+      return send([command], readExecuteOptions(options), "reply", way === "own");
+    },
+    async transaction(commands: TransactionCommands, options?: Options) {
+      const read = readOptions(options, TRANSACTION_OPTIONS);
+      check(read);
+      const built = typeof commands === "function" ? await commands() : commands;
+      return send(enclosed(built), read, "reply");
+    },
+  } as CommandMethods;
+}
+
+function check({ signal, database = 0, consistency, watch = [] }: Options): void {
+  if (database !== 0) throw needsConnection("the option database");
+  if (consistency !== undefined) throw needsConnection("the option consistency");
+  if ([watch].flat().length > 0) throw needsConnection("the option watch");
+  if (!signal?.aborted) return;
+  const message = "the command was aborted before it was sent";
+  throw new RingletError("NOT_SENT", message, { cause: signal.reason });
+}
+
+const needsConnection = (what: string): RingletError =>
+  badArgument(
+    `${what} needs a connection, but this client uses HTTP. Use objectClient(), or createClient() of ringlet/web`,
+  );
+
+function encode(command: readonly CommandArgument[]): string {
+  try {
+    const words = copyArguments(command).map((word, at) =>
+      typeof command[at] === "string" ? command[at] : jsonArgument(word),
+    );
+    return JSON.stringify(words);
+  } catch (cause) {
+    throw notSent(cause);
+  }
+}
