@@ -24,6 +24,9 @@ import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields"
 import { fieldEventsInit } from "./kernel/table/field-events";
 import { hits, misses } from "./kernel/table/lookups";
 import { floorsInit } from "./kernel/records/floors";
+import { revivedInit } from "./kernel/merge/revived";
+import { evictionsInit } from "./kernel/table/evictions";
+import { readKeysInit } from "./kernel/table/read-keys";
 import { gravesInit } from "./kernel/table/graves";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomInit } from "./kernel/random";
@@ -186,6 +189,9 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   changesInit();
   digestsInit();
   gravesInit();
+  evictionsInit();
+  readKeysInit();
+  revivedInit();
   tombstonesInit(tombstones != 0);
   entriesInit();
   awaitedInit();

@@ -101,7 +101,7 @@ export function followStamp(stamp: u64): void {
 }
 
 /** True if all writes currently share one stamp. The shared stamp is 0 until it has been issued. */
-let isHeld: bool = false;
+export let isHeld: bool = false;
 let heldStamp: u64 = 0;
 
 /**

@@ -139,6 +139,8 @@ export const REQUEST_KIND = {
   conversion: 73,
   /** Syncs the receiver's disk for SAVE. The response is 1 on success (clustering/key-owners.ts). */
   save: 91,
+  /** Lists the keys that the clients of a region have read (regions/read-reports.ts). */
+  reads: 90,
   /** Confirms that a region has the writes of another one (regions/delivery.ts). */
   region: 92,
 } as const;

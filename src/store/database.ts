@@ -253,6 +253,7 @@ export class Database extends EntryReader {
     }
     if (entry === 0) store.hostMisses++;
     else store.hostHits++;
+    if (entry !== 0 && store.hasRingKernel) store.kernel.noteRead(entry);
   }
 
   #write(key: Key, length: number, flags: number, expiry: number, slack: number): Entry {

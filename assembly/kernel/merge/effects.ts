@@ -68,6 +68,7 @@ import {
   encodingFailed,
   takeNamedItem,
 } from "./frame-writer";
+import { deleteMissedKeys, watchMissedKeys } from "./missed-keys";
 import { itemBytes } from "./state-format";
 
 /** The size at which the changes of a key continue in another frame. It fits into an outbox. */
@@ -81,6 +82,7 @@ export function effectsBegin(): void {
   flushJournal();
   stampBefore = lastStamp;
   setEffects(true);
+  watchMissedKeys();
 }
 
 /**
@@ -88,6 +90,7 @@ export function effectsBegin(): void {
  * if some are missing because there was no memory. The host calls encodedClear() afterwards.
  */
 export function effectsEnd(): bool {
+  deleteMissedKeys();
   encodeJournal();
   const isComplete = !hasLostEntry && !encodingFailed();
   setEffects(false);

@@ -1,32 +1,26 @@
-// Collections whose expiry had been applied when a write arrived that cancelled or extended it. They
-// lack the elements that were dropped, so the host fetches those from other replicas.
-//
-//   entry   0 u32 database   4 u32 length of the key   8 key
+// Collections that may lack elements, which the host fetches from other replicas. Either a write has
+// cancelled or extended an expiry that had been applied, or a write has followed an eviction.
 
-import { copyCalled } from "../memory/bytes";
-import { recordDatabase, recordKey, recordKeyLength } from "../records/record";
+import { bufferInit, bufferStart } from "../memory/buffer";
+import { PAGE_BYTES } from "../memory/pages";
+import { listRecord, takeList } from "../records/key-list";
 
-/** Keys that do not fit are left to the next comparison of their range. */
-const CAPACITY: u32 = 8192;
-const entries: u32 = <u32>memory.data(8192, 8);
-let length: u32 = 0;
+const list: u32 = <u32>memory.data(12, 4);
 
+export function revivedInit(): void {
+  bufferInit(list);
+}
+
+/** Keys that do not fit are left to the next comparison or copy of their range. */
 export function noteRevived(held: u32): void {
-  const keyLength = recordKeyLength(held);
-  if (<u64>length + 8 + keyLength > CAPACITY) return;
-  store<u32>(entries + length, recordDatabase(held));
-  store<u32>(entries + length, keyLength, 4);
-  copyCalled(entries + length + 8, recordKey(held), keyLength);
-  length += 8 + keyLength;
+  listRecord(list, held, PAGE_BYTES);
 }
 
 export function revivedStart(): u32 {
-  return entries;
+  return bufferStart(list);
 }
 
 /** Returns the length of the entries at revivedStart(), and forgets them. */
 export function revivedTake(): u32 {
-  const taken = length;
-  length = 0;
-  return taken;
+  return takeList(list);
 }

@@ -60,6 +60,7 @@ import { DIGEST_AT, STATE_BYTES, stateDigest, stateOf, stateRaiseFloor, stateSet
 import { hasAllTypes, separatesExpiry } from "../ring-format";
 import { countGone, recordDigestWith, recordWord } from "./digests";
 import { scheduleDrop } from "./drop-schedule";
+import { EVICTION_FLOOR_NODE, evictionFloor } from "./evictions";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { entryPutCalled, makePlain } from "./put";
@@ -231,6 +232,7 @@ export function writeCounterString(database: u32, key: u32, keyLength: u32, valu
   const slot = tableFind(database, hash, key, keyLength);
   beginString(database, ofForm);
   if (slot != 0) loadRecord(slotRecord(slot));
+  else if (evictionFloor(database, hash) > floorStamp(database)) loadDeleted(held, evictionFloor(database, hash), EVICTION_FLOOR_NODE, 0);
   const hasExpired = held.expiry != 0 && (held.expiry <= expiredUpTo || !hasValue(held));
   const stamp = mintStamp();
   // A sketch with the stamp of its base cannot be distinguished from a plain value.

@@ -38,6 +38,7 @@ import { noteReady } from "./awaited";
 import { getsSeparateExpiry, hideCounter, writeCounterExpiry } from "./counter-strings";
 import { countGone, digestsOn, noteStamp, recordStampWith } from "./digests";
 import { noteDirty } from "./dirty-keys";
+import { floorLimit, noteEvicted, noteLookup } from "./evictions";
 import { expireFields } from "./expired-fields";
 import { GONE, listingChanges } from "./listing";
 import { expiryPlace } from "./lone-entries";
@@ -85,6 +86,7 @@ export function entriesInit(): void {
  */
 export function entryFind(database: u32, hash: u32, key: u32, length: u32): u32 {
   const slot = tableFindHinted(database, hash, key, length);
+  if (RING && floorLimit != 0) noteLookup(database, hash, key, length, slot);
   if (slot == 0) return 0;
   const marks = slotMarks(slot);
   const record = slotRecord(slot);
@@ -237,6 +239,7 @@ export function drop(database: u32, slot: u32): void {
     noteGone(record, isEvicting);
     noteDirty(record);
     if (isEvicting) evictedEntries++;
+    if (RING && isEvicting) noteEvicted(record);
   }
   tableRemove(database, slot);
   discard(record);

@@ -53,7 +53,7 @@ export let newestGrave: u64 = 0;
 let newestHorizon: u64 = 0;
 /** The oldest stamp that merges have brought since takeOldestMerged() was called. */
 let oldestMerged: u64 = u64.MAX_VALUE;
-let isTrusting: bool = false;
+export let isTrusting: bool = false;
 export let isCache: bool = false;
 /** How often the delivered stamp of a range has been raised. */
 export let deliveries: u64 = 0;
@@ -158,6 +158,13 @@ export function isDelivered(record: u32): bool {
   if (recordStamp(record) <= load<u64>(at, DELIVERED)) return true;
   // A replica that has refused a value keeps the older one, until it copies the value as expired.
   return max(recordStamp(record), recordExpiry(record) << 16) <= load<u64>(at, REMOVALS);
+}
+
+/** Returns the stamp up to which the replicas of all ranges have received every write. */
+export function deliveredEverywhere(): u64 {
+  let oldest: u64 = ranges == 0 ? 0 : u64.MAX_VALUE;
+  for (let range: u32 = 0; range < ranges; range++) oldest = min(oldest, load<u64>(table + range * RANGE_BYTES, DELIVERED));
+  return oldest;
 }
 
 /** Raises the grave of a range. */

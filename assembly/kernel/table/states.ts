@@ -69,6 +69,7 @@ import { keepsTombstones } from "../records/tombstones";
 import { hasAllTypes } from "../ring-format";
 import { noteReady } from "./awaited";
 import { countGone, recordDigestWith } from "./digests";
+import { EVICTION_FLOOR_NODE, evictionFloor } from "./evictions";
 import { listingChanges } from "./listing";
 import { noteDirty } from "./dirty-keys";
 import { LISTS, observers, WAITS } from "./observers";
@@ -128,6 +129,8 @@ export function stateWrite(database: u32, hash: u32, key: u32, keyLength: u32, v
   memory.fill(state, 0, STATE_BYTES);
   if (slot == 0) tableInsert(database, hash, record, 0);
   else inherit(database, slot, record);
+  const evicted: u64 = slot == 0 ? evictionFloor(database, hash) : 0;
+  if (evicted != 0) stateRaiseFloor(state, evicted, EVICTION_FLOOR_NODE);
   if (database < DATABASES) raiseToDatabaseFloor(state, database);
   return record;
 }

@@ -91,3 +91,6 @@ export const DIRTY_KEY_AT = {
 
 /** The flags that add stamps with their nodes, and the elements of collections, to a digest. */
 export const DIGEST_FLAG = { stamps: 1, elements: 2 } as const;
+
+/** An entry in a list of keys: two u32, and the key. */
+export const LISTED_KEY_AT = { database: 0, keyLength: 4, key: 8 } as const;

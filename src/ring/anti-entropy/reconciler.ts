@@ -7,6 +7,7 @@ import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { type ListedKey, listedKeys } from "../../store/listed-keys.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
@@ -48,6 +49,7 @@ export class Reconciler {
   readonly #running = new Map<string, Running>();
   #forgottenAt = 0;
   #revived = 0;
+  #unfetched: ListedKey[] = [];
   #isStopped = false;
   /** The number of slices that scans have taken beyond their first, which measures their cost. */
   slices = 0;
@@ -127,18 +129,14 @@ export class Reconciler {
     this.#isStopped = true;
   }
 
-  /** Fetches the elements that were dropped at an expiry which has since been changed. */
+  /** Fetches the elements that were evicted, or dropped at an expiry which has since been changed. */
   #fetchRevived(): void {
-    const { kernel, memory } = this.#parts.store;
-    const length = kernel.revivedTake();
-    if (length === 0) return;
-    const start = kernel.revivedStart() >>> 0;
-    const entries = memory.bytes.slice(start, start + length);
-    const data = new DataView(entries.buffer);
-    for (let at = 0; at < length; ) {
-      const database = data.getUint32(at, true);
-      const key = entries.subarray(at + 8, at + 8 + data.getUint32(at + 4, true));
-      at += 8 + key.length;
+    const { store } = this.#parts;
+    const { kernel } = store;
+    if (this.#unfetched.length === 0) {
+      this.#unfetched = listedKeys(store, kernel.revivedStart() >>> 0, kernel.revivedTake());
+    }
+    for (const { database, key } of this.#unfetched.splice(0, MAX_REVIVED)) {
       this.#revived++;
       this.#fetch(database, key).finally(() => this.#revived--);
     }

@@ -71,6 +71,8 @@ export class Retention {
   constructor(parts: RetentionParts) {
     this.#parts = parts;
     if (parts.settings.get("cache")) {
+      // The files do not record what an earlier process has evicted.
+      parts.store.kernel.assumeEvictions();
       this.#deliveries = new Deliveries(parts, () => this.#noteDelivered());
     }
   }

@@ -92,6 +92,17 @@ export interface MergeKernelExports {
   /** The address and the length of the list in assembly/kernel/merge/revived.ts, which is emptied. */
   revivedStart(): number;
   revivedTake(): number;
+  /** Assumes that any key that has been written so far may have been evicted. */
+  assumeEvictions(): void;
+  /** Sets the two flags, 0 or 1, of assembly/kernel/table/evictions.ts. */
+  setEvictionRole(isOnlyWriter: number, completesEvicted: number): void;
+  /** Starts (1) or stops (0) listing the keys that read commands find. */
+  listReads(enabled: number): void;
+  /** Adds the key of a record to that list, if it is enabled. */
+  noteRead(record: number): void;
+  /** The address and the length of that list, which is emptied. */
+  readKeysStart(): number;
+  readKeysTake(): number;
   /** Replaces a string with a tombstone that has the string's own stamp. */
   retireString(database: number, key: number, length: number): void;
 }
