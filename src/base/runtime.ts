@@ -1,5 +1,6 @@
 // The interface between runtime-neutral code and the platform.
 
+import type { Advice } from "./advice.ts";
 import type { Invariant } from "./invariant.ts";
 
 /**
@@ -41,6 +42,8 @@ export interface Runtime {
   readonly application?: ApplicationTime | undefined;
   /** Returns the state of the JavaScript heap, if it is known. `usedBytes` includes garbage. */
   heap?(): { usedBytes: number; limitBytes: number } | undefined;
+  /** The wording of messages, if it differs from that of a server. */
+  readonly advice?: Advice | undefined;
   /** Checks internal rules. Only tests and simulations set it. */
   readonly invariant?: Invariant | undefined;
 }

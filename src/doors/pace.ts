@@ -1,6 +1,7 @@
 // Rate limiting for clients. The node stops reading from a client that exceeds its rate until the
 // client is within the limit again.
 
+import { flagName } from "../base/advice.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
@@ -21,7 +22,7 @@ export interface Sent {
 
 export class Pace {
   readonly #limits: PaceLimits;
-  readonly #runtime: Pick<Runtime, "monotonic">;
+  readonly #runtime: Pick<Runtime, "monotonic" | "advice">;
   readonly #said: RepeatedLog;
   /**
    * For each client, the time at which its traffic so far would have finished at the allowed rate,
@@ -31,7 +32,7 @@ export class Pace {
   /** Number of times a client was throttled. */
   slowed = 0;
 
-  constructor(limits: PaceLimits, runtime: Pick<Runtime, "monotonic">, log: Logger) {
+  constructor(limits: PaceLimits, runtime: Pick<Runtime, "monotonic" | "advice">, log: Logger) {
     this.#limits = limits;
     this.#runtime = runtime;
     this.#said = new RepeatedLog(log);
@@ -61,10 +62,11 @@ export class Pace {
   /** Counts and logs that a client is being throttled. */
   note(client: string): void {
     this.slowed++;
+    const { advice } = this.#runtime;
     this.#said.say(
       client,
       "",
-      `Throttling ${client}: it exceeds --client-commands-per-second or --client-bytes-per-second.`,
+      `Throttling ${client}: it exceeds ${flagName(advice, "--client-commands-per-second")} or ${flagName(advice, "--client-bytes-per-second")}.`,
     );
   }
 

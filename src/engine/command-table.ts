@@ -1,5 +1,6 @@
 // Looks up commands and subcommands by name. A row holds the metadata and counters of one command.
 
+import type { Advice } from "../base/advice.ts";
 import { KERNEL_COMMANDS } from "../base/generated/commands.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -71,8 +72,10 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
   readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow<Session> } | undefined>(
     RECENT,
   ).fill(undefined);
+  readonly #advice: Advice | undefined;
 
-  constructor(keyspace: readonly Command[], session: readonly Session[]) {
+  constructor(keyspace: readonly Command[], session: readonly Session[], advice?: Advice) {
+    this.#advice = advice;
     this.take(keyspace, session);
   }
 
@@ -119,7 +122,7 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
   /** Returns the command or subcommand that `args` names. Throws CommandError if it is unknown. */
   find(args: Arguments): CommandRow<Session> {
     const row = this.#named(args, 0);
-    if (row === undefined) throw this.refusal ?? unknownCommand(args);
+    if (row === undefined) throw this.refusal ?? unknownCommand(args, this.#advice);
     if (row.subcommands === undefined || args.length === 1) return row;
     const sub = this.#named(args, 1, row);
     if (sub === undefined) throw unknownSubcommand(row.fullName, shown(args, 1, SHOWN_CHARACTERS));
@@ -213,12 +216,14 @@ function row<Session extends CommandFacts>(
   };
 }
 
-export function unknownCommand(args: Arguments): CommandError {
+export function unknownCommand(args: Arguments, advice?: Advice): CommandError {
+  const name = shown(args, 0, SHOWN_CHARACTERS);
+  const reason = advice?.omittedCommand?.(name.toLowerCase());
+  if (reason !== undefined) return new CommandError(`ERR unknown command '${name}': ${reason}`);
   let rest = "";
   for (let i = 1; i < args.length && rest.length < SHOWN_CHARACTERS; i++) {
     rest += `'${shown(args, i, SHOWN_CHARACTERS - rest.length)}' `;
   }
-  const name = shown(args, 0, SHOWN_CHARACTERS);
   return new CommandError(`ERR unknown command '${name}', with args beginning with: ${rest}`);
 }
 

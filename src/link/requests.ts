@@ -137,7 +137,7 @@ export class LinkRequests {
       );
     }
     if (body.length > this.maxBodyBytes) {
-      const text = tooLongForLink(body.length, this.maxBodyBytes);
+      const text = tooLongForLink(body.length, this.maxBodyBytes, this.#runtime.advice);
       return Promise.reject(new RingletError("TOO_LONG", text));
     }
     const exchange = this.#exchangeOf(session);
@@ -240,7 +240,12 @@ export class LinkRequests {
     const answer = (status: number, bytes: Uint8Array): void => {
       if (timeoutMs === 0 || hasResponded || !session.isOpen) return;
       if (bytes.length > this.maxBodyBytes) {
-        fail(new RingletError("REPLY_TOO_LONG", replyTooLongForLink(this.maxBodyBytes)));
+        fail(
+          new RingletError(
+            "REPLY_TOO_LONG",
+            replyTooLongForLink(this.maxBodyBytes, this.#runtime.advice),
+          ),
+        );
         return;
       }
       const response = encodeResponse({ id, status, body: bytes });

@@ -1,31 +1,27 @@
-/** Replaces the advice for servers in error messages with advice for a local database. */
+/** The advice in the messages of a local database, which has no flags, port or cluster. */
+import type { Advice } from "../base/advice.ts";
+import { optionOf } from "../base/settings/flag.ts";
 
 const NOT_A_SERVER = "a local database has no port, users, replicas or cluster";
 const USE_NAME = "pass a name to openLocal() to store the data";
 
-const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
-  [
-    /^ERR unknown command '(p?sync|migrate|replicaof|slaveof)'.*/is,
-    `ERR unknown command '$1': ${NOT_A_SERVER}. Move data with exportRdb() and importRdb()`,
-  ],
-  [
-    /^ERR unknown command '(acl|asking|cluster|failover|readonly|readwrite|sentinel)'.*/is,
-    `ERR unknown command '$1': ${NOT_A_SERVER}`,
-  ],
-  [/^ERR unknown command '(shutdown)'.*/is, "ERR unknown command '$1': call close() instead"],
-  [
-    /^(ERR nothing can be saved: ).*/,
-    `$1the database is in memory only. Call exportRdb(), or ${USE_NAME}`,
-  ],
-  [/ - persistence is configured at startup with --data$/, ` - ${USE_NAME}`],
-  [
-    /^MISCONF .*/,
-    "MISCONF the database has too little memory to store its data; nothing was written. Reads still work. Reload the page",
-  ],
-  [/\. To test an application, start a ring with .*/, ""],
-  [/^(OOM the index is incomplete.*) \(or isolateMemoryBytes in a Worker\)/, "$1"],
-];
+const MOVE_DATA = ["migrate", "psync", "replicaof", "slaveof", "sync"];
+const NEED_SERVER = ["acl", "asking", "cluster", "failover", "readonly", "readwrite", "sentinel"];
 
-/** Returns an error reply that suits a local database. Other replies are returned unchanged. */
-export const adviseLocally = (text: string): string =>
-  REPLACEMENTS.reduce((result, [from, to]) => result.replace(from, to), text);
+export const LOCAL_ADVICE: Advice = {
+  optionFor: (flag) => optionOf(flag.slice(2)),
+  omittedCommand(name) {
+    if (name === "shutdown") return "call close() instead";
+    if (MOVE_DATA.includes(name))
+      return `${NOT_A_SERVER}. Move data with exportRdb() and importRdb()`;
+    return NEED_SERVER.includes(name) ? NOT_A_SERVER : undefined;
+  },
+  fixedPersistence: USE_NAME,
+  notPersisted: `the database is in memory only. Call exportRdb(), or ${USE_NAME}`,
+  cannotStore:
+    "MISCONF the database has too little memory to store its data; nothing was written. Reads still work. Reload the page",
+  loadLimits: "the option ceilingBytes",
+  indexLimits: "maxmemory",
+  checkHashTags: "Test the application against a ring instead",
+  useRing: "use a ring of servers",
+};

@@ -1,11 +1,10 @@
 /** Loads Lua, search, stemmers and the RDB value format when a command first needs them. */
+import type { Feature } from "../base/advice.ts";
 import type { RingletError } from "../base/errors.ts";
 import type { LazyCommands, PartialDispatcher } from "../server/command-set.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { loaded } from "./loaded.ts";
-
-export type Feature = "lua" | "search" | "languages" | "values";
 
 /** Adds a loaded feature to a node. If it rejects, the node must be unchanged. */
 export type AttachFeature = (
@@ -15,12 +14,11 @@ export type AttachFeature = (
 
 export type FeatureLoaders = Readonly<Record<Feature, () => Promise<AttachFeature>>>;
 
-/** The name of each feature in messages, and how the error of a node without it begins. */
-const FEATURES: Readonly<Record<Feature, { readonly name: string; readonly absence: string }>> = {
-  lua: { name: "Lua scripts", absence: "ERR this node runs no scripts" },
-  search: { name: "search", absence: "ERR this node has no search" },
-  languages: { name: "the stemmers", absence: "ERR this node has only the English stemmer" },
-  values: { name: "DUMP and RESTORE", absence: "ERR this node has no DUMP" },
+const NAMES: Readonly<Record<Feature, string>> = {
+  lua: "Lua scripts",
+  search: "search",
+  languages: "the stemmers",
+  values: "DUMP and RESTORE",
 };
 
 /** A script can call any command, and cannot wait for its code. */
@@ -65,12 +63,10 @@ export class LateFeatures implements LazyCommands {
     return SERIALIZING.has(facts.name) ? this.#load(["values"]) : undefined;
   }
 
-  /** If an error reply says that a feature is absent, returns why it could not be loaded. */
-  explain(text: string): string | undefined {
-    for (const [feature, { error }] of this.#failures) {
-      if (text.startsWith(FEATURES[feature].absence)) return `${error.code} ${error.message}`;
-    }
-    return undefined;
+  /** Implements Advice.loadFailure(). */
+  failureOf(feature: Feature): string | undefined {
+    const error = this.#failures.get(feature)?.error;
+    return error && `${error.code} ${error.message}`;
   }
 
   #load(features: readonly Feature[]): Promise<void> | undefined {
@@ -101,7 +97,7 @@ export class LateFeatures implements LazyCommands {
     if (feature === "languages") await this.#load(["search"]);
     const attached = this.#loaders[feature]().then((add) => add(dispatcher, this.#persistence));
     try {
-      await loaded(FEATURES[feature].name, attached);
+      await loaded(NAMES[feature], attached);
       this.#attached.add(feature);
       this.#failures.delete(feature);
     } catch (error) {

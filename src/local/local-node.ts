@@ -1,4 +1,5 @@
 /** Assembles and starts the standalone node of a local database. */
+import type { Advice } from "../base/advice.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
@@ -11,7 +12,7 @@ import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { EMBEDDED_ADDRESS } from "../transport/embedded-address.ts";
 import { memoryPipe } from "../transport/memory-pipe.ts";
-import { adviseLocally } from "./advice.ts";
+import { LOCAL_ADVICE } from "./advice.ts";
 import { type FeatureLoaders, LateFeatures } from "./late-features.ts";
 import { localCommands } from "./local-commands.ts";
 import type { NodeAccess } from "./node-access.ts";
@@ -34,14 +35,15 @@ export interface LocalNodeParts {
 /** Starts a node. Rejects with the errors of RingletNode and of `table`. */
 export async function startLocalNode(parts: LocalNodeParts): Promise<ServedNode> {
   const { features, ...common } = parts;
-  const node = new RingletNode(common);
+  const late = new LateFeatures(features, parts.persistence);
+  const advice: Advice = { ...LOCAL_ADVICE, loadFailure: (feature) => late.failureOf(feature) };
+  const node = new RingletNode({ ...common, runtime: { ...parts.runtime, advice } });
   node.settings.onChange("password", (password) => {
     if (password !== "") throw new SettingError("requirepass", "a local database has no password");
   });
-  const late = new LateFeatures(features, parts.persistence);
   const served = new ServedNode({
     node,
-    facts: { ...FACTS, advise: (text) => late.explain(text) ?? adviseLocally(text) },
+    facts: FACTS,
     commands: {
       keyspace: commands,
       session: localCommands(parts.persistence),

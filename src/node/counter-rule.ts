@@ -15,7 +15,7 @@ export function requireUseOfCounters(
   if (!node.isMember) {
     throw new SettingError(
       "counters",
-      "a standalone node never loses increments, so this setting has no effect: remove it, or set --tokens to run a ring member",
+      `a standalone node never loses increments, so this setting has no effect: remove it, or ${settings.advice?.useRing ?? "set --tokens to run a ring member"}`,
     );
   }
   if (node.hasBackend) {

@@ -10,9 +10,13 @@ export function requireMeansToEncrypt(
 ): void {
   if (!settings.get("requireEncryption") || settings.get("peerTlsCertFile") !== "") return;
   if (secret === undefined || secret === "") {
+    const { advice } = settings;
+    const how = advice?.secretOption
+      ? `(${advice.secretOption})`
+      : "(--cluster-secret-file or RINGLET_CLUSTER_SECRET), or use TLS certificates (--peer-tls-cert-file)";
     throw new SettingError(
       "requireEncryption",
-      "encrypted links need a cluster secret, but this node has none: set the same secret on all members (--cluster-secret-file or RINGLET_CLUSTER_SECRET), or use TLS certificates (--peer-tls-cert-file)",
+      `encrypted links need a cluster secret, but this node has none: set the same secret on all members ${how}`,
     );
   }
   if (aes256Gcm === undefined) {

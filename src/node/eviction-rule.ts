@@ -14,7 +14,7 @@ export function holdEvictionRule(settings: Settings, topology?: Topology): void 
     if (!mayDiverge(settings, policy) || (topology && hasOneReplica(topology))) return;
     throw new SettingError(
       "maxMemoryPolicy",
-      `${policy} makes the replicas of a ring diverge: start all members with --cache yes if the ring is a cache, or use noeviction`,
+      `${policy} makes the replicas of a ring diverge: ${settings.advice?.allowEviction ?? "start all members with --cache yes if the ring is a cache"}, or use noeviction`,
     );
   };
   check(settings.get("maxMemoryPolicy"));

@@ -253,6 +253,7 @@ function withClock(runtime: Runtime, clock: GuardedClock): Runtime {
     ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(task) }),
     application: runtime.application,
     heap: () => runtime.heap?.(),
+    advice: runtime.advice,
     invariant: runtime.invariant,
   };
 }

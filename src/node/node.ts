@@ -317,7 +317,7 @@ interface NodeBasis extends Keeping {
 
 function basisOf(parts: NodeParts): NodeBasis {
   const { log, loaded, share } = parts;
-  const settings = new Settings(parts.settings, parts.defaults);
+  const settings = new Settings(parts.settings, parts.defaults, parts.runtime.advice);
   requireUseOfCounters(settings, {
     isMember: parts.cluster !== undefined,
     hasBackend: parts.backend !== undefined,
@@ -332,6 +332,7 @@ function basisOf(parts: NodeParts): NodeBasis {
     const store = new EmbeddedStore(kernel, secret, {
       ceilingBytes: settings.get("ceilingBytes"),
       share,
+      advice: runtime.advice,
       tombstones: member !== undefined,
     });
     // Keys that are loaded from disk already need the access counter of an LFU policy.

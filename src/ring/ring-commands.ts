@@ -247,7 +247,13 @@ export class RingCommands {
     const set = this.joinKeys(before, keys);
     if (found.writes && !found.isScript && isReplicated(set)) {
       const limitBytes = maxRecordBytes(this.#context.maxFrameBytes());
-      const tooLong = refusalOfRecord(found.name, command.args, limitBytes);
+      const tooLong = refusalOfRecord(
+        found.name,
+        command.args,
+        limitBytes,
+        0,
+        this.#context.store.advice,
+      );
       if (tooLong !== undefined) throw new CommandError(tooLong);
     }
     if (this.#hasPatterns(found, command.args) && !patternsStayIn(set!, command.args, port)) {
@@ -617,7 +623,12 @@ export class RingCommands {
     const limitBytes = this.#context.maxChangeBytes();
     const bytes = commands.reduce((sum, { args }) => sum + bytesOf(args), 0);
     if (bytes <= limitBytes) return;
-    const text = writesTooLongForLink(bytes, limitBytes, "nothing was run");
+    const text = writesTooLongForLink(
+      bytes,
+      limitBytes,
+      "nothing was run",
+      this.#context.store.advice,
+    );
     throw new RingletError("TRANSACTION_REFUSED", `EXECABORT ${text}`);
   }
 

@@ -75,7 +75,7 @@ export class ScriptUndo {
     // The open change may contain the writes of earlier commands in a batch or a transaction.
     const bytes = hasWritten ? this.#store.kernel.effectsAbove(limitBytes) : 0;
     if (!this.#end(bytes !== 0)) return undefined;
-    return `ERR ${writesTooLongForLink(bytes, limitBytes, UNDONE)}`;
+    return `ERR ${writesTooLongForLink(bytes, limitBytes, UNDONE, this.#store.advice)}`;
   }
 
   /** Makes the writes so far final, and sends the held messages. */

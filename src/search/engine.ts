@@ -53,7 +53,7 @@ export class SearchEngine implements SearchRunner {
     this.indexes = new TableIndexes(
       parts,
       new VectorMemory(loadModule),
-      new Stemmers(loadStemmers),
+      new Stemmers(loadStemmers, store.advice),
     );
     this.#cursors = new Cursors(runtime, this.indexes.queryMemory);
     const sources = store.databases.map(

@@ -1,6 +1,7 @@
 // Checks whether a client may run a command. The checks run in the same order as in Redis.
 
 import type { Backend } from "../backend/backend.ts";
+import { flagName } from "../base/advice.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { CommandRow, CommandTable } from "../engine/command-table.ts";
 import type { Keyspaces } from "../engine/keyspace.ts";
@@ -43,7 +44,7 @@ export function requireAdmission(
 ): void {
   const { fullName } = row;
   if (!node.clustering.ports.isOpenSentinel(session) || !isOpenCommand(fullName)) {
-    requireLogin(node.access, session, row);
+    requireLogin(node, session, row);
     if (session.permissions !== undefined) requirePermission(node, session, row, args);
   }
   if (fullName === "monitor" || fullName === "ringlet|changes" || fullName === "ringlet|sync") {
@@ -80,10 +81,14 @@ export function requireAdmission(
 }
 
 /** Throws CommandError unless the client has a confirmed login, or the command needs none. */
-export function requireLogin(access: Access, session: ClientState, row: CommandRow): void {
+export function requireLogin(
+  { access, settings }: { readonly access: Access; readonly settings: Settings },
+  session: ClientState,
+  row: CommandRow,
+): void {
   if (access.isPending && !session.isTrusted) {
     throw new CommandError(
-      `LOADING ${USERS_PENDING}; nothing was run. If the others are lost permanently, start this member once with --accept-data-loss yes`,
+      `LOADING ${USERS_PENDING}; nothing was run. If the others are lost permanently, start this member once with ${flagName(settings.advice, "--accept-data-loss")} yes`,
     );
   }
   if (!session.authenticated && !row.noAuth) {

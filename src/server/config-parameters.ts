@@ -44,12 +44,10 @@ export function fixedParameter(name: string, value: string, why: string): Parame
   };
 }
 
-const DATA_FLAG = "persistence is configured at startup with --data";
 const ENCRYPTED_KEY = "encrypted keys are not supported: decrypt the key with openssl pkey";
 
 /** Constant parameters: the Redis name, the value, and the reason why it cannot be changed. */
 const FIXED: readonly (readonly [name: string, value: string, why: string])[] = [
-  ["save", "", DATA_FLAG],
   ["databases", "16", "can't set immutable config: there are always 16"],
   ["daemonize", "no", "can't set immutable config: a node always runs in the foreground"],
   ["hz", "10", "background work runs 10 times a second while there is any"],
@@ -95,6 +93,7 @@ function parameters(): [string, Parameter][] {
     name,
     fixedParameter(name, value, why),
   ]);
+  rows.unshift(["save", SAVE]);
   rows.push(["appendonly", APPEND_ONLY], ["list-compress-depth", LIST_COMPRESSION]);
   for (const setting of settingNames) {
     const { flag, redisNames = flag === undefined ? [] : [flag] }: Setting = SETTINGS[setting];
@@ -119,10 +118,24 @@ const APPEND_ONLY: Parameter = {
   subject: "appendonly",
   read: (settings) => (settings.get("dataFolder") === "" ? "no" : "yes"),
   parse: (text, settings) => {
-    if (text.toLowerCase() !== APPEND_ONLY.read(settings)) throw new FixedParameter(DATA_FLAG);
+    if (text.toLowerCase() !== APPEND_ONLY.read(settings)) throw fixedPersistence(settings);
     return {};
   },
 };
+
+const SAVE: Parameter = {
+  subject: "save",
+  read: () => "",
+  parse: (text, settings) => {
+    if (text !== "") throw fixedPersistence(settings);
+    return {};
+  },
+};
+
+const fixedPersistence = ({ advice }: Settings) =>
+  new FixedParameter(
+    advice?.fixedPersistence ?? "persistence is configured at startup with --data",
+  );
 
 /** Accepted and ignored. It affects no reply, so applications that set it should not fail. */
 const LIST_COMPRESSION: Parameter = {

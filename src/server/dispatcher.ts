@@ -129,7 +129,7 @@ export class Dispatcher implements CommandHost {
     this.log = parts.log;
     const { keyspace, session, late, scripts, search, users } = parts.commands;
     this.hasSearch = search !== undefined || late !== undefined;
-    this.table = new CommandTable(keyspace, session);
+    this.table = new CommandTable(keyspace, session, parts.runtime.advice);
     this.#late = late?.(this);
     this.#changeStrictIndex = parts.commands.changeStrictIndex;
     this.facts = parts.facts;
@@ -575,7 +575,6 @@ export class Dispatcher implements CommandHost {
 
   #errorTextOf(error: unknown, row: ServerRow | undefined, reply: RespWriter): string {
     const command = row?.fullName ?? "";
-    const text = errorText(error, { command, log: this.log, tooLong: () => replyTooLong(reply) });
-    return this.facts.advise?.(text) ?? text;
+    return errorText(error, { command, log: this.log, tooLong: () => replyTooLong(reply) });
   }
 }

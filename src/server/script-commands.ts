@@ -1,6 +1,7 @@
 // Connects the scripting engine to the dispatcher. Checks permissions for the commands that scripts
 // call, and runs those that concern the connection or the node.
 
+import { flagName } from "../base/advice.ts";
 import { nextTurn } from "../base/next-turn.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { ScriptPermissions } from "../engine/permissions/script-permissions.ts";
@@ -139,7 +140,7 @@ class ServerScriptHost implements ScriptHost {
       const { ring, crossTag, growth } = this.#host.ring!;
       const beyond =
         crossTag?.refusalInScript(client, row.keyspace, args) ??
-        client.refusal(ring, row.keyspace, args, database);
+        client.refusal(ring, row.keyspace, args, database, this.#host.store.advice);
       if (beyond !== undefined) {
         growth?.refusedScripts.record(client, row.fullName);
         return new RingRefusal(beyond);
@@ -174,7 +175,7 @@ class ServerScriptHost implements ScriptHost {
     const table = store.databases[database]!;
     const entry = mayExtend ? table.peek({ pointer: args.pointer(1), length: args.size(1) }) : 0;
     const length = entry === 0 ? 0 : table.length(entry);
-    return refusalOfRecord(fullName, args.views(), limitBytes, length);
+    return refusalOfRecord(fullName, args.views(), limitBytes, length, store.advice);
   }
 
   isFree(client: unknown): boolean {
@@ -223,7 +224,7 @@ class ServerScriptHost implements ScriptHost {
     const [channel, text] = [args.bytes(1), args.bytes(2)];
     if (!channels.fits(channel, text)) {
       throw new RingRefusal(
-        "ERR the message is too long to be sent to other members (--max-frame); this command was not run. Publish a shorter message",
+        `ERR the message is too long to be sent to other members (${flagName(this.#host.store.advice, "--max-frame")}); this command was not run. Publish a shorter message`,
       );
     }
     reply.integer(channels.countRecipients(kind, channel));

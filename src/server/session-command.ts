@@ -70,8 +70,6 @@ export interface NodeFacts {
   readonly pollApi?: string;
   /** The memory of the machine, in bytes. */
   readonly systemBytes?: number;
-  /** Rewrites an error reply whose advice, such as a flag, does not apply to the runtime. */
-  advise?(text: string): string;
 }
 
 /** The parts of the node that session commands can use. */

@@ -1,5 +1,6 @@
 // The store that keeps a node's data in the kernel's memory.
 
+import type { Advice } from "../base/advice.ts";
 import { RingletError } from "../base/errors.ts";
 import { HYPERLOGLOG } from "../base/layouts/limits.ts";
 import { COUNTER, DATABASE_NUMBER } from "../base/layouts/table.ts";
@@ -43,6 +44,7 @@ export interface EmbeddedStoreOptions {
   readonly ceilingBytes?: number;
   /** A memory budget that is shared with other nodes. */
   readonly share?: MemoryShare | undefined;
+  readonly advice?: Advice | undefined;
   /** The maximum length of an argument and of a string value, in bytes. */
   readonly maxBulkBytes?: number;
   /**
@@ -99,6 +101,8 @@ export class EmbeddedStore implements Table {
    * format. Undefined if it is not available.
    */
   valueFormat: unknown;
+  /** Runtime.advice, for the errors of commands. */
+  readonly advice: Advice | undefined;
   /** The RdbOutput (rdb/rdb-output.ts) that DUMP reuses for short strings. */
   dumpOutput: unknown;
   /** See packedLimits(). */
@@ -177,6 +181,7 @@ export class EmbeddedStore implements Table {
     this.records = this.hasRingKernel ? RING_RECORDS : LONE_RECORDS;
     this.#ceilingBytes = options.ceilingBytes ?? DEFAULT_CEILING_BYTES;
     this.#share = options.share;
+    this.advice = options.advice;
     this.replicated = options.tombstones === true;
     const seed = new DataView(secret.buffer, secret.byteOffset, 16);
     this.isSmall = this.#share !== undefined;

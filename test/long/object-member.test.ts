@@ -130,6 +130,13 @@ describe("an object", () => {
     await Promise.all(objects.map(({ ask }) => ask("PING")));
     await expect.poll(() => objects[0]!.ask("SET", "key", "value")).toBe("OK");
     await expect.poll(() => objects[1]!.ask("GET", "key")).toBe("value");
+    const undeclared = await objects[0]!.ask(
+      "EVAL",
+      "return redis.call('GET', 'other')",
+      "1",
+      "key",
+    );
+    expect(undeclared).toContain("BullMQ or Bull, use nodeObject()");
   });
 
   it("with only ticket keys refuses a new member without authentication", async () => {
@@ -158,6 +165,33 @@ describe("an object", () => {
       expect(reply).toMatch(message);
       expect(reply).not.toMatch(/ --|RINGLET_|createNode/);
     }
+  });
+
+  it("receives the refusal of a server with the names of its own options", async () => {
+    await startServer();
+    expect(await member("tag", { join: at, hashTag: "[]" }).ask("PING")).toContain(
+      "omit cluster.hashTag,",
+    );
+    expect(await member("far", { join: at, datacenter: "far" }).ask("PING")).toMatch(
+      /also give cluster\.rack$/,
+    );
+  });
+
+  it.for([
+    ["advised", "CONFIG SET appendonly yes", "always stores its data"],
+    ["advised", "CONFIG SET save 60", "always stores its data"],
+    ["advised", "ACL SAVE", "whose changes the object stores"],
+    ["advised", "FAILOVER", "memberObject()"],
+    ["advised", "RINGLET SHARD SPLIT 0", "shardedClient()"],
+    ["advised", "RINGLET SNAPSHOT SEND 127.0.0.1:1", "an .rdb file"],
+    ["member-advised", "SWAPDB 0 1", "or nodeObject()"],
+    ["member-advised", "EVAL return(redis.pcall('SWAPDB',0,1)) 0", "or nodeObject()"],
+    ["member-advised", "RINGLET SHARD SPLIT 0", "shardedClient()"],
+    ["member-advised", "CONFIG SET maxmemory-policy allkeys-lru", "the option cache: true"],
+  ] as const)("the object %s answers %s without naming a flag", async ([name, command, advice]) => {
+    const [reply] = await worker.object(name).send([command.split(" ")]);
+    expect(reply).toContain(advice);
+    expect(reply).not.toContain("--");
   });
 
   it("warns on the console about settings without effect", async () => {

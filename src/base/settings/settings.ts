@@ -1,4 +1,5 @@
 /** Holds, validates and parses the setting values of a node. */
+import type { Advice } from "../advice.ts";
 import { parseBytes, type Setting } from "./setting.ts";
 import { SettingError } from "./setting-error.ts";
 import { SETTINGS, type SettingName, type SettingValues, settingNames } from "./setting-table.ts";
@@ -11,12 +12,19 @@ type MutableValues = { -readonly [N in SettingName]: SettingValues[N] };
 export class Settings {
   /** The settings that have been set since the start. */
   readonly changed = new Set<SettingName>();
+  /** Runtime.advice, for messages about settings. */
+  readonly advice: Advice | undefined;
   readonly #values: MutableValues;
   readonly #listeners = new Map<SettingName, ((value: never) => void)[]>();
   readonly #defaults: Partial<SettingValues>;
 
   /** `initial` overrides `defaults`, which override the built-in defaults. Throws SettingError. */
-  constructor(initial: Partial<SettingValues> = {}, defaults: Partial<SettingValues> = {}) {
+  constructor(
+    initial: Partial<SettingValues> = {},
+    defaults: Partial<SettingValues> = {},
+    advice?: Advice,
+  ) {
+    this.advice = advice;
     this.#defaults = defaults;
     const values: Record<string, unknown> = {};
     for (const name of settingNames) {

@@ -23,6 +23,7 @@ export const dump: Command = {
 export function formatOf({ store }: Pick<Call, "store">): ValueFormat {
   if (store.valueFormat !== undefined) return store.valueFormat as ValueFormat;
   throw new CommandError(
-    "ERR this node has no DUMP and RESTORE: the runtime that it is in does without them; nothing was done",
+    store.advice?.loadFailure?.("values") ??
+      "ERR this node has no DUMP and RESTORE: the runtime that it is in does without them; nothing was done",
   );
 }

@@ -27,8 +27,12 @@ export const swapdb: Command = {
   run(call) {
     const { reply, store } = call;
     if (store.hasRingKernel) {
+      const { advice } = store;
+      const other = advice?.insteadOfStrict
+        ? `or ${advice.insteadOfStrict}`
+        : "strict databases (--strict), or a node without a cluster";
       throw new RingRefusal(
-        "ERR a ring cannot swap databases, since its members would do it at different times; nothing was changed. Use other keys, strict databases (--strict), or a node without a cluster",
+        `ERR a ring cannot swap databases, since its members would do it at different times; nothing was changed. Use other keys, ${other}`,
       );
     }
     // Parse both indexes before checking their range, as Redis does: "44 a" fails as an invalid

@@ -25,6 +25,7 @@ export const READING = {
 export function runnerOf({ store }: Pick<Call, "store">): ScriptRunner {
   if (store.scripts !== undefined) return store.scripts as ScriptRunner;
   throw new CommandError(
-    "ERR this node runs no scripts: it was started without Lua, such as with the option scripts: false; nothing was run",
+    store.advice?.loadFailure?.("lua") ??
+      "ERR this node runs no scripts: it was started without Lua, such as with the option scripts: false; nothing was run",
   );
 }

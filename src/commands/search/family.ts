@@ -22,7 +22,9 @@ export const READING = {
   redisServer: { notInRing: { because: `each backend has its own indexes. ${OF_SERVERS}` } },
   run(this: Command, call) {
     const runner = call.store.search as SearchRunner | undefined;
-    if (runner === undefined) throw new CommandError(NO_SEARCH);
+    if (runner === undefined) {
+      throw new CommandError(call.store.advice?.loadFailure?.("search") ?? NO_SEARCH);
+    }
     runner.run(call, this);
   },
 } as const satisfies Partial<Command>;

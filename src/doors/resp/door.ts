@@ -1,6 +1,7 @@
 // The RESP door (listener). It creates a connection for each stream, and enforces the limits on
 // clients.
 
+import type { Advice } from "../../base/advice.ts";
 import { CONNECTION_WORD } from "../../base/layouts/calls.ts";
 import type { Logger } from "../../base/logger.ts";
 import { sleep } from "../../base/sleep.ts";
@@ -223,7 +224,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       this.dispatcher.access.isOpen &&
       !isLoopback(stream.remoteAddress)
     ) {
-      return { text: this.dispatcher.facts.advise?.(PROTECTED) ?? PROTECTED, why: "denied" };
+      return { text: protectedText(this.dispatcher.runtime.advice), why: "denied" };
     }
     return undefined;
   }
@@ -376,5 +377,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
 
 const BUSY_CHECK_MS = 10;
 
-const PROTECTED =
-  "DENIED this node has no password and answers only clients on its own machine. Set --requirepass or --ticket-keys, or connect from loopback.";
+const protectedText = (advice: Advice | undefined): string =>
+  advice?.setPassword
+    ? `DENIED this node has no password. ${advice.setPassword}`
+    : "DENIED this node has no password and answers only clients on its own machine. Set --requirepass or --ticket-keys, or connect from loopback.";

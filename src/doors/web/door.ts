@@ -75,7 +75,11 @@ export class WebDoor {
     const { method, headers, signal } = request;
     const origin = headers.get("origin");
     const allowed = this.#parts.settings.get("webOrigins");
-    const foreign = refusePage(request, { allowed, isOpen: this.#parts.isOpen() });
+    const foreign = refusePage(
+      request,
+      { allowed, isOpen: this.#parts.isOpen() },
+      this.#parts.settings.advice,
+    );
     if (foreign !== undefined) return this.refuse({ status: 403, reason: foreign }, origin);
     if (method === "OPTIONS") {
       this.requests.ok++;
@@ -102,7 +106,13 @@ export class WebDoor {
       }
       const commands = read(target, body);
       const { codec, settings, runtime } = this.#parts;
-      const format = formatOf(target, headers, codec, settings.get("outputLimitBytes") || Infinity);
+      const format = formatOf(
+        target,
+        headers,
+        codec,
+        settings.get("outputLimitBytes") || Infinity,
+        settings.advice,
+      );
       const { remoteAddress, openPipe } = client;
       const probe = openPipe && new DisconnectProbe({ openPipe, runtime, format, signal });
       const peer = { remoteAddress, probePeer: probe?.isConnected };
@@ -145,7 +155,7 @@ export class WebDoor {
   refuseSocket(origin: string | null): string | undefined {
     if (this.#isAllowed(origin)) return undefined;
     this.socketsRefused++;
-    return foreignOrigin(origin!);
+    return foreignOrigin(origin!, this.#parts.settings.advice);
   }
 
   /** Accepts a WebSocket whose messages carry a RESP stream. */

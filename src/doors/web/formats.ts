@@ -1,4 +1,5 @@
 /** The reply formats of the web door: JSON, or raw RESP if the application requests it. */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { FORMAT_HEADER, RESP3_PADDING } from "../../client/http/protocol.ts";
 import type { Elements, ReplyMaker } from "../../client/reply-reader.ts";
@@ -40,6 +41,7 @@ export function formatOf(
   headers: Headers,
   codec: Pick<ClientCodec, "writeReply">,
   mostBytes: number,
+  advice?: Advice,
 ): ReplyFormat {
   const isBase64 = headers.get(ENCODING)?.toLowerCase() === "base64";
   // The response to a transaction is always JSON.
@@ -51,7 +53,7 @@ export function formatOf(
     if (total <= mostBytes) return;
     throw new RingletError(
       "REPLIES_TOO_LONG",
-      `the replies are longer than ${mostBytes} bytes (--output-limit); the commands have been run`,
+      `the replies are longer than ${mostBytes} bytes (${flagName(advice, "--output-limit")}); the commands have been run`,
     );
   };
   if (format === "json") {

@@ -1,5 +1,6 @@
 // Decides which web pages may use a node, based on the origin that browsers send with requests and
 // WebSockets.
+import { type Advice, flagName } from "../../base/advice.ts";
 
 /**
  * Returns true if a request with this Origin header is allowed. A null origin means that the
@@ -40,21 +41,22 @@ export interface PageRule {
 export function refusePage(
   { url, method, headers }: Pick<Request, "url" | "method" | "headers">,
   { allowed, isOpen }: PageRule,
+  advice?: Advice,
 ): string | undefined {
   const origin = headers.get("origin");
-  if (!isAllowedOrigin(origin, allowed)) return foreignOrigin(origin!);
+  if (!isAllowedOrigin(origin, allowed)) return foreignOrigin(origin!, advice);
   if (origin !== null || (method !== "GET" && method !== "HEAD")) return undefined;
   const referer = headers.get("referer");
   const site = headers.get("sec-fetch-site") ?? (referer === null ? "none" : "cross-site");
   if (site !== "none") {
     const from = referer !== null && URL.canParse(referer) ? new URL(referer).origin : "null";
-    return isAllowedOrigin(from, allowed) ? undefined : foreignOrigin(from);
+    return isAllowedOrigin(from, allowed) ? undefined : foreignOrigin(from, advice);
   }
   // Over HTTPS, the browser checks the host name against the certificate.
   const host = url.startsWith("https:") ? "" : (headers.get("host") ?? "");
   if (!isOpen || !isPublicName(host) || isAllowedOrigin(`http://${host}`, allowed))
     return undefined;
-  return `a node without a password accepts commands in a path only if the request names it by an address or a local name, and not as ${host}: set --requirepass, or use POST`;
+  return `a node without a password accepts commands in a path only if the request names it by an address or a local name, and not as ${host}: set ${flagName(advice, "--requirepass")}, or use POST`;
 }
 
 /** Domains that only the local network can assign (RFC 6761, RFC 8375 and Kubernetes). */
@@ -70,7 +72,7 @@ function isPublicName(host: string): boolean {
   return !isAddress && name.includes(".") && !LOCAL_DOMAINS.test(name);
 }
 
-export function foreignOrigin(origin: string): string {
+export function foreignOrigin(origin: string, advice?: Advice): string {
   const where = origin === "null" ? "unknown origin" : origin;
-  return `pages of ${where} may not use this node; allow them with --web-origins`;
+  return `pages of ${where} may not use this node; allow them with ${flagName(advice, "--web-origins")}`;
 }

@@ -1,6 +1,8 @@
 /** Tracks whether a tab can still download its features, which a deployment may have removed. */
+
+import type { Feature } from "../../base/advice.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import type { AttachFeature, Feature, FeatureLoaders } from "../late-features.ts";
+import type { AttachFeature, FeatureLoaders } from "../late-features.ts";
 
 /** The maximum time for which downloads delay a tab that joins, in ms. */
 const DOWNLOAD_TIMEOUT_MS = 5000;

@@ -171,9 +171,10 @@ async function lackIn({ nodes }: Placement, index: number, growth: number, memor
     free.flag === "--maxmemory"
       ? "maxMemoryBytes"
       : `ceilingBytes to at least "${ceilingFor(memory.usedBytes + growth)}mb"`;
+  const shards = (await nodes[index]!.canHaveShards()) ? "use more shards, " : "";
   const name = nodes.length === 1 ? "the object" : `shard ${index}`;
   return misfit(
-    `it needs at least ${mebibytes(growth)} in ${name}, which has ${mebibytes(free.bytes)} free: use more shards, raise the option ${option}, or delete keys there`,
+    `it needs at least ${mebibytes(growth)} in ${name}, which has ${mebibytes(free.bytes)} free: ${shards}raise the option ${option}, or delete keys there`,
   );
 }
 
@@ -187,7 +188,8 @@ export async function restoreNote(nodes: readonly NodeConnection[]): Promise<str
     memory.usedBytes > fullest.usedBytes ? memory : fullest,
   );
   if (isolate === undefined || ceilingFor(usedBytes) * 2 ** 20 <= ceilingBytes) return "";
-  return `; an object has ${mebibytes(usedBytes)} of data, so a restore needs more shards or a higher ceilingBytes`;
+  const shards = (await nodes[0]!.canHaveShards()) ? "more shards or " : "";
+  return `; an object has ${mebibytes(usedBytes)} of data, so a restore needs ${shards}a higher ceilingBytes`;
 }
 
 /** Checks the memory that Durable Objects share because they run in the same isolate. */

@@ -82,9 +82,10 @@ export async function importChecked(
   const evicted = counts.reduce((sum, count) => sum + Math.max(0, count), 0);
   if (evicted > 0) {
     const isObject = await node.isObject().catch(() => false);
-    const advice = isObject
-      ? "Use more shards or raise the option maxMemoryBytes"
-      : "Give it a higher --maxmemory";
+    const raise = (await node.canHaveShards().catch(() => false))
+      ? "Use more shards or raise"
+      : "Raise";
+    const advice = isObject ? `${raise} the option maxMemoryBytes` : "Give it a higher --maxmemory";
     const problem = `the node reached its memory limit during the import and evicted ${evicted} keys`;
     throw new ImportError(
       "RDB_BROKE_OFF",

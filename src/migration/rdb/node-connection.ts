@@ -148,6 +148,11 @@ export class NodeConnection {
     return (await this.info("server")).get("os") === "Workers";
   }
 
+  /** Resolves to true for standalone Durable Objects. Regions and ring members have no shards. */
+  async canHaveShards(): Promise<boolean> {
+    return (await this.isObject()) && (await this.info("ring")).get("ring_enabled") !== "1";
+  }
+
   close(): void {
     this.client.hangUp();
   }

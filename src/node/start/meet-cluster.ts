@@ -3,6 +3,7 @@
  * the cluster supplies. Both are read from the data directory, or obtained by joining a running
  * cluster.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { capitalised } from "../../base/capitalised.ts";
 import { RingletError } from "../../base/errors.ts";
 import {
@@ -65,8 +66,9 @@ export interface MetCluster {
 
 export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> {
   const { options, persistence } = parts;
+  const { advice } = parts.runtime;
   const votes = persistence && (await readVotes(persistence));
-  const stored = persistence && (await storedTopology(persistence, options));
+  const stored = persistence && (await storedTopology(persistence, options, advice));
   if (stored === undefined && (parts.joined ?? options.join ?? options.peers) !== undefined) {
     const met: MetPeers =
       parts.joined ??
@@ -92,7 +94,7 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
   if (stored !== undefined && stored.document.cluster !== name) {
     throw new RingletError(
       "OTHER_CLUSTER",
-      `the data directory belongs to a member of the cluster ${stored.document.cluster}, but the node was started for ${name}: correct --cluster-name, or use another directory`,
+      `the ${advice?.storage ?? "data directory"} belongs to a member of the cluster ${stored.document.cluster}, but the node was started for ${name}: correct ${flagName(advice, "--cluster-name")}, or use ${advice?.emptyNode ?? "another directory"}`,
     );
   }
   const hash = stored?.document.hash;
@@ -100,26 +102,27 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
     const remedy =
       options.hash === "slot"
         ? "To switch, run ringlet ring plan --hash slot"
-        : `Set --hash ${hash}, or omit it`;
+        : `Set ${flagName(advice, "--hash")} ${hash}, or omit it`;
     parts.log.warn(
-      `The cluster uses the hash function ${hash}, and --hash ${options.hash} does not change that. ${remedy}.`,
+      `The cluster uses the hash function ${hash}, and ${flagName(advice, "--hash")} ${options.hash} does not change that. ${remedy}.`,
     );
   }
   // The members of a single machine have moved together in storedTopology().
   const { topology, search } =
     persistence === undefined || options.machine?.isAlone === true
       ? { topology: stored, search: undefined }
-      : await locate(parts, stored, listedAddresses(options));
+      : await locate(parts, stored, listedAddresses(options, advice));
   const persisted = { topology, votes, search };
   if (options.peers === undefined) return { persisted, defaults: defaults ?? {} };
   // After a move, the addresses of the members are not known yet.
-  if (search?.hasMoved !== true) compareWithList(options, topology!.document, parts.log);
+  if (search?.hasMoved !== true) compareWithList(options, topology!.document, parts);
   return { persisted, defaults: defaults ?? defaultsOf(options) };
 }
 
 /** Returns the addresses of members that the options name. */
-export function listedAddresses(options: ClusterOptions): HostPort[] {
-  if (options.peers !== undefined) return readPeerList(options).peers.map(({ address }) => address);
+export function listedAddresses(options: ClusterOptions, advice?: Advice): HostPort[] {
+  if (options.peers !== undefined)
+    return readPeerList(options, advice).peers.map(({ address }) => address);
   const seeds = (options.seeds ?? []).map((seed) => parseSeed(seed).address);
   return [...seeds, ...(options.join ?? []).map(addressOf)];
 }
@@ -131,16 +134,20 @@ export function listedAddresses(options: ClusterOptions): HostPort[] {
 async function storedTopology(
   persistence: Persistence,
   { machine, listen }: ClusterOptions,
+  advice: Advice | undefined,
 ): Promise<PersistedTopology | undefined> {
   const stored = await readTopology(persistence);
   if (stored?.isDeclaredLost === true) {
     throw new RingletError(
       "LEFT_CLUSTER",
-      `ringlet recover has removed this node from the cluster, and its data is no longer used: ${HOW_TO_JOIN}`,
+      `ringlet recover has removed this node from the cluster, and its data is no longer used: ${advice?.joinAgain ?? HOW_TO_JOIN}`,
     );
   }
   if (stored?.hasLeft === true) {
-    throw new RingletError("LEFT_CLUSTER", `this node has left the cluster: ${HOW_TO_JOIN}`);
+    throw new RingletError(
+      "LEFT_CLUSTER",
+      `this node has left the cluster: ${advice?.joinAgain ?? HOW_TO_JOIN}`,
+    );
   }
   if (stored === undefined || machine?.isAlone !== true) return stored;
   const { document, self } = stored;
@@ -194,16 +201,21 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
   else for (const text of texts) log.info(text);
   // A member of an older release does not report its consistency levels.
   const fallback = options.peers === undefined ? {} : defaultsOf(options);
-  for (const warning of warningsAbout(joined, given, agreed, fallback)) {
+  for (const warning of warningsAbout(joined, given, agreed, fallback, runtime.advice)) {
     warnVisibly("RINGLET_JOIN", warning);
   }
   const choseLayout = (options.rack ?? options.replicas ?? options.machine) !== undefined;
-  if (!choseLayout && addsNoCopy(joined.topology)) warnVisibly("RINGLET_ONE_COPY", ONE_COPY);
+  if (!choseLayout && addsNoCopy(joined.topology))
+    warnVisibly("RINGLET_ONE_COPY", oneCopy(runtime.advice));
   return { ...joined, settings: { ...fallback, ...joined.settings } };
 }
 
-const ONE_COPY =
-  "The cluster keeps only one copy of each key. This node takes over a share of the keys and adds no copy, so the failure of any member loses keys. For more copies, start the first member of a new cluster with --replicas 3 (replicas in createNode()), or let members join with a new --rack (cluster.rack).";
+function oneCopy(advice: Advice | undefined): string {
+  const [replicas, rack] = advice
+    ? ["cluster.replicas: 3", "cluster.rack"]
+    : ["--replicas 3 (replicas in createNode())", "--rack (cluster.rack)"];
+  return `The cluster keeps only one copy of each key. This node takes over a share of the keys and adds no copy, so the failure of any member loses keys. For more copies, start the first member of a new cluster with ${replicas}, or let members join with a new ${rack}.`;
+}
 
 /** Returns true if a node joins the only rack of a cluster whose founders did not ask for that. */
 function addsNoCopy({ document, self }: PersistedTopology): boolean {
@@ -214,7 +226,7 @@ function addsNoCopy({ document, self }: PersistedTopology): boolean {
 
 /** Returns the address at which the other members will reach this node. */
 async function ownAddress(
-  { options, localHostTowards }: MeetClusterParts,
+  { options, localHostTowards, runtime }: MeetClusterParts,
   members: readonly HostPort[],
 ): Promise<HostPort> {
   const address = options.advertise ?? options.listen;
@@ -224,7 +236,7 @@ async function ownAddress(
   if (host !== undefined && address.port !== 0) return { host, port: address.port };
   throw new RingletError(
     "CANNOT_JOIN",
-    `the other members cannot reach this node at ${formatHostPort(address)}: set --dyn-advertise to a reachable address`,
+    `the other members cannot reach this node at ${formatHostPort(address)}: set ${flagName(runtime.advice, "--dyn-advertise")} to a reachable address`,
   );
 }
 
@@ -234,16 +246,17 @@ function* warningsAbout(
   given: Partial<SettingValues>,
   agreed: AgreedOptions,
   fallback: SharedSettings,
+  advice: Advice | undefined,
 ): Iterable<string> {
-  const conflict = conflictOf(agreed, document, settings);
+  const conflict = conflictOf(agreed, document, settings, advice);
   if (conflict !== undefined) yield `${capitalised(conflict)}.`;
   const { readConsistency, writeConsistency } = { ...settings, ...given };
   if (readConsistency === undefined || writeConsistency === undefined) {
-    yield `The member that admitted this node runs an older release, which does not report its settings. This node reads at ${readConsistency ?? fallback.readConsistency ?? "dc_one"} and writes at ${writeConsistency ?? fallback.writeConsistency ?? "dc_one"}. Pass --read-consistency and --write-consistency as on the other members, and also --counters and the --group flags if they have any.`;
+    yield `The member that admitted this node runs an older release, which does not report its settings. This node reads at ${readConsistency ?? fallback.readConsistency ?? "dc_one"} and writes at ${writeConsistency ?? fallback.writeConsistency ?? "dc_one"}. Pass ${flagName(advice, "--read-consistency")} and ${flagName(advice, "--write-consistency")} as on the other members, and also ${flagName(advice, "--counters")} and the ${advice ? "group options" : "--group flags"} if they have any.`;
   }
   const { address } = document.members.find(({ index }) => index === self)!;
   if (isLoopback(address.host) && document.members.some((one) => !isLoopback(one.address.host))) {
-    yield `This node has joined as ${formatHostPort(address)}, which members on other machines cannot reach. Set --bind to an address of this machine that they can reach.`;
+    yield `This node has joined as ${formatHostPort(address)}, which members on other machines cannot reach. Set ${flagName(advice, "--bind")} to an address of this machine that they can reach.`;
   }
 }
 

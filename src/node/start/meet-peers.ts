@@ -2,10 +2,10 @@
  * Determines the topology of a node with `--peers` that has no stored membership. The node joins
  * the cluster that runs at the listed addresses, or founds one with the other listed nodes.
  */
+import { flagName } from "../../base/advice.ts";
 import { capitalised } from "../../base/capitalised.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
-import type { Logger } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { TopologyDocument } from "../../ring/membership/document.ts";
@@ -65,8 +65,12 @@ export interface MetPeers extends Joined {
 type Join = (options: ClusterOptions, through: readonly HostPort[]) => Promise<Joined>;
 
 /** Logs how `--peers` differs from the membership that the node uses instead. */
-export function compareWithList(options: ClusterOptions, document: TopologyDocument, log: Logger) {
-  const { machines, ...list } = readPeerList(options);
+export function compareWithList(
+  options: ClusterOptions,
+  document: TopologyDocument,
+  { log, runtime: { advice } }: Pick<MeetClusterParts, "log" | "runtime">,
+) {
+  const { machines, ...list } = readPeerList(options, advice);
   const { peers } = machines ?? list;
   // Member 0 reports for its machine. Other machines may run another number of members.
   if (machines && (options.machine!.isAlone || !findAt(peers, options.advertise!))) return;
@@ -75,20 +79,23 @@ export function compareWithList(options: ClusterOptions, document: TopologyDocum
   const added = peers.filter(({ address }) => findAt(document.members, address) === undefined);
   const omitted = document.members.filter(({ address }) => !isListed(address));
   if (added.length > 0) {
-    log.info("--peers lists nodes that are not members. Each of them joins when it starts.", {
-      nodes: namesOf(added),
-    });
+    log.info(
+      `${flagName(advice, "--peers")} lists nodes that are not members. Each of them joins when it starts.`,
+      {
+        nodes: namesOf(added),
+      },
+    );
   }
   if (omitted.length > 0) {
     log.warn(
-      "--peers omits members of the cluster. The stored membership applies: add them to --peers, or remove them with ringlet leave or ringlet member remove.",
+      `${flagName(advice, "--peers")} omits members of the cluster. The stored membership applies: add them to ${flagName(advice, "--peers")}, or remove them with ringlet leave or ringlet member remove.`,
       { members: namesOf(omitted) },
     );
   }
-  const [misplaced] = misplacedIn(list, document.members);
+  const [misplaced] = misplacedIn(list, document.members, advice);
   if (misplaced !== undefined) {
     log.warn(
-      `${misplaced}. The stored membership applies: correct --peers. To move a member, remove it with ringlet leave, and start it with an empty data directory.`,
+      `${misplaced}. The stored membership applies: correct ${flagName(advice, "--peers")}. To move a member, remove it with ringlet leave, and start ${advice?.emptyNode ?? "it with an empty data directory"}.`,
     );
   }
   const racks = racksPerDatacenter(document).find((count) => count !== options.replicas);
@@ -96,7 +103,7 @@ export function compareWithList(options: ClusterOptions, document: TopologyDocum
   const isGrowing = options.replicas === document.replicas && racks < options.replicas;
   if (!isGrowing) {
     log.warn(
-      `The cluster has ${racks} replicas, and --replicas ${options.replicas} does not change that. Add or remove a rack instead.`,
+      `The cluster has ${racks} replicas, and ${flagName(advice, "--replicas")} ${options.replicas} does not change that. Add or remove a rack instead.`,
     );
   }
 }
@@ -108,19 +115,24 @@ export function compareWithList(options: ClusterOptions, document: TopologyDocum
  */
 export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<MetPeers> {
   const { options, persistence, runtime, log } = parts;
-  const list = readPeerList(options);
-  const topology = foundingTopology(options, list, options.advertise!);
+  const { advice } = runtime;
+  const list = readPeerList(options, advice);
+  const topology = foundingTopology(options, list, options.advertise!, advice);
   // An earlier start with a provisional topology may have stored its address under another's ID.
   if (persistence !== undefined) await forgetAddresses(persistence);
   const self = findAt(list.peers, options.advertise!)!;
   let waitedFor = "";
   let hasSeenCluster = false;
   for (;;) {
-    const verdict = verdictOn(topology.document, await surveyOnce(parts, othersIn(topology)));
+    const verdict = verdictOn(
+      topology.document,
+      await surveyOnce(parts, othersIn(topology)),
+      advice,
+    );
     if (verdict.kind === "conflict") throw new RingletError(verdict.code, verdict.reason);
     // A node that has seen a running cluster never founds another.
     if (verdict.kind !== "join" && !hasSeenCluster) {
-      for (const warning of layoutWarnings(list)) log.warn(warning);
+      for (const warning of layoutWarnings(list, advice)) log.warn(warning);
       const founded = { topology, settings: defaultsOf(options) };
       if (verdict.kind === "found") return founded;
       return { ...founded, founding: new Founding(parts, topology, verdict.reason) };
@@ -128,11 +140,11 @@ export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<Me
     hasSeenCluster = true;
     if (verdict.kind === "join" && mayJoin(list, self, verdict.document)) {
       const place = verdict.document
-        ? placeToJoin(list, self, verdict.document.members)
+        ? placeToJoin(list, self, verdict.document.members, advice)
         : self.datacenter !== undefined && { datacenter: self.datacenter };
       try {
         const joined = await join({ ...options, ...place }, verdict.through);
-        compareWithList(options, joined.topology.document, log);
+        compareWithList(options, joined.topology.document, parts);
         return joined;
       } catch (error) {
         if (!isRefusedForNow(error)) throw error;
@@ -207,7 +219,7 @@ export class Founding implements PendingFounding {
     let lastConflict = "";
     try {
       while (!ring.isClosed) {
-        const verdict = verdictOn(this.#topology.document, survey.sightings);
+        const verdict = verdictOn(this.#topology.document, survey.sightings, runtime.advice);
         if (verdict.kind === "found" || verdict.kind === "join") return verdict.kind;
         this.waitsFor = verdict.reason;
         const isNewConflict = verdict.kind === "conflict" && verdict.reason !== lastConflict;

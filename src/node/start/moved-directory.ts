@@ -3,6 +3,7 @@
  * directory may have been moved or copied, and only the configured addresses say which cluster the
  * operator means. See docs/internals/members.md.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { addressKey, formatHostPort, type HostPort, isAnywhere } from "../../base/host-port.ts";
 import { asFormer, isFormer } from "../../link/former-address.ts";
@@ -61,7 +62,10 @@ export async function locate(
     if (topology !== undefined) await keepTopology(persistence!, topology);
     await forgetAddresses(persistence!);
     if (!member.isPiloted && member.addresses.size > 1) {
-      log.warn(APART, { from: formatHostPort(before), to: formatHostPort(own) });
+      log.warn(apart(parts.runtime.advice), {
+        from: formatHostPort(before),
+        to: formatHostPort(own),
+      });
     }
   }
   // Seeds and --join may be long out of date, so they are searched only after a move.
@@ -71,16 +75,16 @@ export async function locate(
   return { topology, search };
 }
 
-const APART =
-  "The data directory was last used at another address, and the configuration names no member at its stored address. This node looks for members only at the configured addresses, so copies of a cluster form a separate cluster. If the other members have not moved, add them to --peers, --dyn-seeds or --join.";
+const apart = (advice: Advice | undefined): string =>
+  `The ${advice?.storage ?? "data directory"} was last used at another address, and the configuration names no member at its stored address. This node looks for members only at the configured addresses, so copies of a cluster form a separate cluster. If the other members have not moved, add them to ${flagName(advice, "--peers")}, ${flagName(advice, "--dyn-seeds")} or ${flagName(advice, "--join")}.`;
 
 async function storedMember(
-  { options, persistence }: MeetClusterParts,
+  { options, persistence, runtime }: MeetClusterParts,
   stored: PersistedTopology | undefined,
 ): Promise<StoredMember> {
   const gossiped = await readAddresses(persistence!);
   if (stored === undefined) {
-    const { self, digest } = buildTopology(options);
+    const { self, digest } = buildTopology(options, runtime.advice);
     return { id: self.id, origin: digest, isPiloted: false, addresses: gossiped };
   }
   const { members, origin } = stored.document;
@@ -133,9 +137,10 @@ async function startsApart(
     runsAt ??= (await ask([before])).runsAt;
   }
   if (runsAt === undefined) return !isNamed;
+  const { storage } = parts.runtime.advice ?? {};
   throw new RingletError(
     "DUPLICATE_MEMBER",
-    `the data directory of this node at ${formatHostPort(own)} is a copy of the member that runs at ${formatHostPort(runsAt)}; the cluster was not changed. To add a member, start this node with an empty data directory. To move the member, stop it before you copy its directory. To make a separate cluster from copies, list only the copies`,
+    `the ${storage ?? "data directory"} of this node at ${formatHostPort(own)} is a copy of the member that runs at ${formatHostPort(runsAt)}; the cluster was not changed. To add a member, start this node with an empty ${storage ?? "data directory"}. To move the member, stop it before you copy its ${storage ?? "directory"}. To make a separate cluster from copies, list only the copies`,
   );
 }
 

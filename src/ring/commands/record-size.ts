@@ -1,6 +1,7 @@
 // Limits the writes of transactions and scripts. A large change is sent in parts, but each string
 // and each element must fit into a frame, and other writes wait until all parts have been sent.
 
+import { type Advice, flagName } from "../../base/advice.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
@@ -37,10 +38,11 @@ export function refusalOfRecord(
   words: readonly Uint8Array[],
   limitBytes: number,
   length = 0,
+  advice?: Advice,
 ): string | undefined {
   const bytes = recordBytesOf(name, words, length);
   if (!(bytes > limitBytes)) return undefined;
-  return `ERR '${name}' would store a value of ${bytes} bytes, but at most ${limitBytes} can be sent to another member (--max-frame); this command was not run. Store smaller values, or raise --max-frame on all members`;
+  return `ERR '${name}' would store a value of ${bytes} bytes, but at most ${limitBytes} can be sent to another member (${flagName(advice, "--max-frame")}); this command was not run. Store smaller values, or raise ${flagName(advice, "--max-frame")} on all members`;
 }
 
 /** Estimates the size of the longest record or element. Returns NaN for an invalid offset. */

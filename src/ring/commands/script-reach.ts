@@ -4,6 +4,7 @@
  * was called with. DC_ONE reads nothing first, so any key with the same owners is allowed. The
  * same holds at every level for keys with one replica.
  */
+import type { Advice } from "../../base/advice.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { Command } from "../../store/command.ts";
@@ -80,6 +81,7 @@ export class ScriptReach {
     command: Pick<Command, "name" | "keys" | "findKeys" | "patterns" | "ring">,
     args: Arguments,
     database: number,
+    advice?: Advice,
   ): string | undefined {
     if (this.#isUnrestricted(port)) return undefined;
     const { route, set, keys, level } = this.#parts;
@@ -90,18 +92,18 @@ export class ScriptReach {
     for (const index of indexes) {
       const isNamed = this.#named?.has(args.text(index)) ?? keys.some((key) => args.is(index, key));
       if (isNamed && database === this.#parts.database) continue;
-      if (level !== "DC_ONE") return NOT_READ;
-      if (set === undefined || !isSameSet(set, route(args.view(index)))) return ELSEWHERE;
+      if (level !== "DC_ONE") return notRead(advice);
+      if (set === undefined || !isSameSet(set, route(args.view(index)))) return elsewhere(advice);
     }
     if (command.patterns === undefined) return undefined;
     const words = args.views();
     if (patternsIn(words).length === 0) return undefined;
-    if (level !== "DC_ONE") return NOT_READ;
-    return patternsStayIn(set!, words, port) ? undefined : ELSEWHERE;
+    if (level !== "DC_ONE") return notRead(advice);
+    return patternsStayIn(set!, words, port) ? undefined : elsewhere(advice);
   }
 }
 
-const NOT_READ =
-  "ERR above DC_ONE, a script in a ring can use only the keys that it is called with, in the database of its client; this command was not run. Name all keys after numkeys. For a library that does not, such as BullMQ or Bull, use a strict database: run `ringlet make-strict 1` for an empty database such as 1, and connect the library to that database";
-const ELSEWHERE =
-  "ERR the script uses a key with other owners than the keys that it is called with; this command was not run. Name all keys after numkeys, with a common hash tag, or use a strict database, which libraries such as BullMQ and Bull need: run `ringlet make-strict 1` for an empty database such as 1, and connect to that database";
+const notRead = (advice: Advice | undefined): string =>
+  `ERR above DC_ONE, a script in a ring can use only the keys that it is called with, in the database of its client; this command was not run. Name all keys after numkeys. For a library that does not, such as BullMQ or Bull, use ${advice?.insteadOfStrict ?? "a strict database: run `ringlet make-strict 1` for an empty database such as 1, and connect the library to that database"}`;
+const elsewhere = (advice: Advice | undefined): string =>
+  `ERR the script uses a key with other owners than the keys that it is called with; this command was not run. Name all keys after numkeys, with a common hash tag, or use ${advice?.insteadOfStrict ?? "a strict database, which libraries such as BullMQ and Bull need: run `ringlet make-strict 1` for an empty database such as 1, and connect to that database"}`;

@@ -27,7 +27,7 @@ export interface CrossTagParts {
   readonly ring: Pick<RingPort, "topology">;
   readonly store: EmbeddedStore;
   readonly settings: Settings;
-  readonly runtime: Pick<Runtime, "monotonic">;
+  readonly runtime: Pick<Runtime, "monotonic" | "advice">;
 }
 
 interface CrossTagKernel {
@@ -189,7 +189,7 @@ export class CrossTagCommands {
   #found(name: string, reason: string, remedy?: string): void {
     this.#counterOf(name).total++;
     if (!this.isRefusing) return;
-    const advice = remedy ?? hashTagAdvice(this.hashTag);
+    const advice = remedy ?? hashTagAdvice(this.hashTag, this.#parts.runtime.advice);
     throw new CommandError(`CROSSSLOT ${reason}, and ${SETTING}; nothing was run. ${advice}`);
   }
 

@@ -2,6 +2,7 @@
  * The report on what more members would change, and its wording. `ringlet ring plan`, a joining
  * member, `ringlet status` and the console all show these sentences.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { age } from "../../base/ages.ts";
 import { bytesText, numberText } from "../../base/quantity-texts.ts";
 import { type Capacities, type Capacity, SAME_CAPACITY } from "./capacity.ts";
@@ -36,8 +37,8 @@ export const crossTagTotal = ({ commands }: GrowthReport): number =>
 export const needsAttention = (report: GrowthReport): boolean =>
   crossTagTotal(report) > 0 && report.refusing < report.members;
 
-export const REFUSED_SCRIPTS_ADVICE =
-  "Some libraries hide this error: Symfony Cache, for example, then serves stale items. Pass all keys of the script after numkeys, or use a strict database: run `ringlet make-strict 1` for an empty database such as 1, and connect the library to that database.";
+export const refusedScriptsAdvice = (advice?: Advice): string =>
+  `Some libraries hide this error: Symfony Cache, for example, then serves stale items. Pass all keys of the script after numkeys, or use ${advice?.insteadOfStrict ?? "a strict database: run `ringlet make-strict 1` for an empty database such as 1, and connect the library to that database"}.`;
 
 /** Describes the refused scripts and the remedy. Returns "" if there are none. */
 export function refusedScriptsText(report: GrowthReport): string {
@@ -45,7 +46,7 @@ export function refusedScriptsText(report: GrowthReport): string {
   const counts = Object.entries(report.refusedScripts).map(
     ([database, count]) => `${numberText(count)} in database ${database}`,
   );
-  return `Scripts refused because of undeclared keys: ${listed(counts)}, ${periodText(report)}. ${REFUSED_SCRIPTS_ADVICE} CONFIG RESETSTAT resets a member's count.`;
+  return `Scripts refused because of undeclared keys: ${listed(counts)}, ${periodText(report)}. ${refusedScriptsAdvice()} CONFIG RESETSTAT resets a member's count.`;
 }
 
 const SHARDS_TEXT =
@@ -127,10 +128,13 @@ export function effectText(report: GrowthReport): string {
 }
 
 /** Returns the remedy for cross-tag commands, without a full stop. */
-export function hashTagAdvice(hashTag: string | undefined): string {
+export function hashTagAdvice(hashTag: string | undefined, advice?: Advice): string {
   const [open, close] = hashTag ?? "{}";
   const tag = `${open}user1${close}`;
-  const start = hashTag === undefined ? "Start all members with --hash-tag {}, and give" : "Give";
+  const start =
+    hashTag === undefined
+      ? `Start all members with ${flagName(advice, "--hash-tag")} {}, and give`
+      : "Give";
   return `${start} the keys a common hash tag, as in ${tag}:a ${tag}:b`;
 }
 

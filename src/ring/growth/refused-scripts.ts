@@ -5,13 +5,13 @@
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { ScriptReach } from "../commands/script-reach.ts";
-import { REFUSED_SCRIPTS_ADVICE } from "./growth-report.ts";
+import { refusedScriptsAdvice } from "./growth-report.ts";
 
 const LOG_INTERVAL_MS = 600_000;
 
 export interface RefusedScriptsParts {
   readonly log: Logger;
-  readonly runtime: Pick<Runtime, "monotonic">;
+  readonly runtime: Pick<Runtime, "monotonic" | "advice">;
 }
 
 export class RefusedScripts {
@@ -37,7 +37,7 @@ export class RefusedScripts {
     const now = runtime.monotonic();
     if (now < this.#logAt) return;
     this.#logAt = now + LOG_INTERVAL_MS;
-    const message = `A script was refused because it uses undeclared keys. ${REFUSED_SCRIPTS_ADVICE}`;
+    const message = `A script was refused because it uses undeclared keys. ${refusedScriptsAdvice(runtime.advice)}`;
     log.warn(message, { database, command, count });
   }
 

@@ -15,5 +15,5 @@ export function mayDiverge(settings: Settings, policy: SettingValues["maxMemoryP
 export function refusalOfRacks(settings: Settings): string | undefined {
   const policy = settings.get("maxMemoryPolicy");
   if (!mayDiverge(settings, policy)) return undefined;
-  return `a further rack adds replicas, and the eviction policy ${policy} would make them diverge: restart all members with --cache yes if the ring is a cache, or use noeviction`;
+  return `a further rack adds replicas, and the eviction policy ${policy} would make them diverge: ${settings.advice?.allowEviction ?? "restart all members with --cache yes if the ring is a cache"}, or use noeviction`;
 }

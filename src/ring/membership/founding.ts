@@ -4,6 +4,7 @@
  * belongs to a cluster. A majority would not be enough, because the missing nodes may be the
  * stopped members of an existing cluster.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { isFormer } from "../../link/former-address.ts";
@@ -44,16 +45,17 @@ export function foundingTopology(
   options: ClusterOptions,
   list: PeerList,
   self: HostPort,
+  advice?: Advice,
 ): PersistedTopology {
   const { datacenter: given, hashTag = DEFAULT_HASH_TAG } = options;
   // Validate the names first, because they become part of the seeds.
-  const { hash = DEFAULT_HASH } = buildTopology({ ...options, tokens: "0" });
+  const { hash = DEFAULT_HASH } = buildTopology({ ...options, tokens: "0" }, advice);
   const placed = layOut(list, hash);
   const { rack, token, datacenter: listed } = findAt(placed, self)!;
   if (listed !== undefined && given !== undefined && listed !== given.toLowerCase()) {
     throw new RingletError(
       "BAD_PEERS",
-      `--peers puts this node into datacenter ${listed}, and --datacenter into ${given}: remove --datacenter, or correct --peers on all members`,
+      `${flagName(advice, "--peers")} puts this node into datacenter ${listed}, and ${flagName(advice, "--datacenter")} into ${given}: remove ${flagName(advice, "--datacenter")}, or correct ${flagName(advice, "--peers")} on all members`,
     );
   }
   const datacenter = listed ?? given ?? DEFAULT_DATACENTER;
@@ -92,24 +94,28 @@ function numbered(topology: Topology): Topology {
 }
 
 /** Decides from the sightings of all other listed nodes. `own` is the topology of the own list. */
-export function verdictOn(own: TopologyDocument, sightings: readonly Sighting[]): Verdict {
+export function verdictOn(
+  own: TopologyDocument,
+  sightings: readonly Sighting[],
+  advice?: Advice,
+): Verdict {
   const running = sightings.flatMap(({ address, hello }) =>
     hello === undefined
       ? []
       : { address, state: hello.state, document: readDocument(hello.state.document) },
   );
   const members = running.filter(({ state }) => state.isFounding !== true);
-  if (members.length > 0) return verdictOnCluster(own, members);
+  if (members.length > 0) return verdictOnCluster(own, members, advice);
   for (const { address, state, document } of running) {
     if (document === undefined) continue;
     if (document.origin !== own.origin) {
-      return conflict("PEERS_DIFFER", differenceOf(own, document, nameOf({ address })));
+      return conflict("PEERS_DIFFER", differenceOf(own, document, nameOf({ address }), advice));
     }
     const answering = own.members.find(({ id }) => id === state.member);
     if (answering !== undefined && answering !== findAt(own.members, address)) {
       return conflict(
         "DUPLICATE_PEER",
-        `${nameOf({ address })} and ${nameOf(answering)} in --peers are the same node: list each member once, and check --bind on that node`,
+        `${nameOf({ address })} and ${nameOf(answering)} in ${flagName(advice, "--peers")} are the same node: list each member once, and check ${flagName(advice, "--bind")} on that node`,
       );
     }
   }
@@ -117,7 +123,7 @@ export function verdictOn(own: TopologyDocument, sightings: readonly Sighting[])
   if (refusing !== undefined) {
     return conflict(
       "PEER_REFUSED",
-      `${nameOf(refusing)} in --peers cannot be linked. ${refusing.failure} All members need the same RINGLET_CLUSTER_SECRET or --cluster-secret-file; in createNode(), cluster.secret`,
+      `${nameOf(refusing)} in ${flagName(advice, "--peers")} cannot be linked. ${refusing.failure} All members need the same ${advice?.secretOption ?? "RINGLET_CLUSTER_SECRET or --cluster-secret-file; in createNode(), cluster.secret"}`,
     );
   }
   const missing = sightings.filter(({ hello }) => hello === undefined);
@@ -127,7 +133,7 @@ export function verdictOn(own: TopologyDocument, sightings: readonly Sighting[])
   );
   return {
     kind: "wait",
-    reason: `a new cluster forms when all nodes in --peers are running, and this node is waiting for ${names.join(", ")}. Start the missing nodes, or correct --peers on all members`,
+    reason: `a new cluster forms when all nodes in ${flagName(advice, "--peers")} are running, and this node is waiting for ${names.join(", ")}. Start the missing nodes, or correct ${flagName(advice, "--peers")} on all members`,
   };
 }
 
@@ -136,7 +142,11 @@ interface RunningNode {
   readonly document: TopologyDocument | undefined;
 }
 
-function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]): Verdict {
+function verdictOnCluster(
+  own: TopologyDocument,
+  members: readonly RunningNode[],
+  advice: Advice | undefined,
+): Verdict {
   const known = members.filter(({ document }) => document !== undefined);
   const [newest] = known.sort((one, other) => other.document!.version - one.document!.version);
   const document = newest?.document;
@@ -144,7 +154,7 @@ function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]
   if (foreign !== undefined) {
     return conflict(
       "PEERS_DIFFER",
-      `${nameOf(newest!)} and ${nameOf(foreign)} in --peers are members of two different clusters: list the members of only one of them`,
+      `${nameOf(newest!)} and ${nameOf(foreign)} in ${flagName(advice, "--peers")} are members of two different clusters: list the members of only one of them`,
     );
   }
   if (document?.version === 0) {
@@ -158,7 +168,7 @@ function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]
     if (located.some(({ address }) => findAt(own.members, address) === undefined)) {
       return conflict(
         "PEERS_DIFFER",
-        `the --peers lists differ: ${nameOf(newest!)} belongs to a running cluster of ${namesOf(document.members)}, and this node lists ${namesOf(own.members)}. To join that cluster, list all of its members and this node`,
+        `the ${flagName(advice, "--peers")} lists differ: ${nameOf(newest!)} belongs to a running cluster of ${namesOf(document.members)}, and this node lists ${namesOf(own.members)}. To join that cluster, list all of its members and this node`,
       );
     }
   }
@@ -166,7 +176,12 @@ function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]
 }
 
 /** Describes how the options of two nodes that both want to found a cluster differ. */
-function differenceOf(own: TopologyDocument, theirs: TopologyDocument, other: string): string {
+function differenceOf(
+  own: TopologyDocument,
+  theirs: TopologyDocument,
+  other: string,
+  advice: Advice | undefined,
+): string {
   const isOneDatacenter = [own, theirs].every((one) => racksPerDatacenter(one).length === 1);
   const moved = placeDifference("datacenter", own, theirs);
   const aspects: Record<string, (document: TopologyDocument) => string> = {
@@ -185,16 +200,17 @@ function differenceOf(own: TopologyDocument, theirs: TopologyDocument, other: st
     }),
   };
   const found = Object.entries(aspects).find(([, of]) => of(own) !== of(theirs));
+  const name = flagName(advice, found?.[0] ?? "--peers");
   const example = moved ?? placeDifference("rack", own, theirs);
-  const advice =
+  const hint =
     found?.[0] === "--datacenter"
-      ? ". For several datacenters, write host@datacenter/zone in --peers instead"
+      ? `. For several datacenters, write host@datacenter/zone in ${flagName(advice, "--peers")} instead`
       : "";
   const difference =
     found === undefined
-      ? `the ${moved ? "datacenters" : "zones"} in --peers differ between this node and ${other}${example ? `: ${example}` : ""}`
-      : `${found[0]} differs between the members: this node has ${found[1](own)}, and ${other} has ${found[1](theirs)}`;
-  return `${difference}. No cluster was formed. Start all members with the same ${found?.[0] ?? "--peers"}${advice}`;
+      ? `the ${moved ? "datacenters" : "zones"} in ${flagName(advice, "--peers")} differ between this node and ${other}${example ? `: ${example}` : ""}`
+      : `${name} differs between the members: this node has ${found[1](own)}, and ${other} has ${found[1](theirs)}`;
+  return `${difference}. No cluster was formed. Start all members with the same ${name}${hint}`;
 }
 
 /** Names the first member whose datacenter or rack differs between two topologies. */

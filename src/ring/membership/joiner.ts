@@ -1,4 +1,5 @@
 /** Asks the members of a running cluster to admit this node. */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
@@ -57,14 +58,16 @@ const DIAL_MS = 3000;
 /** The delay between attempts, in milliseconds. */
 const RETRY_MS = 500;
 
-const SAME_SECRET =
-  "Set RINGLET_CLUSTER_SECRET or --cluster-secret-file as on the members; in createNode(), set cluster.secret";
-/** Advice for the handshake failures that a wrong option of this node causes. */
-const HINTS: Readonly<Record<string, string>> = {
-  BROKEN: "Give --join the address where members reach each other (--dyn-listen)",
-  SECRET_MISSING: SAME_SECRET,
-  SECRET_MISMATCH: SAME_SECRET,
-};
+/** Returns the remedy for the code of a failed handshake, if there is one. */
+function hintFor(code: string, advice: Advice | undefined): string | undefined {
+  if (code === "BROKEN") {
+    return `Give ${flagName(advice, "--join")} the address where members reach each other (--dyn-listen)`;
+  }
+  if (code !== "SECRET_MISSING" && code !== "SECRET_MISMATCH") return undefined;
+  return advice?.secretOption
+    ? `Set ${advice.secretOption} as on the members`
+    : "Set RINGLET_CLUSTER_SECRET or --cluster-secret-file as on the members; in createNode(), set cluster.secret";
+}
 
 /**
  * Joins the cluster, waiting if another membership change is in progress. Rejects with RingletError
@@ -118,6 +121,7 @@ async function askOne(parts: JoinerParts, member: HostPort): Promise<Joined> {
     const body = encodeMessage({
       type: "join",
       ...joining,
+      isObject: parts.isObject,
       strict: joining.strict ?? strict,
       // A rack alone must not select a datacenter, where it might add a rack by accident.
       datacenter: joining.datacenter ?? (joining.rack === undefined ? datacenter : undefined),
@@ -133,7 +137,7 @@ async function askOne(parts: JoinerParts, member: HostPort): Promise<Joined> {
           ? "Other members require clients to authenticate"
           : `${formatHostPort(member)} runs an older release that does not report whether the cluster requires authentication`;
       parts.log.warn(
-        `${why}. This node has neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,
+        `${why}. This node has neither ${flagName(runtime.advice, "--requirepass")} nor ${flagName(runtime.advice, "--ticket-keys")}, and serves all data without AUTH.`,
       );
     }
     return {
@@ -184,7 +188,7 @@ function visit(
           found = facts.cluster;
           if (cluster === undefined || cluster === found) return { link: 0 };
           return {
-            refusal: `it belongs to the cluster ${found}, this node to ${cluster}: to join it, give this one the same --cluster-name, or none`,
+            refusal: `it belongs to the cluster ${found}, this node to ${cluster}: to join it, give this one the same ${flagName(runtime.advice, "--cluster-name")}, or none`,
           };
         },
         opened: resolve,
@@ -197,7 +201,7 @@ function visit(
       const failure = hub.describe()[0]?.failure ?? "it does not answer";
       const refused = Object.keys({ ...refusals, ...refusalsByPeers });
       const hint = [...refused, ...Object.keys(handshakeFailures)].flatMap(
-        (code) => HINTS[code] ?? [],
+        (code) => hintFor(code, runtime.advice) ?? [],
       )[0];
       const why = hint === undefined ? failure : `${failure} ${hint}`;
       // A wrong secret or cluster name is permanent, so a retry would not help.

@@ -3,10 +3,12 @@
  * either starts a change or is refused with advice on what to do.
  */
 
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
+import { objectOptionFor } from "../../base/settings/object-names.ts";
 import { isFormer } from "../../link/former-address.ts";
 import { nameOf, namesOf } from "../placement/peer-list.ts";
 import type { Member } from "../placement/topology.ts";
@@ -40,8 +42,12 @@ import { conflictOf } from "./shared-settings.ts";
 /** The time within which members that an operator has announced must start, in milliseconds. */
 const ANNOUNCED_MS = 600_000;
 
-const NO_AUTHENTICATION =
-  "the cluster requires clients to authenticate, and the new node has neither a password nor ticket keys, so it would serve all data without AUTH: start it with --requirepass (or RINGLET_REQUIREPASS) or --ticket-keys; in createNode(), set requirepass or ticketKeys";
+function noAuthentication(advice: Advice | undefined): string {
+  const names = advice
+    ? "requirepass or ticketKeys"
+    : "--requirepass (or RINGLET_REQUIREPASS) or --ticket-keys; in createNode(), set requirepass or ticketKeys";
+  return `the cluster requires clients to authenticate, and the new node has neither a password nor ticket keys, so it would serve all data without AUTH: start it with ${names}`;
+}
 
 /**
  * Describes the effect of a document's change on the capacity and on the commands of clients.
@@ -74,9 +80,12 @@ export class MemberRequests {
     requiresAuth,
     agreed = {},
     maxMemoryBytes,
+    isObject,
     ...joining
   }: JoinRequest): Promise<TopologyAnswers["join"]> {
     const name = formatHostPort(joining.address);
+    // The messages are about the configuration of the joining node, whatever runs this member.
+    const advice = isObject ? { optionFor: objectOptionFor } : undefined;
     try {
       // The strict databases in the document outrank the flag of the new node.
       const { strict } = this.#keeper.document;
@@ -92,10 +101,12 @@ export class MemberRequests {
       const isFirst =
         same === undefined || this.#keeper.document.change?.comes.includes(same.index) === true;
       if (membersRequireAuth && requiresAuth !== true)
-        this.#checkUnprotected(name, isFirst, requiresAuth);
+        this.#checkUnprotected(name, isFirst, requiresAuth, advice);
       const settings = this.#parts.sharedSettings();
       // A member that restarts may differ, so that a rolling restart can change a setting.
-      const conflict = isFirst ? conflictOf(agreed, this.#keeper.document, settings) : undefined;
+      const conflict = isFirst
+        ? conflictOf(agreed, this.#keeper.document, settings, advice)
+        : undefined;
       if (conflict !== undefined) throw refused(conflict);
       if (same !== undefined) {
         if (!this.#parts.peers.isUp(same)) {
@@ -105,7 +116,7 @@ export class MemberRequests {
           return { document, self: same.index, membersRequireAuth, settings, growth };
         }
         throw new TemporaryRefusal(
-          `${name} is the address of a member that is up: give the new member a different address (--bind, --dyn-listen or --dyn-advertise)`,
+          `${name} is the address of a member that is up: give the new member a different address (${advice?.optionFor("--bind") ?? "--bind, --dyn-listen or --dyn-advertise"})`,
         );
       }
       // Check for another change first. Its joining member may not be up yet, which is no reason to
@@ -114,7 +125,7 @@ export class MemberRequests {
       await this.#checks.tidied();
       this.#checks.requireAll();
       const forecast = this.growth?.forecast();
-      const document = await this.#begin({ comes: [joining], goes: [] });
+      const document = await this.#begin({ comes: [{ ...joining, advice }], goes: [] });
       const growth = (await forecast)?.(document, maxMemoryBytes);
       return { document, self: document.change!.comes[0]!, membersRequireAuth, settings, growth };
     } catch (error) {
@@ -141,7 +152,12 @@ export class MemberRequests {
    * Throws RING_REFUSED for the first join of a node without authentication. A member that restarts
    * is accepted, so that operators can remove the password with a rolling restart.
    */
-  #checkUnprotected(name: string, isFirst: boolean, requiresAuth: unknown): void {
+  #checkUnprotected(
+    name: string,
+    isFirst: boolean,
+    requiresAuth: unknown,
+    advice: Advice | undefined,
+  ): void {
     const { log } = this.#parts;
     if (requiresAuth === undefined) {
       log.warn(
@@ -149,9 +165,9 @@ export class MemberRequests {
       );
       return;
     }
-    if (isFirst) throw refused(NO_AUTHENTICATION);
+    if (isFirst) throw refused(noAuthentication(advice));
     log.warn(
-      `${name} restarts with neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,
+      `${name} restarts with neither ${flagName(advice, "--requirepass")} nor ${flagName(advice, "--ticket-keys")}, and serves all data without AUTH.`,
     );
   }
 

@@ -70,6 +70,8 @@ export interface WantedChange {
 
 /** The request of a node that was started with --join. */
 export interface JoinRequest extends JoinOptions {
+  /** True for a Durable Object, to which a refusal names options. Older releases omit it. */
+  readonly isObject?: boolean | undefined;
   /** True if the node's clients must authenticate. Older releases omit this field. */
   readonly requiresAuth?: boolean | undefined;
   /** The node's explicit values for what all members must agree on. Older releases omit it. */

@@ -4,6 +4,7 @@
  * operator's consent. Errors are RingletErrors with code RING_BUSY or RING_REFUSED and a message
  * that says what to do.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { addressKey, formatHostPort, type HostPort } from "../../base/host-port.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { HashName } from "../../codec/hash.ts";
@@ -42,6 +43,8 @@ export interface JoinOptions {
  */
 export interface Comer extends JoinOptions {
   readonly instead?: number | undefined;
+  /** The wording of a refusal, if the joining member has no flags. */
+  readonly advice?: Advice | undefined;
 }
 
 export interface MemberPlan {
@@ -203,7 +206,7 @@ function memberOf(
 /** Chooses a joining member's datacenter and rack: by default a missing rack, or the smallest. */
 function placeFor(
   document: TopologyDocument,
-  { instead, ...joining }: Comer,
+  { instead, advice, ...joining }: Comer,
   { goes, copies = [] }: MemberPlan,
 ): Pick<DocumentMember, "datacenter" | "rack"> {
   const { members } = document;
@@ -214,7 +217,7 @@ function placeFor(
   const datacenters = [...new Set(candidates.map((member) => member.datacenter))];
   if (joining.datacenter === undefined && datacenters.length !== 1) {
     throw refused(
-      `there are several datacenters: give --datacenter, one of ${datacenters.join(", ")}. In a plan, write the address as host:port:rack:datacenter`,
+      `there are several datacenters: give ${flagName(advice, "--datacenter")}, one of ${datacenters.join(", ")}. In a plan, write the address as host:port:rack:datacenter`,
     );
   }
   const datacenter = joining.datacenter ?? datacenters[0]!;
@@ -229,7 +232,7 @@ function placeFor(
   }
   if (racks.size === 0) {
     throw refused(
-      `there is no datacenter ${datacenter}, only ${datacenters.join(", ")}: to create a datacenter, also give --rack`,
+      `there is no datacenter ${datacenter}, only ${datacenters.join(", ")}: to create a datacenter, also give ${flagName(advice, "--rack")}`,
     );
   }
   const [[smallest]] = [...racks].sort(

@@ -2,6 +2,7 @@
  * The settings that a joining node takes from the cluster. They rank below the node's own flags,
  * environment variables and configuration file.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import {
   SETTINGS,
   type SettingName,
@@ -69,6 +70,7 @@ export function conflictOf(
   given: AgreedOptions,
   { hash, hashTag }: TopologyDocument,
   shared: SharedSettings,
+  advice?: Advice,
 ): string | undefined {
   const conflicts = [
     { flag: "hash", own: given.hash, theirs: hash },
@@ -80,11 +82,12 @@ export function conflictOf(
     })),
   ].filter(({ own, theirs }) => own !== undefined && theirs !== undefined && own !== theirs);
   if (conflicts.length === 0) return undefined;
+  const nameOf = (flag: string) => flagName(advice, `--${flag}`);
   const differences = conflicts.map(
     ({ flag, own, theirs }) =>
-      `--${flag} is ${own || "none"} on the new node and ${theirs || "none"} in the cluster`,
+      `${nameOf(flag)} is ${own || "none"} on the new node and ${theirs || "none"} in the cluster`,
   );
-  const flags = conflicts.map(({ flag }) => `--${flag}`).join(" and ");
+  const flags = conflicts.map(({ flag }) => nameOf(flag)).join(" and ");
   return `${differences.join(", ")}. All members need the same value: omit ${flags}, and the node takes it from the cluster`;
 }
 

@@ -6,6 +6,7 @@
  * Messages that scripts publish in strict databases reach each member through the Raft log instead.
  * A reply to such a message is always delivered after that message.
  */
+import { flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -37,7 +38,7 @@ export interface MessageRing extends RingLinks {
 
 export interface MessageLinksParts {
   readonly ring: MessageRing;
-  readonly runtime: Pick<Runtime, "endOfTurn">;
+  readonly runtime: Pick<Runtime, "endOfTurn" | "advice">;
   readonly log: Logger;
   /** Returns the maximum length of a frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
@@ -132,7 +133,7 @@ export class MessageLinks {
       const most = this.#parts.maxFrameBytes();
       throw new RingletError(
         "TOO_LONG",
-        `a message to other members has up to ${most - AROUND_MESSAGE_BYTES} bytes with its channel (--max-frame); this message was not sent to anyone`,
+        `a message to other members has up to ${most - AROUND_MESSAGE_BYTES} bytes with its channel (${flagName(this.#parts.runtime.advice, "--max-frame")}); this message was not sent to anyone`,
       );
     }
     this.#add(bytes, (to) => writeMessage(to, kind, channel, text));

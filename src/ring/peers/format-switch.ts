@@ -6,6 +6,7 @@
  * in the new format, so no agreement protocol is needed. The switch is permanent: from then on,
  * peers that do not support the format are refused.
  */
+import { flagName } from "../../base/advice.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import { featuresOf, LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
@@ -28,7 +29,7 @@ export interface StoredFormat {
 export interface FormatSwitchParts {
   readonly topology: Topology;
   readonly peers: Peers;
-  readonly runtime: Pick<Runtime, "monotonic">;
+  readonly runtime: Pick<Runtime, "monotonic" | "advice">;
   readonly settings: Settings;
   readonly log: Logger;
   /** Undefined if the node has no data directory. */
@@ -233,7 +234,7 @@ export class FormatSwitch implements FormatView {
     );
     if (this.isPostponed) {
       log.warn(
-        "--format-upgrade postpone has no effect, because the cluster has already switched.",
+        `${flagName(this.#parts.runtime.advice, "--format-upgrade")} postpone has no effect, because the cluster has already switched.`,
       );
     }
   }

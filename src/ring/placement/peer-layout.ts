@@ -2,6 +2,7 @@
  * Derives racks and tokens from a list of peers. Members of different releases must derive the
  * same layout from the same list, so these rules must not change.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { HashName } from "../../codec/hash.ts";
@@ -39,31 +40,31 @@ export function layOut(list: PeerList, hash: HashName): PlacedPeer[] {
 }
 
 /** Describes the weaknesses that the zones of a list cause in its layout. */
-export function* layoutWarnings(listed: PeerList): Iterable<string> {
+export function* layoutWarnings(listed: PeerList, advice?: Advice): Iterable<string> {
   const parts = datacentersOf(listed.machines ?? listed);
   for (const [name, part] of parts) {
-    for (const warning of zoneWarnings(part)) {
+    for (const warning of zoneWarnings(part, advice)) {
       yield name === undefined ? warning : `Datacenter ${name}: ${warning}`;
     }
     if (
       parts.size > 1 &&
       part.replicas < Math.max(...[...parts.values()].map((one) => one.replicas))
     ) {
-      yield `Datacenter ${name} has fewer replicas than another, because --peers lists only ${namesOf(part.peers)} in it. If that is not intended, check the names of the datacenters.`;
+      yield `Datacenter ${name} has fewer replicas than another, because ${flagName(advice, "--peers")} lists only ${namesOf(part.peers)} in it. If that is not intended, check the names of the datacenters.`;
     }
   }
 }
 
-function* zoneWarnings(list: PeerList): Iterable<string> {
+function* zoneWarnings(list: PeerList, advice: Advice | undefined): Iterable<string> {
   const zones = zonesOf(list).size;
   if (zones > 1 && zones < list.replicas) {
-    yield `--peers names ${zones} zones for ${list.replicas} replicas, so a zone holds several replicas of each key, and its failure can stop the cluster. Use ${list.replicas} zones. If the zones are distant regions, write host@datacenter/ instead.`;
+    yield `${flagName(advice, "--peers")} names ${zones} zones for ${list.replicas} replicas, so a zone holds several replicas of each key, and its failure can stop the cluster. Use ${list.replicas} zones. If the zones are distant regions, write host@datacenter/ instead.`;
   }
   const racks = [...racksOf(list)];
   const sizes = racks.map(([, peers]) => peers.length);
   if (Math.max(...sizes) - Math.min(...sizes) > 1) {
     const counts = racks.map(([rack, peers]) => `${rack}: ${peers.length}`).join(", ");
-    yield `The zones of --peers make racks of different sizes (${counts}). Each rack holds all keys, so the members of the small racks need more memory. Give the zones equal numbers of members.`;
+    yield `The zones of ${flagName(advice, "--peers")} make racks of different sizes (${counts}). Each rack holds all keys, so the members of the small racks need more memory. Give the zones equal numbers of members.`;
   }
 }
 
@@ -75,6 +76,7 @@ export function placeToJoin(
   list: PeerList,
   self: ListedPeer,
   members: readonly Pick<Member, "address" | "datacenter" | "rack">[],
+  advice?: Advice,
 ): { readonly datacenter?: string; readonly rack?: string } {
   if (self.datacenter === undefined) {
     const rack = rackToJoin(list, self, members);
@@ -83,11 +85,11 @@ export function placeToJoin(
   // A member that has lost its data directory returns to its place.
   if (findAt(members, self.address) !== undefined) return {};
   const part = datacentersOf(list).get(self.datacenter)!;
-  const [misplaced] = misplacedIn(part, members);
+  const [misplaced] = misplacedIn(part, members, advice);
   if (misplaced !== undefined) {
     throw new RingletError(
       "PEERS_DIFFER",
-      `${misplaced}. This node has not joined. Use the cluster's names of the datacenters in --peers`,
+      `${misplaced}. This node has not joined. Use the cluster's names of the datacenters in ${flagName(advice, "--peers")}`,
     );
   }
   const local = members.filter(({ datacenter }) => datacenter.toLowerCase() === self.datacenter);
@@ -103,12 +105,13 @@ export function placeToJoin(
 export function misplacedIn(
   { peers }: PeerList,
   members: readonly Pick<Member, "address" | "datacenter">[],
+  advice?: Advice,
 ): string[] {
   return members.flatMap((member) => {
     const listed = findAt(peers, member.address)?.datacenter;
     return listed === undefined || listed === member.datacenter.toLowerCase()
       ? []
-      : `--peers puts ${nameOf(member)} into datacenter ${listed}, but it is a member of ${member.datacenter}`;
+      : `${flagName(advice, "--peers")} puts ${nameOf(member)} into datacenter ${listed}, but it is a member of ${member.datacenter}`;
   });
 }
 

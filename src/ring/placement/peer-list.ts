@@ -2,6 +2,7 @@
  * Parses the list of `--peers`. An entry is `host[:port][@zone]` or
  * `host[:port]@datacenter/[zone]`.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import {
   addressKey,
@@ -58,36 +59,40 @@ const MAX_HOST_LENGTH = 253;
  * Validates `peers` and `replicas`, and that no other option describes the members. Throws
  * RingletError BAD_PEERS or DUPLICATE_PEER.
  */
-export function readPeerList(options: ClusterOptions): PeerList {
+export function readPeerList(options: ClusterOptions, advice?: Advice): PeerList {
   refuseOtherLayout(options);
   const entries = options.peers ?? [];
   if (entries.length === 0) {
-    throw badPeers("--peers is empty: list all members, as in --peers 10.0.0.1,10.0.0.2,10.0.0.3");
+    throw badPeers(
+      `${flagName(advice, "--peers")} is empty: list all members, as in ${advice ? "" : "--peers "}10.0.0.1,10.0.0.2,10.0.0.3`,
+    );
   }
   if (entries.length > MAX_PEERS) {
     throw badPeers(
-      `--peers has ${entries.length} entries, and at most ${MAX_PEERS} are allowed: add further members with --join`,
+      `${flagName(advice, "--peers")} has ${entries.length} entries, and at most ${MAX_PEERS} are allowed: add further members with ${flagName(advice, "--join")}`,
     );
   }
-  const peers = entries.map(parsePeer).sort((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1));
+  const peers = entries
+    .map((entry) => parsePeer(entry, advice))
+    .sort((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1));
   const twice = peers.find((peer, i) => i > 0 && nameOf(peer) === nameOf(peers[i - 1]!));
   if (twice !== undefined) {
     throw new RingletError(
       "DUPLICATE_PEER",
-      `--peers has a duplicate entry for ${nameOf(twice)}: list each member once. Members on the same host need different ports, as in 127.0.0.1:7101,127.0.0.1:7102`,
+      `${flagName(advice, "--peers")} has a duplicate entry for ${nameOf(twice)}: list each member once. Members on the same host need different ports, as in 127.0.0.1:7101,127.0.0.1:7102`,
     );
   }
   const unplaced = peers.filter(({ datacenter }) => datacenter === undefined);
   if (unplaced.length > 0 && unplaced.length < peers.length) {
     throw badPeers(
-      `--peers gives no datacenter for ${namesOf(unplaced)}: write host@datacenter/zone or host@datacenter/ for all members, or for none`,
+      `${flagName(advice, "--peers")} gives no datacenter for ${namesOf(unplaced)}: write host@datacenter/zone or host@datacenter/ for all members, or for none`,
     );
   }
   if ((options.replicas ?? 0) > MAX_REPLICAS) {
-    throw badPeers(`--replicas can be at most ${MAX_REPLICAS}: lower it`);
+    throw badPeers(`${flagName(advice, "--replicas")} can be at most ${MAX_REPLICAS}: lower it`);
   }
   const list = { peers, replicas: options.replicas ?? Math.min(DEFAULT_REPLICAS, peers.length) };
-  for (const [name, part] of datacentersOf(list)) checkDatacenter(name, part, options);
+  for (const [name, part] of datacentersOf(list)) checkDatacenter(name, part, options, advice);
   return options.machine === undefined ? list : withMembers(list, options.machine);
 }
 
@@ -110,19 +115,20 @@ function checkDatacenter(
   name: string | undefined,
   { peers }: PeerList,
   { replicas = 1, peers: entries, machine }: ClusterOptions,
+  advice: Advice | undefined,
 ): void {
   const [prefix, where] = name === undefined ? ["", ""] : [`${name}/`, ` in datacenter ${name}`];
   const withoutZone = peers.filter(({ zone }) => zone === undefined);
   if (withoutZone.length > 0 && withoutZone.length < peers.length) {
     throw badPeers(
-      `--peers gives no zone for ${namesOf(withoutZone)}: write host@${prefix}zone for all members${where}, or for none`,
+      `${flagName(advice, "--peers")} gives no zone for ${namesOf(withoutZone)}: write host@${prefix}zone for all members${where}, or for none`,
     );
   }
   // A single founder gains its other replicas as members join.
   const isSingleFounder = entries?.length === 1 && machine === undefined;
   if (replicas > peers.length && !isSingleFounder) {
     throw badPeers(
-      `--replicas ${replicas} needs at least ${replicas} members, and --peers lists ${peers.length}${where}: list more members, or lower --replicas`,
+      `${flagName(advice, "--replicas")} ${replicas} needs at least ${replicas} members, and ${flagName(advice, "--peers")} lists ${peers.length}${where}: list more members, or lower ${flagName(advice, "--replicas")}`,
     );
   }
 }
@@ -170,11 +176,11 @@ export function findAt<One extends { readonly address: HostPort }>(
   return some.find((one) => addressKey(one.address) === key);
 }
 
-function parsePeer(entry: string): ListedPeer {
+function parsePeer(entry: string, advice: Advice | undefined): ListedPeer {
   // Do not show a URL, which may hold a password.
   if (entry.includes("://")) {
     throw badPeers(
-      `--peers takes no URLs: write host[:port][@zone], where the port is the one for members (${DEFAULT_PEER_PORT} by default)`,
+      `${flagName(advice, "--peers")} takes no URLs: write host[:port][@zone], where the port is the one for members (${DEFAULT_PEER_PORT} by default)`,
     );
   }
   const [place = "", site, ...rest] = entry.toLowerCase().split("@");
@@ -184,13 +190,14 @@ function parsePeer(entry: string): ListedPeer {
     parseHostPort(`[${place}]:${DEFAULT_PEER_PORT}`);
   if (address === undefined || address.port === 0 || !isHost(address.host) || rest.length > 0) {
     throw badPeers(
-      `${shown(entry)} in --peers is not a valid entry: write host[:port][@zone], as in 10.0.0.1, db1.internal:${DEFAULT_PEER_PORT} or [fd00::1]@east. With several datacenters, write host[:port]@datacenter/zone`,
+      `${shown(entry)} in ${flagName(advice, "--peers")} is not a valid entry: write host[:port][@zone], as in 10.0.0.1, db1.internal:${DEFAULT_PEER_PORT} or [fd00::1]@east. With several datacenters, write host[:port]@datacenter/zone`,
     );
   }
   const canonical = parseHostPort(addressKey(address))!;
   if (isAnywhere(canonical.host)) {
+    const listen = advice ? "" : `. To listen on all interfaces, use --bind ${canonical.host}`;
     throw badPeers(
-      `${shown(entry)} in --peers is not an address that other members can connect to: list the member's own address or name. To listen on all interfaces, use --bind ${canonical.host}`,
+      `${shown(entry)} in ${flagName(advice, "--peers")} is not an address that other members can connect to: list the member's own address or name${listen}`,
     );
   }
   const slash = site?.indexOf("/") ?? -1;
@@ -201,7 +208,7 @@ function parsePeer(entry: string): ListedPeer {
   for (const [what, name] of Object.entries(names)) {
     if (name === undefined || /^[\w.-]{1,63}$/.test(name)) continue;
     throw badPeers(
-      `${shown(entry)} in --peers has an invalid ${what}: use 1 to 63 letters, digits, dots, hyphens and underscores`,
+      `${shown(entry)} in ${flagName(advice, "--peers")} has an invalid ${what}: use 1 to 63 letters, digits, dots, hyphens and underscores`,
     );
   }
   return { address: canonical, ...names };

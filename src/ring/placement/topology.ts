@@ -2,6 +2,7 @@
  * Builds and validates the topology: the members of a cluster, in an order that is the same on
  * every node.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { nearestOf } from "../../base/nearest.ts";
@@ -148,13 +149,15 @@ export const MAX_NAME_LENGTH = 128;
  * DUPLICATE_TOKEN (within a rack), DUPLICATE_ADDRESS, TOO_MANY_MEMBERS, TOO_MANY_TOKENS or
  * TOO_MANY_REPLICAS.
  */
-export function buildTopology(options: ClusterOptions): Topology {
+export function buildTopology(options: ClusterOptions, advice?: Advice): Topology {
   const cluster = checkName("cluster", options.name ?? DEFAULT_CLUSTER_NAME);
   const hash = checkHash(options.hash ?? DEFAULT_HASH);
-  const hashTag = readHashTag(hash === "slot" ? slotHashTag(options.hashTag) : options.hashTag);
+  const hashTag = readHashTag(
+    hash === "slot" ? slotHashTag(options.hashTag, advice) : options.hashTag,
+  );
   const distribution = checkDistribution(options.distribution ?? "vnode");
   checkSecret(options.secret);
-  checkPreviousSecret(options);
+  checkPreviousSecret(options, advice);
 
   const own = readMember(ownSeed(options), hash);
   const others = (options.seeds ?? [])
@@ -343,12 +346,15 @@ export function checkSecret(secret: string | undefined): void {
 }
 
 /** Throws RingletError BAD_SECRET. */
-export function checkPreviousSecret({ secret, previousSecret }: ClusterOptions): void {
+export function checkPreviousSecret(
+  { secret, previousSecret }: ClusterOptions,
+  advice?: Advice,
+): void {
   if (!previousSecret) return;
   if (secret === undefined) {
     throw new RingletError(
       "BAD_SECRET",
-      "a previous cluster secret is set, but no new one: also set RINGLET_CLUSTER_SECRET, --cluster-secret-file or the option secret",
+      `a previous cluster secret is set, but no new one: also set ${advice?.secretOption ?? "RINGLET_CLUSTER_SECRET, --cluster-secret-file or the option secret"}`,
     );
   }
   if (previousSecret.length < MIN_SECRET_LENGTH || previousSecret.trim() === "") {
@@ -360,11 +366,11 @@ export function checkPreviousSecret({ secret, previousSecret }: ClusterOptions):
 }
 
 /** Returns the hash tag of Redis Cluster, and throws if another one is configured. */
-function slotHashTag(tag = SLOT_HASH_TAG): string {
+function slotHashTag(tag = SLOT_HASH_TAG, advice?: Advice): string {
   if (tag === SLOT_HASH_TAG) return tag;
   throw new RingletError(
     "BAD_HASH_TAG",
-    `the hash function slot needs the hash tag {} of Redis Cluster, and the hash tag is ${shown(tag)}: omit --hash-tag, or choose another --hash`,
+    `the hash function slot needs the hash tag {} of Redis Cluster, and the hash tag is ${shown(tag)}: omit ${flagName(advice, "--hash-tag")}, or choose another ${flagName(advice, "--hash")}`,
   );
 }
 

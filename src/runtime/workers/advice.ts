@@ -1,32 +1,30 @@
-/** Replaces advice about flags in error messages, because a Durable Object has none. */
-import { hasCode, RingletError } from "../../base/errors.ts";
+/** The advice in the messages of a Durable Object, which has no flags and no directory. */
+import type { Advice } from "../../base/advice.ts";
+import { objectOptionFor } from "../../base/settings/object-names.ts";
 
-/** Implements NodeFacts.advise(). */
-export const adviseInObject = (text: string): string =>
-  text
-    .replace(/^(DENIED this node has no password).*/, "$1. Set the option password or ticketKeys.")
-    .replace(/ - persistence is configured at .*/, " - a Durable Object always stores its data")
-    .replace(/ Start it with --aclfile.*/, " Use ACL SETUSER, whose changes the object stores.")
-    .replace(/^(ERR this node has no entropy channel).*/, "$1: export to an .rdb file instead")
-    .replace(/^(ERR there are no strict shards.*?\.).*/, "$1 Use shardedClient() instead")
-    .replace(/, strict databases \(--strict\),/, "")
-    .replace("a strict database (--strict) or a standalone node", "nodeObject()")
-    .replace(
-      /: run `ringlet make-strict 1`.*? to that database/,
-      ". In a Worker, use nodeObject()",
-    );
+export const OBJECT_ADVICE: Advice = {
+  optionFor: objectOptionFor,
 
-/** Rethrows an error from loading the storage, without its advice about directories. */
-export function rethrowForStorage(error: unknown): never {
-  if (!hasCode(error, "DATA_FOREIGN")) throw error;
-  // The platform logs the stack, which would still have the old message.
-  throw new RingletError(
-    error.code,
-    error.message
-      .replace(/\/\S+ belongs to/, " belongs to")
-      .replace(
-        /: give the node its own directory.*/,
-        ". To reach this data, define the class as before: with the same function (nodeObject, memberObject or regionalObject) and cluster options. To change those, import a snapshot into a new class",
-      ),
-  );
-}
+  storage: "storage",
+  fixedPersistence: "a Durable Object always stores its data",
+  cannotStore:
+    "MISCONF the storage of this Durable Object accepts no more data; nothing was written. Reads still work. For the cause, see the log (the option log)",
+  foreignData: (owner, self) =>
+    `the storage of the Durable Object belongs to ${owner}, and this is ${self}; nothing was changed. To reach this data, define the class as before: with the same function (nodeObject, memberObject or regionalObject) and cluster options. To change those, import a snapshot into a new class`,
+  repairData:
+    "Import a snapshot into a new object or class, or set the option acceptDataLoss: true. The object then continues with what can still be read, and the rest is lost",
+  loadLimits: "the options ceilingBytes and isolateMemoryBytes",
+  indexLimits: "maxmemory or isolateMemoryBytes",
+
+  setPassword: "Set the option password or ticketKeys.",
+  manageUsers: "Use ACL SETUSER, whose changes the object stores.",
+  sendSnapshot: "export to an .rdb file instead",
+  useShards: "Use shardedClient() instead",
+  useRing: "use memberObject() to run a ring member",
+  insteadOfStrict: "nodeObject()",
+  allowEviction: "set the option cache: true if the data is a cache",
+
+  secretOption: "cluster.secret",
+  emptyNode: "an object with a new name",
+  joinAgain: "to join again, send the requests to an object with a new name",
+};

@@ -18,7 +18,7 @@ import type { Persistence } from "../../store/persistence.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { Transport } from "../../transport/transport.ts";
 import { nodeLinkCrypto } from "../node/cluster/link-crypto.ts";
-import { logForObject, rethrowForObject } from "./member-advice.ts";
+import { visibleLog } from "./ineffective-settings.ts";
 import type { MemberParts, MemberStart, Stopped } from "./member-parts.ts";
 import { ringOptions } from "./ring-options.ts";
 
@@ -44,7 +44,7 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
     doors: memberDoors,
     accept: (stream) => member.transport.accept(stream),
     async meet(start) {
-      const { cluster, defaults, founding } = await meet(parts, start).catch(rethrowForObject);
+      const { cluster, defaults, founding } = await meet(parts, start);
       const document = cluster.persisted.topology?.document;
       if (document !== undefined) audiences[0] = document.cluster;
       return {
@@ -59,9 +59,9 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
 
 async function meet(parts: ClusterParts, start: MemberStart) {
   const { security, secret = security?.key.secret } = parts.options;
-  requireMeansToEncrypt(new Settings(start.given), secret, parts.crypto);
-  const log = logForObject(start.log);
-  const { options, isSeparate } = await ringOptions(parts.options, start, log.warn);
+  requireMeansToEncrypt(new Settings(start.given, {}, start.runtime.advice), secret, parts.crypto);
+  const log = visibleLog(start.log);
+  const { options, isSeparate } = await ringOptions(parts.options, start, (text) => log.warn(text));
   const timeout = new AbortController();
   const timer = start.runtime.after(JOIN_MS, () =>
     timeout.abort(
@@ -118,12 +118,9 @@ async function follow(served: ServedNode, following: Following, stopped: Stopped
     await keepTopology(persistence, { document: keeper.document, self, hasLeft: true });
     await onLeft?.();
   } catch (error) {
-    logForObject(served.node.log).error(
-      "The member has stopped. The next request starts it again.",
-      {
-        reason: messageOf(error),
-      },
-    );
+    visibleLog(served.node.log).error("The member has stopped. The next request starts it again.", {
+      reason: messageOf(error),
+    });
     await served.close().catch(() => {});
   }
   stopped();

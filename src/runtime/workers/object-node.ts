@@ -26,7 +26,7 @@ import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { fakeNow } from "../node/fake-timers.ts";
 import { unfaked } from "../web/real-time.ts";
 import { webRuntime } from "../web/web-runtime.ts";
-import { adviseInObject, rethrowForStorage } from "./advice.ts";
+import { OBJECT_ADVICE } from "./advice.ts";
 import { loadClientCodec } from "./client-codec.ts";
 import type { Hibernation } from "./hibernation/hibernation.ts";
 import { prepareWake, type Waking } from "./hibernation/wake.ts";
@@ -117,9 +117,7 @@ export async function start(
       persistence,
       cluster: met?.cluster,
     });
-  const node = await ISOLATE.admit(isolateMemoryBytes, runtime, id.toString(), make).catch(
-    rethrowForStorage,
-  );
+  const node = await ISOLATE.admit(isolateMemoryBytes, runtime, id.toString(), make);
   const share = node.share!;
   node.store.valueFormat = redisValues;
   const served = new ServedNode({
@@ -183,6 +181,7 @@ async function ticketsOf(
  */
 const objectRuntime = (): Runtime => ({
   ...webRuntime,
+  advice: OBJECT_ADVICE,
   application: { ...webRuntime.application, members: memberTime(fakeNow) },
   endOfTurn: setRealImmediate,
   nextTurn: setRealImmediate,
@@ -198,7 +197,6 @@ const NOWHERE = { host: "", port: 0, close: async () => {} };
 const FACTS = {
   version: RINGLET_VERSION,
   platform: "Workers",
-  advise: adviseInObject,
   processId: 0,
   residentBytes: () => 0,
   cpuSeconds: () => ({ user: 0, system: 0 }),

@@ -1,6 +1,11 @@
 /** The options of a node in a Durable Object, and their validation. */
 import { type Logger, SILENT } from "../../base/logger.ts";
-import { type OptionReader, readOptions, wrongOption } from "../../base/options/options.ts";
+import {
+  type Naming,
+  type OptionReader,
+  readOptions,
+  wrongOption,
+} from "../../base/options/options.ts";
 import { callable, type SizeOption, size, text, truth } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
@@ -56,6 +61,9 @@ export const OBJECT_READERS = {
   log: callable<Logger>("debug", "info", "warn", "error"),
 } as const;
 
+/** Upstash calls the password a token. */
+export const OBJECT_NAMING: Naming = { alsoCalled: { token: "password" } };
+
 /**
  * Validates the options of an object. Throws SettingError for an unknown option or an invalid
  * value.
@@ -68,7 +76,7 @@ export function readObjectOptions(given: unknown) {
     search,
     isolateMemoryBytes = DEFAULT_ISOLATE_BYTES,
     ...others
-  } = readOptions(OBJECT_READERS, given);
+  } = readOptions(OBJECT_READERS, given, OBJECT_NAMING);
   const settings = settingsAmong(others);
   const file = Object.keys(settings).find((name) => /(File|Folder)$/.test(name));
   if (file !== undefined) {

@@ -61,7 +61,7 @@ export async function ringOptions(
         `nothing was changed: this object has data from a start without cluster.${way}. To read the data, restore the earlier options, including cluster.tokens. ${HOW_TO_MERGE}`,
       );
     }
-    const { members } = stored?.document ?? buildTopology(byTokens);
+    const { members } = stored?.document ?? buildTopology(byTokens, start.runtime.advice);
     const isSeparate = members.length === 1 && namesOthers(given, way);
     if (isSeparate) {
       warn(
@@ -76,7 +76,7 @@ export async function ringOptions(
     return { options: without(options, ["peers"]), isSeparate: false };
   }
   const options = ignore([...LAYOUT, "rack", "join"], "cluster.peers places all members");
-  const { peers } = readPeerList(options);
+  const { peers } = readPeerList(options, start.runtime.advice);
   const self = findAt(peers, options.listen);
   if (self === undefined) {
     throw new RingletError(

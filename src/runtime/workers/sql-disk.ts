@@ -7,6 +7,7 @@
 import type { DiskFile } from "../../store/disk/disk.ts";
 import { DRAFT_END, fileName, persistedFiles } from "../../store/disk/files.ts";
 import { SINGLE_FILE, type SingleFileDisk } from "../../store/disk/single-file.ts";
+import { OBJECT_ADVICE } from "./advice.ts";
 import type { ObjectStorage, SqlResult, SqlValue } from "./platform.ts";
 import { HELD_BACK, ROW_BYTES, run, transaction } from "./sql.ts";
 import { SqlLog } from "./sql-log.ts";
@@ -25,6 +26,7 @@ const CREATE_TABLE =
 
 export class SqlDisk implements SingleFileDisk {
   readonly place = "the storage of the Durable Object";
+  readonly advice = OBJECT_ADVICE;
   /** A constant boot ID. A write that is lost with a machine was never acknowledged. */
   readonly power = "held";
   readonly #storage: ObjectStorage;

@@ -1,6 +1,7 @@
 // Limits the memory of building an index. The memory limit refuses writes, but one FT.CREATE can
 // index many times that much from the existing keys.
 
+import type { Advice } from "../../base/advice.ts";
 import { CommandError } from "../../store/command.ts";
 import type { IndexHeap } from "./heap.ts";
 import type { SearchParts } from "./indexer.ts";
@@ -21,9 +22,9 @@ export function hasMemoryToBuild({ store, settings }: SearchParts): boolean {
   return settings.get("maxMemoryPolicy").startsWith("allkeys");
 }
 
-export const buildPaused = (heap: IndexHeap): CommandError =>
+export const buildPaused = (heap: IndexHeap, advice: Advice | undefined): CommandError =>
   new CommandError(
     heap.hasSpace
-      ? "OOM the index is incomplete, because the indexes exceed the memory limit; the keys are unchanged. Indexing continues if you raise maxmemory (or isolateMemoryBytes in a Worker), delete documents or drop an index"
+      ? `OOM the index is incomplete, because the indexes exceed the memory limit; the keys are unchanged. Indexing continues if you raise ${advice?.indexLimits ?? "maxmemory (or isolateMemoryBytes in a Worker)"}, delete documents or drop an index`
       : "OOM the index is incomplete, because the indexes have filled their share of the JavaScript heap; the keys are unchanged. Restart Node.js with a higher --max-old-space-size, delete documents or drop an index",
   );

@@ -105,7 +105,9 @@ export class TableIndexes implements IndexedTable {
         : Number.POSITIVE_INFINITY;
     const catchingUp = this.#catchUp(live, buildSteps);
     yield* deadline?.exempt(catchingUp) ?? catchingUp;
-    if (live.isBuilding && buildSteps !== PARTIAL_BUILD_STEPS) throw buildPaused(this.heap);
+    if (live.isBuilding && buildSteps !== PARTIAL_BUILD_STEPS) {
+      throw buildPaused(this.heap, this.store.advice);
+    }
     const shown = scope ?? this.store.hidden?.ownsSlot;
     return yield* live.read(shown, (view) =>
       operation.run(view, request, live.progress, this.#clock),

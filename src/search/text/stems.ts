@@ -1,6 +1,7 @@
 // Stemming. English is built in, and the runtime provides the other Snowball stemmers.
 
 import { stem } from "porter2";
+import type { Advice } from "../../base/advice.ts";
 import { CommandError } from "../../store/command.ts";
 import type { ByteString } from "../definition.ts";
 
@@ -22,8 +23,10 @@ export class Stemmers {
   /** Called on first use. It is synchronous, so that no member indexes a document without it. */
   load: (() => Stem) | undefined;
   #stem: Stem | undefined;
+  readonly #advice: Advice | undefined;
 
-  constructor(load?: () => Stem) {
+  constructor(load?: () => Stem, advice?: Advice) {
+    this.#advice = advice;
     this.load = load;
   }
 
@@ -32,7 +35,8 @@ export class Stemmers {
     this.#stem ??= this.load?.();
     if (this.#stem !== undefined) return this.#stem;
     throw new CommandError(
-      "ERR this node has only the English stemmer; nothing was changed. In a Worker, import { search } from 'ringlet/search/languages' instead of 'ringlet/search'",
+      this.#advice?.loadFailure?.("languages") ??
+        "ERR this node has only the English stemmer; nothing was changed. In a Worker, import { search } from 'ringlet/search/languages' instead of 'ringlet/search'",
     );
   }
 }

@@ -18,9 +18,11 @@ const FAMILY = {
   since: "1.0.0",
 } as const;
 
-function requireDisk({ persisted }: CommandHost): PersistedTable {
+function requireDisk({ persisted, runtime }: CommandHost): PersistedTable {
   if (persisted !== undefined) return persisted;
-  throw new CommandError("ERR nothing can be saved: this node has no data directory (--data)");
+  throw new CommandError(
+    `ERR nothing can be saved: ${runtime.advice?.notPersisted ?? "this node has no data directory (--data)"}`,
+  );
 }
 
 /** Returns true if the node stores its writes on a disk or in a home. */

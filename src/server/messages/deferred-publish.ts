@@ -74,7 +74,7 @@ export function publishDeferred(
   const row = node.table.get(isSharded ? "spublish" : "publish")!;
   let errors = row.counters.rejected;
   try {
-    requireLogin(node.access, session, row);
+    requireLogin(node, session, row);
     if (session.permissions !== undefined)
       node.access.require(session, row, new ListedArguments(words));
     errors = row.counters.failed;

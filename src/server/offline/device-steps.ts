@@ -17,7 +17,7 @@ export function requireSync({ host, session }: SessionCall): void {
   }
   if (host.keyspaces.of(session.database) === host.ring) {
     throw new CommandError(
-      `${SYNC_ERROR.unsupported} database ${session.database} is a ring database, which cannot run a write exactly once, because its replicas accept writes independently; nothing was done. Use a strict database (--strict) or a standalone node for offline pages`,
+      `${SYNC_ERROR.unsupported} database ${session.database} is a ring database, which cannot run a write exactly once, because its replicas accept writes independently; nothing was done. Use ${host.runtime.advice?.insteadOfStrict ?? "a strict database (--strict) or a standalone node"} for offline pages`,
     );
   }
   if (host.forwarding !== undefined) {

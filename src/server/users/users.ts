@@ -3,6 +3,7 @@
  * them. A standalone node stores them itself. A cluster holds them in a VotedRecord.
  */
 
+import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
@@ -31,8 +32,8 @@ type Edit = (table: UserTable) => UserTable;
 const MAX_TABLE_BYTES = 4 * 1024 * 1024;
 const DISK_KEY = Uint8Array.of(AREA.users);
 const NO_USERS: UserTable = { users: [] };
-const LOST_PASSWORD =
-  "If the admin password is lost, restart one node with --ticket-keys, log in with an admin ticket, and run ACL SETUSER: see docs/operations/credentials.md.";
+const lostPassword = (advice: Advice | undefined): string =>
+  `If the admin password is lost, restart one node with ${flagName(advice, "--ticket-keys")}, log in with an admin ticket, and run ACL SETUSER: see docs/operations/credentials.md.`;
 
 /** Returns the users of a node with all commands. */
 export const usersOf = ({ access }: Pick<CommandHost, "access">): Users => access.users as Users;
@@ -249,7 +250,7 @@ export class Users implements UserDirectory {
       if (isFirst) this.#noteIgnoredPassword(table);
       if (isStale && isFirst) {
         log.warn(
-          `The cluster has its own ACL users, so those in this member's configuration are not used. To replace the cluster's users with an ACL file, run ACL LOAD. ${LOST_PASSWORD}`,
+          `The cluster has its own ACL users, so those in this member's configuration are not used. To replace the cluster's users with an ACL file, run ACL LOAD. ${lostPassword(this.#host.settings.advice)}`,
         );
       }
       this.#applied = table;
@@ -274,7 +275,7 @@ export class Users implements UserDirectory {
     if (password === "" || rules === undefined) return;
     if (rules.isOn && rules.passwords.includes(hashOf(TEXT.encode(password)))) return;
     log.warn(
-      `The ACL user "default" is defined, so --requirepass is not used, and that user's own passwords stay valid. To change them, run ACL SETUSER default. ${LOST_PASSWORD}`,
+      `The ACL user "default" is defined, so ${flagName(settings.advice, "--requirepass")} is not used, and that user's own passwords stay valid. To change them, run ACL SETUSER default. ${lostPassword(settings.advice)}`,
     );
   }
 

@@ -7,6 +7,7 @@
  * effects. Such a frame has a u8 kind and a u64 revision after its header, and then the fields that
  * load() reads.
  */
+import { type Advice, flagName } from "../../base/advice.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { joined } from "../../codec/concat.ts";
 import { FRAME_BYTES, newFrame } from "../../link/frame.ts";
@@ -84,12 +85,14 @@ export class DeviceTable {
   readonly #owners = new Map<string, Owner>();
   readonly #watchers = new Map<string, Set<() => void>>();
   readonly #journal: ((frame: Uint8Array) => void) | undefined;
+  readonly #advice: Advice | undefined;
   #bytes = 0;
   /** Counts the changes, so that a change that a snapshot includes is not loaded again. */
   #revision = 0;
 
   /** `journal` receives a frame for each change. */
-  constructor(journal?: (frame: Uint8Array) => void) {
+  constructor(journal?: (frame: Uint8Array) => void, advice?: Advice) {
+    this.#advice = advice;
     this.#journal = journal;
   }
 
@@ -123,7 +126,7 @@ export class DeviceTable {
       this.#record(KIND.device, (fields) => writeDevice(fields, device));
       this.#evictFor(step);
     }
-    const error = errorOf(step, this.#devices.get(id));
+    const error = errorOf(step, this.#devices.get(id), this.#advice);
     if (error !== undefined) return TEXT.encode(`-${error}\r\n`);
     if (number === 0) return TEXT.encode("+OK\r\n");
     if (number > this.#devices.get(id)!.applied) {
@@ -266,16 +269,21 @@ export class DeviceTable {
 export function devicesOf(store: {
   devices: DeviceTable | undefined;
   readonly changes: ChangeFeed;
+  readonly advice: Advice | undefined;
 }): DeviceTable {
-  store.devices ??= new DeviceTable((frame) => store.changes.putWithChanges(frame));
+  store.devices ??= new DeviceTable((frame) => store.changes.putWithChanges(frame), store.advice);
   return store.devices;
 }
 
 /** Returns the error for a step that the device's record does not allow. */
-function errorOf(step: DeviceStep, device: Device | undefined): string | undefined {
+function errorOf(
+  step: DeviceStep,
+  device: Device | undefined,
+  advice: Advice | undefined,
+): string | undefined {
   const { number, confirmed } = step;
   if (device === undefined) {
-    return `${SYNC_ERROR.forgotten} the server has no record of this device: the record was evicted (--offline-devices), or the server has lost its data. Writes that were sent and not confirmed may or may not have run. Register a new device`;
+    return `${SYNC_ERROR.forgotten} the server has no record of this device: the record was evicted (${flagName(advice, "--offline-devices")}), or the server has lost its data. Writes that were sent and not confirmed may or may not have run. Register a new device`;
   }
   if (device.owner !== step.owner || device.database !== step.database) {
     return `${SYNC_ERROR.foreign} the device belongs to another ticket subject or database; nothing was run. Use a separate store for each user and database`;

@@ -1,4 +1,5 @@
 /** The errors for a data directory whose files are missing or damaged. */
+import type { Advice } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { Disk } from "./disk.ts";
 
@@ -7,8 +8,12 @@ export class DataDamage extends RingletError {
   /** The name of the file and a description of the damage. */
   readonly what: string;
 
-  constructor(code: "DATA_CORRUPT" | "DATA_FOREIGN" | "DISK_FAILED" | "KERNEL_TRAP", what: string) {
-    super(code, `${what}; ${WAY_OUT}`);
+  constructor(
+    code: "DATA_CORRUPT" | "DATA_FOREIGN" | "DISK_FAILED" | "KERNEL_TRAP",
+    what: string,
+    advice?: Advice,
+  ) {
+    super(code, `${what}; nothing was changed. ${wayOut(advice)}`);
     this.what = what;
   }
 }
@@ -20,16 +25,23 @@ export const isDiskError = (error: unknown): error is RingletError =>
   ["DISK_FULL", "DISK_FAILED", "TOO_MANY_OPEN_FILES"].includes(error.code);
 
 /** The recovery advice for a node whose data has no other replica. */
-const WAY_OUT =
-  "nothing was changed. Restore a copy of the directory, or start with --accept-data-loss yes: the node then continues with what can still be read, and the rest is lost";
+const wayOut = (advice: Advice | undefined): string =>
+  advice?.repairData ??
+  "Restore a copy of the directory, or start with --accept-data-loss yes: the node then continues with what can still be read, and the rest is lost";
 
 /** Returns the error for a data file with a wrong header. */
-export const damagedHead = ({ place }: Pick<Disk, "place">, name: string): DataDamage =>
+export const damagedHead = (
+  { place, advice }: Pick<Disk, "place" | "advice">,
+  name: string,
+): DataDamage =>
   new DataDamage(
     "DATA_FOREIGN",
     `${place}/${name} is not a file of this version of ringlet, or its first bytes are damaged`,
+    advice,
   );
 
 /** Returns the error for a damaged file. `what` names the file and describes the damage. */
-export const damaged = ({ place }: Pick<Disk, "place">, what: string): DataDamage =>
-  new DataDamage("DATA_CORRUPT", `${place}/${what}`);
+export const damaged = (
+  { place, advice }: Pick<Disk, "place" | "advice">,
+  what: string,
+): DataDamage => new DataDamage("DATA_CORRUPT", `${place}/${what}`, advice);

@@ -1,4 +1,5 @@
 // The file system interface that table persistence uses. Each runtime provides an implementation.
+import type { Advice } from "../../base/advice.ts";
 
 /**
  * A directory of append-only files. Written bytes survive a process crash immediately, and survive
@@ -8,6 +9,8 @@
 export interface Disk {
   /** The location of the directory, for messages. */
   readonly place: string;
+  /** The wording of errors, if the files are not in a directory. */
+  readonly advice?: Advice;
   /**
    * A boot ID, which changes after each power failure. If it has changed, unsynced writes may have
    * been lost. Undefined if the platform has no boot ID.

@@ -129,7 +129,7 @@ export class EntryTaker {
     if (kernel.shrinkTo(usualBytes) !== 0 || kernel.heldBytes() <= maxBytes) return;
     throw new OutOfMemory(
       "OOM",
-      `the stored data needs more than ${Math.floor(maxBytes)} bytes of memory, far more than this node may use; nothing was changed. Raise --memory-ceiling (ceilingBytes), and in a Durable Object isolateMemoryBytes`,
+      `the stored data needs more than ${Math.floor(maxBytes)} bytes of memory, far more than this node may use; nothing was changed. Raise ${this.#store.advice?.loadLimits ?? "--memory-ceiling (ceilingBytes), and in a Durable Object isolateMemoryBytes"}`,
     );
   }
 

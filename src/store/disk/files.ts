@@ -14,6 +14,7 @@
  * of a complete table file, and of a changes file after a graceful shutdown.
  */
 
+import type { Advice } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { HOW_TO_CHANGE_MODE } from "../../base/mode-advice.ts";
 import { FRAME_BYTES, newFrame } from "../../link/frame.ts";
@@ -140,11 +141,12 @@ export const endFrame = (): Uint8Array => newFrame(FRAME_BYTES.header, FILE_FRAM
  * Throws RingletError DATA_FOREIGN if the files belong to another node, or DATA_HASH if their keys
  * were placed by a different hash function.
  */
-export function requireOwner(path: string, found: Owner, own: Owner): void {
+export function requireOwner(path: string, found: Owner, own: Owner, advice?: Advice): void {
   if (found.cluster !== own.cluster || (found.node !== own.node && found.node !== FOUNDING_NODE)) {
     throw new RingletError(
       "DATA_FOREIGN",
-      `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: give the node its own directory. ${HOW_TO_CHANGE_MODE}`,
+      advice?.foreignData?.(describe(found), describe(own)) ??
+        `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: give the node its own directory. ${HOW_TO_CHANGE_MODE}`,
     );
   }
   if (found.hash === own.hash) return;

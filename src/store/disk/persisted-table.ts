@@ -9,6 +9,7 @@
  * If there was no memory to record a change, the log has a *gap*. Nothing more is appended then,
  * and replies wait until the whole table has been written in a single step.
  */
+import { flagName } from "../../base/advice.ts";
 import { despiteTrap } from "../../base/despite-trap.ts";
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { DISK_ENTRY_AT } from "../../base/layouts/disk.ts";
@@ -314,7 +315,7 @@ export class PersistedTable implements Settling {
     if (this.#gap === "open") return;
     this.#gap = "open";
     this.#parts.log.warn(
-      "More data changed at once than the node has memory to record. It writes all its data to the disk instead, and clients wait meanwhile. Raise --memory-ceiling if this happens often.",
+      `More data changed at once than the node has memory to record. It writes all its data to the disk instead, and clients wait meanwhile. Raise ${flagName(this.#parts.runtime.advice, "--memory-ceiling")} if this happens often.`,
     );
     this.writeTable().catch(() => {});
   }
@@ -402,7 +403,7 @@ export class PersistedTable implements Settling {
       "The disk accepts no writes. The node refuses writes until it does, and still answers reads.",
       { reason },
     );
-    store.refuseWrites(REFUSAL);
+    store.refuseWrites(store.advice?.cannotStore ?? REFUSAL);
   }
 
   /** Returns true, and refuses writes, if a restart would not find the files. */

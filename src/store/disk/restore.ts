@@ -199,7 +199,7 @@ class Restoring {
   #ownFacts(file: PersistedFile): Facts {
     const { facts } = this.#taker;
     if (facts === undefined) throw this.#corrupt(file, HEAD.length);
-    requireOwner(`${this.#disk.place}/${file.name}`, facts, this.#own);
+    requireOwner(`${this.#disk.place}/${file.name}`, facts, this.#own, this.#store.advice);
     return facts;
   }
 
@@ -242,6 +242,7 @@ class Restoring {
       throw new DataDamage(
         "KERNEL_TRAP",
         `the kernel trapped (${error.message}) on the entry at byte ${error.from} of ${this.#disk.place}/${file.name}`,
+        this.#disk.advice,
       );
     }
   }

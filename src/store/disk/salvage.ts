@@ -64,7 +64,8 @@ function* loadReadable(
     try {
       for (let isThere = true; isThere; ) {
         const broken = yield* taker.takeAll(reader, skipped);
-        if (taker.facts !== undefined) requireOwner(`${disk.place}/${name}`, taker.facts, own);
+        if (taker.facts !== undefined)
+          requireOwner(`${disk.place}/${name}`, taker.facts, own, store.advice);
         const from = broken ?? reader.position;
         isThere = broken !== undefined || reader.skip();
         const to = isThere ? reader.position : reader.size;

@@ -158,6 +158,7 @@ export class TrapGuard {
         every: (periodMs, task) => application.every(periodMs, contained(task)),
       },
       heap: () => runtime.heap?.(),
+      advice: runtime.advice,
       invariant: runtime.invariant,
       ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(contained(task)) }),
       ...(runtime.watchClock && { watchClock: (task) => runtime.watchClock!(contained(task)) }),

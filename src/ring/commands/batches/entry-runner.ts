@@ -1,5 +1,6 @@
 // Runs one entry of a host run on this node's table, while its batch holds the claim.
 
+import type { Advice } from "../../../base/advice.ts";
 import { FieldWriter } from "../../../base/fields.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
@@ -58,8 +59,8 @@ export class EntryRunner {
       if (!found.writes) {
         const read = embedded.readInPlace(command);
         return read instanceof Promise
-          ? read.then((reply) => limited(reply, limitBytes))
-          : limited(read, limitBytes);
+          ? read.then((reply) => limited(reply, limitBytes, store.advice))
+          : limited(read, limitBytes, store.advice);
       }
       const { result, bytes } = embedded.record(changes, () =>
         unlessLongRemoval(store, found.name, () => embedded.runInPlace(command)),
@@ -67,7 +68,7 @@ export class EntryRunner {
       if (result === DECLINED) return result;
       const says = bytes === 0 && !sole.isRunning ? local.refusalIn(result, found) : undefined;
       if (says !== undefined) throw refusedByServer(says);
-      return limited(result, limitBytes);
+      return limited(result, limitBytes, store.advice);
     }
     const commands = entry.commands.map(({ database, args }) =>
       transactionCommand(local, database, args),
@@ -76,16 +77,22 @@ export class EntryRunner {
     const transaction = { commands, watched: entry.watched, options, set };
     const { result } = embedded.record(changes, () => embedded.runAll(transaction));
     const replies = encodeReplies(result);
-    return replies.length <= limitBytes ? replies : encodeReplies(allLimited(result!, limitBytes));
+    return replies.length <= limitBytes
+      ? replies
+      : encodeReplies(allLimited(result!, limitBytes, store.advice));
   }
 }
 
-export const limited = (reply: Uint8Array, limitBytes: number): Uint8Array =>
-  reply.length <= limitBytes ? reply : errorReply(`ERR ${replyTooLongForLink(limitBytes)}`);
+export const limited = (reply: Uint8Array, limitBytes: number, advice?: Advice): Uint8Array =>
+  reply.length <= limitBytes ? reply : errorReply(`ERR ${replyTooLongForLink(limitBytes, advice)}`);
 
 /** Replaces the replies of a transaction that do not fit with errors, for which it leaves space. */
-function allLimited(replies: readonly Uint8Array[], limitBytes: number): Uint8Array[] {
-  const dropped = errorReply(`ERR ${replyTooLongForLink(limitBytes)}`);
+function allLimited(
+  replies: readonly Uint8Array[],
+  limitBytes: number,
+  advice?: Advice,
+): Uint8Array[] {
+  const dropped = errorReply(`ERR ${replyTooLongForLink(limitBytes, advice)}`);
   const shortest = replies.map((reply) => (reply.length > dropped.length ? dropped : reply));
   let spareBytes = limitBytes - encodeReplies(shortest).length;
   return replies.map((reply, index) => {

@@ -328,7 +328,9 @@ export class KernelRuns {
   #tooLong(limitBytes: number): Uint8Array {
     const isOfLink = limitBytes !== this.#context.store.replyLimitBytes;
     return errorReply(
-      isOfLink ? `ERR ${replyTooLongForLink(limitBytes)}` : replyTooLong({ limitBytes }),
+      isOfLink
+        ? `ERR ${replyTooLongForLink(limitBytes, this.#context.store.advice)}`
+        : replyTooLong({ limitBytes }),
     );
   }
 

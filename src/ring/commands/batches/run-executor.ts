@@ -215,7 +215,9 @@ export class RunExecutor {
     if (reply === undefined) return allReturned(runs, entries);
     const result = new GrowingBytes();
     const header = result.take(RESULT_HEADER_BYTES);
-    new FieldWriter(result).bytes(limited(concat(reply), maxResultBytes - result.length));
+    new FieldWriter(result).bytes(
+      limited(concat(reply), maxResultBytes - result.length, this.#context.store.advice),
+    );
     endRunResult(result, header, runs[0]!.end - runs[0]!.start, false);
     return result.taken;
   }

@@ -7,7 +7,12 @@ import { SettingError } from "../../../base/settings/setting-error.ts";
 import { REGION_NAMES, type RegionName } from "../../../regions/places.ts";
 import type { AnyEnv } from "../object-api.ts";
 import type { NodeStub } from "../object-client.ts";
-import { type NodeObjectOptions, OBJECT_READERS, readObjectOptions } from "../object-options.ts";
+import {
+  type NodeObjectOptions,
+  OBJECT_NAMING,
+  OBJECT_READERS,
+  readObjectOptions,
+} from "../object-options.ts";
 import type { ObjectState } from "../platform.ts";
 import { ROUTING_READERS, readRouting, regionList } from "./routing-options.ts";
 
@@ -86,7 +91,7 @@ const READERS = {
 
 /** Validates the options of regionalObject(). Throws SettingError. */
 export function readRegionalOptions(given: RegionalObjectOptions): RegionalConfig {
-  const own = readOptions(READERS, given);
+  const own = readOptions(READERS, given, OBJECT_NAMING);
   const { namespace, regions, primary, writes, retired, idleMs, jurisdiction, ...node } = given;
   const { settings } = readObjectOptions(node);
   const places = readPlaces(own);

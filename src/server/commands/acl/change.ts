@@ -99,7 +99,7 @@ function withFile({ host }: SessionCall): Users {
   const users = usersOf(host);
   if (users.source?.write !== undefined) return users;
   throw new CommandError(
-    "ERR This Ringlet instance is not configured to use an ACL file. Start it with --aclfile, or manage users with ACL SETUSER, whose changes are stored in the --data directory.",
+    `ERR This Ringlet instance is not configured to use an ACL file. ${host.runtime.advice?.manageUsers ?? "Start it with --aclfile, or manage users with ACL SETUSER, whose changes are stored in the --data directory."}`,
   );
 }
 

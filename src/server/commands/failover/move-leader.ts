@@ -38,7 +38,7 @@ export function groupOf({ host, session, inTransaction }: SessionCall): GroupVie
   if (inTransaction) throw new CommandError("ERR a failover is not possible in a transaction");
   if (ring === undefined) {
     throw new CommandError(
-      "ERR FAILOVER requires connected replicas. This is a standalone node: for failover, form a cluster with --peers",
+      `ERR FAILOVER requires connected replicas. This is a standalone node: for failover, ${host.runtime.advice?.useRing ?? "form a cluster with --peers"}`,
     );
   }
   if (strict === undefined) {

@@ -28,7 +28,7 @@ export const shard: SessionCommand = subcommand(
     const shards = host.strict?.shards;
     if (shards === undefined) {
       throw new CommandError(
-        "ERR there are no strict shards, and nothing was changed. Only a cluster that was created with --strict-shards, or with --members and --strict, can split. Create such a cluster, and copy the data with ringlet snapshot export and import",
+        `ERR there are no strict shards, and nothing was changed. ${host.runtime.advice?.useShards ?? "Only a cluster that was created with --strict-shards, or with --members and --strict, can split. Create such a cluster, and copy the data with ringlet snapshot export and import"}`,
       );
     }
     return (isSplit ? shards.split(Number(number)) : shards.splits.cancel()).then(

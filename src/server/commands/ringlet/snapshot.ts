@@ -22,7 +22,7 @@ export const snapshot: SessionCommand = subcommand(
     }
     if (host.entropy === undefined) {
       throw new CommandError(
-        "ERR this node has no entropy channel: start it with --entropy-listen and the key files",
+        `ERR this node has no entropy channel: ${host.runtime.advice?.sendSnapshot ?? "start it with --entropy-listen and the key files"}`,
       );
     }
     return host.entropy.sendForClient(args.text(3), host.keyOwners?.isDivided);

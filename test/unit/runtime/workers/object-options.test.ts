@@ -6,6 +6,7 @@ it.each([
   [{ strict: "all" }, /^strict: a Durable Object has no strict databases/],
   [{ strictDatabases: "0,1" }, /^strict: a Durable Object has no strict databases/],
   [{ tlsCertFile: "cert.pem" }, /a Durable Object has no files/],
+  [{ token: "secret" }, /^token: unknown option: use password$/],
 ])("%o is refused", (options, message) => {
   expect(() => readObjectOptions(options)).toThrow(
     expect.objectContaining({ code: "BAD_SETTING", message: expect.stringMatching(message) }),
