@@ -11,6 +11,7 @@ import type { ServedNode } from "../doors/served-node.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { RegionsDescription } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
+import type { ClientHandle } from "../server/clients.ts";
 import { Delivery } from "./delivery.ts";
 import type { Ledger } from "./ledger.ts";
 import { memberIn, othersIn, regionOf } from "./members.ts";
@@ -22,6 +23,8 @@ import { type RegionLists, Roster, type RosterParts } from "./roster.ts";
 export interface AwakeRegionParts extends Pick<RosterParts, "invite"> {
   readonly served: ServedNode;
   readonly ledger: Ledger;
+  /** The regions to which no link has opened since a dial failed. The set outlasts a sleep. */
+  readonly failing?: Set<RegionName>;
   readonly config: RegionLists & {
     readonly idleMs: number;
     readonly writes: "primary" | "nearest";
@@ -38,8 +41,10 @@ const LINKED_MS = 1500;
 const MAX_HOLD_MS = 8000;
 const POLL_MS = 20;
 
+/** The commands that need only the regions with subscribers. */
+const NEED_SUBSCRIBERS = /^(s?publish|pubsub\|.*)$/;
 /** The commands that reach only the connected regions. */
-const NEED_LINKS = /^(s?publish|pubsub\|.*|script\|(load|flush)|wait|waitaof)$/;
+const NEED_LINKS = /^(script\|(load|flush)|wait|waitaof)$/;
 /** The commands that report on all regions, or change them. */
 const NEED_STATE = /^ringlet\|(describe|status|members?|growth|repair)$/;
 const SUBSCRIBES = /^[ps]?subscribe$/;
@@ -56,8 +61,9 @@ export class AwakeRegion {
   readonly #ring: Ring;
   /** The regions to which a dial has failed since the dialling began. */
   readonly #unreachable = new Set<RegionName>();
+  readonly #failing: Set<RegionName>;
   /** The times below are in ms of Runtime.monotonic(). */
-  #activeAt: number;
+  #activeAt = Number.NEGATIVE_INFINITY;
   #heardAt = Number.NEGATIVE_INFINITY;
   #commandAt = Number.NEGATIVE_INFINITY;
   #keptAwakeAt = Number.NEGATIVE_INFINITY;
@@ -71,7 +77,7 @@ export class AwakeRegion {
     const { node, dispatcher } = served;
     this.#parts = parts;
     this.#ring = node.ring!;
-    this.#activeAt = this.#now;
+    this.#failing = parts.failing ?? new Set();
     this.#lastProgress = this.#progress;
     this.#repair = this.#isPrimary ? "due" : "done";
     ledger.open(node.store.newestStamp);
@@ -119,9 +125,15 @@ export class AwakeRegion {
     return this.delivery.isComplete && !isChanging && !this.roster.hasWork;
   }
 
-  /** The time since the region last had a request, a client or any work, in ms. */
-  get idleForMs(): number {
-    return this.#now - this.#activeAt;
+  /**
+   * Returns true if the region has had no authenticated client and no work for `idleMs`. Any other
+   * client delays the sleep only until its deadline for a login.
+   */
+  maySleep(idleMs: number): boolean {
+    const { store } = this.#parts.served.dispatcher;
+    // Each start advances the stamps by up to a second, so short wakes would outrun the clock.
+    const isAhead = Number(store.newestStamp >> 16n) > store.now;
+    return this.#now - this.#activeAt >= idleMs && !isAhead && this.#clients.length === 0;
   }
 
   /** Keeps the region awake. `forMs` postpones the start of its idle time. */
@@ -148,6 +160,21 @@ export class AwakeRegion {
 
   dialFailed(region: RegionName): void {
     this.#unreachable.add(region);
+    this.#failing.add(region);
+  }
+
+  /** Records up to which mark another region has this region's writes, by its own report. */
+  noteReported(region: RegionName, received: bigint | "empty"): void {
+    const member = memberIn(this.#ring, region);
+    if (member === undefined) return;
+    const wasDone = this.isDone;
+    this.roster.setEmpty(member, received === "empty");
+    this.delivery.noteReported(member, received === "empty" ? -1n : received);
+    if (wasDone && !this.isDone) this.attempt();
+  }
+
+  get #clients(): ClientHandle[] {
+    return [...this.#parts.served.dispatcher.clients].filter(({ role }) => role === undefined);
   }
 
   get #now(): number {
@@ -184,7 +211,7 @@ export class AwakeRegion {
   }
 
   #tick(): void {
-    const { served, ledger } = this.#parts;
+    const { ledger } = this.#parts;
     if (this.#ring.isClosed) return;
     const progress = this.#progress;
     if (progress !== this.#lastProgress) this.#attemptAt = this.#now;
@@ -202,11 +229,12 @@ export class AwakeRegion {
       this.#keptAwakeAt = this.#now;
       this.delivery.keepAwake();
     }
-    const { clients, store } = served.dispatcher;
-    const hasClients = [...clients].some(({ role }) => role === undefined);
-    // Each start advances the stamps by up to a second, so short wakes would outrun the clock.
-    const isAhead = Number(store.newestStamp >> 16n) > store.now;
-    if (this.mayDial || hasClients || isAhead) this.touch();
+    for (const member of othersIn(this.#ring)) {
+      if (!this.#ring.isUp(member)) continue;
+      this.#failing.delete(regionOf(member));
+      this.roster.setEmpty(member, false);
+    }
+    if (this.mayDial || this.#clients.some(({ session }) => session.authenticated)) this.touch();
   }
 
   /** Repairs as soon as all regions are linked, because they may sleep before a periodic repair. */
@@ -244,14 +272,31 @@ export class AwakeRegion {
 
   /** Implements Dispatcher.untilLinked. */
   #untilLinked(command: string): Promise<void> | undefined {
+    if (NEED_SUBSCRIBERS.test(command)) return this.#untilSubscribersLinked();
     const needsState = NEED_STATE.test(command);
     const listens = SUBSCRIBES.test(command) && this.#hasRemotePublishers;
     if (!needsState && !listens && !NEED_LINKS.test(command)) return undefined;
-    this.openLinks();
-    const isAwaited = (member: Member) =>
+    return this.#holdFor((member) =>
       this.#ring.isUp(member)
         ? (needsState || listens) && !this.delivery.isCurrent(member) && !this.#isFull(member)
-        : !this.#unreachable.has(regionOf(member));
+        : !this.#unreachable.has(regionOf(member)),
+    );
+  }
+
+  /** A region with subscribers dials the others itself, so a failing region is awaited only once. */
+  #untilSubscribersLinked(): Promise<void> | undefined {
+    const { config, ledger } = this.#parts;
+    if (config.writes === "primary" && this.#isPrimary) return undefined;
+    return this.#holdFor((member) => {
+      const region = regionOf(member);
+      const canHaveSubscribers = config.writes === "nearest" || region === ledger.primary;
+      return canHaveSubscribers && !this.#ring.isUp(member) && !this.#failing.has(region);
+    });
+  }
+
+  /** Opens the links. Returns a short pause while a command should wait for some member. */
+  #holdFor(isAwaited: (member: Member) => boolean): Promise<void> | undefined {
+    this.openLinks();
     const mayWait = this.#now - this.#workingSince! < MAX_HOLD_MS;
     if (!mayWait || !othersIn(this.#ring).some(isAwaited)) return undefined;
     return sleep(this.#parts.served.node.runtime, POLL_MS);

@@ -76,6 +76,11 @@ export class Delivery {
     return this.#confirmed.get(id) ?? 0n;
   }
 
+  /** Delivers again if a member reports a lower mark than it has confirmed. */
+  noteReported(member: Member, mark: bigint): void {
+    if (mark < this.confirmedBy(member)) this.#confirmed.set(member.id, mark);
+  }
+
   /** Returns true if a member is connected, and confirms marks without delay. */
   isCurrent(member: Member): boolean {
     const now = this.#parts.node.runtime.monotonic();
@@ -119,8 +124,10 @@ export class Delivery {
     sending.askedAt = node.runtime.monotonic();
     sending.hasResponse = await this.#request(member, body);
     sending.askedAt = undefined;
-    if (sending.hasResponse) this.#confirmed.set(member.id, mark);
-    else sending.hasGap = true;
+    if (sending.hasResponse) {
+      this.#confirmed.set(member.id, mark);
+      ledger.noteConfirmed(regionOf(member), mark);
+    } else sending.hasGap = true;
   }
 
   async #request(member: Member, body: Uint8Array): Promise<boolean> {

@@ -3,6 +3,13 @@
  * resumes unfinished work. A *mark* is a stamp that covers all earlier writes of one region.
  */
 import type { Runtime } from "../base/runtime.ts";
+import {
+  MarkLimits,
+  type MarksByRegion,
+  markOfMs,
+  type PeerMarks,
+  type StoredLimits,
+} from "./mark-limits.ts";
 import type { RegionName } from "./places.ts";
 
 /** The stored form of a ledger. Marks are decimal strings. */
@@ -15,9 +22,16 @@ export interface LedgerState {
   isPending: boolean;
   /** The number of alarms since the last write. */
   alarms: number;
-  received: Partial<Record<RegionName, string>>;
-  /** The regions whose writes did not fit here. */
+  received: MarksByRegion;
+  /** The regions whose writes did not fit here, or were deleted with the storage. */
   lacking: RegionName[];
+  /** The marks of this region that the others have confirmed. */
+  confirmed?: MarksByRegion;
+  limits?: StoredLimits;
+  /** See basisOf(). */
+  basis?: string;
+  /** A region that has proved that this storage was restored to an earlier time. */
+  restoreWitness?: RegionName | undefined;
 }
 
 /** Changes are stored atomically with all other changes before the caller's next `await`. */
@@ -34,12 +48,15 @@ export interface LedgerParts {
   readonly idleMs: number;
 }
 
-/** The first alarm comes after twice the idle time, within these limits, in ms. */
+/**
+ * The first alarm comes after twice the idle time, within these limits, in ms. It bounds the delay
+ * of a write whose region restarts, as in a deployment.
+ */
 const MIN_FIRST_ALARM_MS = 2000;
-const MAX_FIRST_ALARM_MS = 30_000;
+const MAX_FIRST_ALARM_MS = 5000;
 const MAX_ALARM_MS = 600_000;
-/** The minimum interval between the rows that store only received marks, in ms. */
-const RECEIVED_SAVE_MS = 30_000;
+/** How far the marks of a ledger without limits may be ahead of its stored mark or the clock. */
+const UNKNOWN_LEAD = markOfMs(60_000);
 
 export const newLedgerState = (primary: RegionName): LedgerState => ({
   primary,
@@ -56,13 +73,27 @@ export class Ledger {
   written: bigint;
   readonly #parts: LedgerParts;
   readonly #state: LedgerState;
-  #receivedSavedAt = Number.NEGATIVE_INFINITY;
-  #hasUnsaved = false;
+  readonly #limits: MarkLimits;
 
-  constructor(parts: LedgerParts, state: LedgerState) {
+  /** `limits` is given only for a new ledger. */
+  constructor(parts: LedgerParts, state: LedgerState, limits?: MarkLimits) {
     this.#parts = parts;
     this.#state = state;
     this.written = BigInt(state.written);
+    this.#limits = limits ?? MarkLimits.loaded(limitsOf(state, parts.runtime.now()));
+  }
+
+  /** Stores the first ledger of a region. Others may remember marks from its earlier membership. */
+  static create(parts: LedgerParts, primary: RegionName): Ledger {
+    const written = String(markOfMs(parts.runtime.now()));
+    const limits = new MarkLimits({ written, uncompared: {}, received: {} });
+    const ledger = new Ledger(parts, newLedgerState(primary), limits);
+    ledger.save();
+    return ledger;
+  }
+
+  get restoreWitness(): RegionName | undefined {
+    return this.#state.restoreWitness;
   }
 
   get primary(): RegionName {
@@ -81,15 +112,17 @@ export class Ledger {
   /** Restores `written` after a crash, from the newest stamp of the loaded table. */
   open(newestStamp: bigint): void {
     if (this.#state.isWriting && newestStamp > this.written) this.written = newestStamp;
+    if (this.#limits.noteWritten(this.written)) this.save();
   }
 
-  /** Records a write that is about to be stored. Only the first write of a series costs rows. */
+  /** Records a write that is about to be stored. A series of writes costs one row a second. */
   noteWrite(mark: bigint): void {
     const { isWriting, isPending, alarms } = this.#state;
-    this.written = mark;
+    if (mark > this.written) this.written = mark;
+    const hasNewLimit = this.#limits.noteWritten(mark);
     this.#state.isWriting = true;
     if (!isPending || alarms > 0) this.#arm(0);
-    else if (!isWriting) this.save();
+    else if (!isWriting || hasNewLimit) this.save();
   }
 
   /** Sets the alarm, unless it is set. */
@@ -102,10 +135,17 @@ export class Ledger {
     this.#arm(this.#state.alarms + 1);
   }
 
+  /** Sets or deletes the alarm again, after it was used for another purpose. */
+  restoreAlarm(): void {
+    if (this.isPending) this.#arm(this.#state.alarms);
+    else this.#parts.storage.deleteAlarm();
+  }
+
   /** Records that all work is done, and deletes the alarm. */
   settle(): void {
     if (!this.isPending) return;
     Object.assign(this.#state, { isWriting: false, isPending: false, alarms: 0 });
+    this.#limits.tighten(this.written);
     this.save();
     this.#parts.storage.deleteAlarm();
   }
@@ -117,13 +157,35 @@ export class Ledger {
 
   /** The writes must be stored already. A mark that is lost in a crash is requested again. */
   noteReceived(origin: RegionName, mark: bigint): void {
-    if (mark <= this.received(origin)) return;
-    this.#state.received[origin] = String(mark);
-    this.#hasUnsaved = true;
-    const now = this.#parts.runtime.now();
-    if (now - this.#receivedSavedAt < RECEIVED_SAVE_MS) return;
-    this.#receivedSavedAt = now;
-    this.save();
+    if (mark > this.received(origin)) this.#state.received[origin] = String(mark);
+    if (this.#limits.noteReceived(origin, this.received(origin))) this.save();
+  }
+
+  /** Records that a region has stored this region's writes up to `mark`. It costs no row. */
+  noteConfirmed(region: RegionName, mark: bigint): void {
+    this.#state.confirmed = { ...this.#state.confirmed, [region]: String(mark) };
+  }
+
+  marksFor(region: RegionName): PeerMarks {
+    return {
+      received: this.lacking.includes(region) ? -1n : this.received(region),
+      confirmed: BigInt(this.#state.confirmed?.[region] ?? 0),
+    };
+  }
+
+  /** Returns false if the marks of a region prove that this storage was restored. */
+  compare(region: RegionName, marks: PeerMarks | undefined): boolean {
+    if (marks !== undefined && this.#limits.areExceeded(region, marks)) return false;
+    if (this.#limits.noteCompared(region)) this.save();
+    return true;
+  }
+
+  setRestoreWitness(region: RegionName | undefined): void {
+    const wasRestored = this.restoreWitness !== undefined;
+    this.#state.restoreWitness = region;
+    // A restored region does not renew its alarm.
+    if (region === undefined) this.#arm(0);
+    else if (!wasRestored) this.save();
   }
 
   setLacking(origin: RegionName, isLacking: boolean): void {
@@ -135,14 +197,14 @@ export class Ledger {
 
   /** Stores the exact marks. Call it after the node has closed. */
   close(): void {
-    if (!this.#state.isWriting && !this.#hasUnsaved) return;
+    if (!this.#limits.tighten(this.written) && !this.#state.isWriting) return;
     this.#state.isWriting = false;
     this.save();
   }
 
   save(): void {
-    this.#hasUnsaved = false;
-    this.#parts.storage.save({ ...this.#state, written: String(this.written) });
+    const state = { ...this.#state, written: String(this.written), limits: this.#limits.stored };
+    this.#parts.storage.save({ ...state, basis: basisOf(state) });
   }
 
   #arm(alarms: number): void {
@@ -152,4 +214,19 @@ export class Ledger {
     Object.assign(this.#state, { isPending: true, alarms });
     this.save();
   }
+}
+
+/**
+ * Returns the fields that the limits depend on. After a rollback, release 0.6.0 changes them and
+ * keeps the outdated limits, which would look like a restore.
+ */
+const basisOf = ({ written, isWriting, isPending, alarms, received }: LedgerState): string =>
+  JSON.stringify([written, isWriting, isPending, alarms, received]);
+
+/** Returns the stored limits, or else limits that the region cannot have exceeded. */
+function limitsOf(state: LedgerState, now: number): StoredLimits {
+  if (state.limits !== undefined && state.basis === basisOf(state)) return state.limits;
+  const isExact = !state.isWriting && state.written !== "0";
+  const newest = isExact ? BigInt(state.written) : markOfMs(now);
+  return { written: String(newest + UNKNOWN_LEAD), uncompared: {}, received: {} };
 }

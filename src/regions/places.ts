@@ -1,7 +1,18 @@
 /** The regions in which Cloudflare places Durable Objects, and the choice of the nearest one. */
 
 /** A location hint of Cloudflare. */
-export type RegionName = "wnam" | "enam" | "sam" | "weur" | "eeur" | "apac" | "oc" | "afr" | "me";
+export type RegionName =
+  | "wnam"
+  | "enam"
+  | "sam"
+  | "weur"
+  | "eeur"
+  | "apac"
+  | "apac-ne"
+  | "apac-se"
+  | "oc"
+  | "afr"
+  | "me";
 
 /** The approximate latitude and longitude of each region's datacenters, in degrees. */
 const CENTERS: Readonly<Record<RegionName, readonly [number, number]>> = {
@@ -11,6 +22,8 @@ const CENTERS: Readonly<Record<RegionName, readonly [number, number]>> = {
   weur: [50, 4],
   eeur: [50, 21],
   apac: [15, 115],
+  "apac-ne": [36, 135],
+  "apac-se": [1, 104],
   oc: [-34, 151],
   afr: [-26, 28],
   me: [25, 52],

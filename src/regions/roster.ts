@@ -5,6 +5,7 @@
 import { messageOf } from "../base/errors.ts";
 import type { RingletNode } from "../node/node.ts";
 import { refused } from "../ring/membership/edits.ts";
+import type { Member } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";
 import { memberIn, memberNameOf, othersIn, regionOf } from "./members.ts";
 import type { RegionName } from "./places.ts";
@@ -34,6 +35,8 @@ export class Roster {
   readonly #parts: RosterParts;
   readonly #ring: Ring;
   readonly #attempts = new Map<RegionName, { readonly count: number; readonly nextAt: number }>();
+  /** The IDs of the members whose storage is empty. */
+  readonly #empty = new Set<string>();
   #isBusy = false;
 
   constructor(parts: RosterParts) {
@@ -53,7 +56,7 @@ export class Roster {
     const { comes = [] } = this.#ring.keeper.document.change ?? {};
     return this.#parts.lists.regions.filter((region) => {
       const member = memberIn(this.#ring, region);
-      return member === undefined || comes.includes(member.index);
+      return member === undefined || comes.includes(member.index) || this.#empty.has(member.id);
     });
   }
 
@@ -65,7 +68,13 @@ export class Roster {
   /** True if this region is the primary, and the members differ from its lists. */
   get hasWork(): boolean {
     const isPrimary = regionOf(this.#ring.topology.self) === this.#parts.primary;
-    return isPrimary && this.joining.length + this.retiring.length > 0;
+    return isPrimary && this.joining.length + this.retiring.length + this.#emptied.length > 0;
+  }
+
+  /** Records whether the storage of a member is empty. An empty member is invited again. */
+  setEmpty({ id }: Member, isEmpty: boolean): void {
+    if (isEmpty) this.#empty.add(id);
+    else this.#empty.delete(id);
   }
 
   /** Starts the next change if it is possible now. */
@@ -76,7 +85,16 @@ export class Roster {
     if (next !== undefined) void this.#attempt(next);
   }
 
+  /** The empty members, without those that are joining or have left. */
+  get #emptied(): RegionName[] {
+    const { comes = [], goes = [] } = this.#ring.keeper.document.change ?? {};
+    return othersIn(this.#ring)
+      .filter(({ id, index }) => this.#empty.has(id) && ![...comes, ...goes].includes(index))
+      .map(regionOf);
+  }
+
   get #candidates(): RegionName[] {
+    if (this.#emptied.length > 0) return this.#emptied;
     const ring = this.#ring;
     const { change } = ring.keeper.document;
     const down = othersIn(ring).filter((member) => !ring.isUp(member));
@@ -87,7 +105,7 @@ export class Roster {
 
   async #attempt(region: RegionName): Promise<void> {
     const { node, lists, invite } = this.#parts;
-    const isRetired = lists.retired.includes(region);
+    const isRetired = lists.retired.includes(region) && !this.#emptied.includes(region);
     const count = this.#attempts.get(region)?.count ?? 0;
     this.#isBusy = true;
     try {

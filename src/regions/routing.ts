@@ -47,7 +47,9 @@ export async function route<T>(
   };
   if (from === "primary" || (kind.writes && rules.writes === "primary")) return ask(primary);
 
-  const alternativesAfter = ({ code }: RingletError): readonly RegionName[] => {
+  const alternativesAfter = ({ code, cause }: RingletError): readonly RegionName[] => {
+    // The same load would overload the primary, and so stop the writes of all regions.
+    if (isOverloaded(cause)) return [];
     if (code === "REGION_ELSEWHERE") return [primary];
     // The region of the client's last write has waited for all its earlier writes.
     if (code === "REGION_BEHIND") return [...token.keys()].slice(-1);
@@ -71,11 +73,17 @@ export async function route<T>(
   throw reported;
 }
 
+/** Returns true for the error with which Cloudflare refuses a request to an overloaded object. */
+const isOverloaded = (error: unknown): boolean =>
+  (error as { overloaded?: unknown } | undefined)?.overloaded === true;
+
 function unreachable(region: RegionName, primary: RegionName, kind: RequestKind, cause: unknown) {
   const subject = region === primary ? `the primary region, ${region},` : `the region ${region}`;
   const outcome = kind.writes
     ? "The commands may have been run, and were sent to no other region. Try again if they are safe to repeat"
     : "Nothing was changed. Try again";
-  const message = `${subject} did not answer (${messageOf(cause)}). ${outcome}`;
+  const message = isOverloaded(cause)
+    ? `${subject} is overloaded (${messageOf(cause)}). ${outcome}, after a pause`
+    : `${subject} did not answer (${messageOf(cause)}). ${outcome}`;
   return new RingletError("REGION_UNREACHABLE", message, { cause });
 }

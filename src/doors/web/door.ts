@@ -83,7 +83,7 @@ export class WebDoor {
     if (foreign !== undefined) return this.refuse({ status: 403, reason: foreign }, origin);
     if (method === "OPTIONS") {
       this.requests.ok++;
-      return new Response(null, { status: 204, headers: { ...sharedWith(origin), ...PREFLIGHT } });
+      return preflightResponse(origin);
     }
     const target = readTarget(client.target ?? targetOf(request.url));
     const { methods, read, run } = page ?? pageAt(target);
@@ -210,10 +210,9 @@ export class WebDoor {
     };
     let answer: WebAnswer | undefined;
     try {
-      const bearer = /^Bearer +(\S+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
       // Without users, Basic credentials can only be meant for a reverse proxy.
       const basic = this.#parts.hasUsers() ? basicCredentials(request.headers) : undefined;
-      const token = bearer ?? target.token ?? basic;
+      const token = secretOf(request, target) ?? basic;
       // Queue the commands before the door accepts the client, so that they receive the reason if
       // it refuses.
       const known = token === undefined ? undefined : reply(connection, ["AUTH", token]);
@@ -236,17 +235,37 @@ export class WebDoor {
     return this.#respond(OUTCOME_OF.get(answer.status) ?? "error", answer, origin);
   }
 
-  #respond(
-    outcome: WebOutcome,
-    { status, type = JSON_TYPE, body }: WebAnswer,
-    origin: string | null,
-  ): Response {
+  #respond(outcome: WebOutcome, answer: WebAnswer, origin: string | null): Response {
     this.requests[outcome]++;
-    const who = status === 401 ? { "www-authenticate": "Bearer" } : {};
-    const headers = { "content-type": type, ...COMMON_HEADERS, ...who, ...sharedWith(origin) };
-    return new Response(body, { status, headers });
+    return responseOf(answer, origin);
   }
 }
+
+/** Returns the password or ticket in a request's Authorization header or query. */
+export function secretOf(request: Request, target?: Target): string | Uint8Array | undefined {
+  const bearer = /^Bearer +(\S+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
+  return bearer ?? (target ?? readTarget(targetOf(request.url))).token;
+}
+
+/** Answers a request that cannot log in, without a node. `allowed` is the setting webOrigins. */
+export function refuseLogin(request: Request, error: string, allowed: string): Response {
+  const origin = request.headers.get("origin");
+  const foreign = refusePage(request, { allowed, isOpen: false });
+  if (foreign !== undefined) {
+    return responseOf({ status: 403, body: errorJson(`ERR nothing was run: ${foreign}`) }, null);
+  }
+  if (request.method === "OPTIONS") return preflightResponse(origin);
+  return responseOf(failure(error), origin);
+}
+
+function responseOf({ status, type = JSON_TYPE, body }: WebAnswer, origin: string | null) {
+  const who = status === 401 ? { "www-authenticate": "Bearer" } : {};
+  const headers = { "content-type": type, ...COMMON_HEADERS, ...who, ...sharedWith(origin) };
+  return new Response(body, { status, headers });
+}
+
+const preflightResponse = (origin: string | null): Response =>
+  new Response(null, { status: 204, headers: { ...sharedWith(origin), ...PREFLIGHT } });
 
 /** Client errors that are logged here, because nothing else reports them to the operator. */
 const FAULTS: readonly ClosingReason[] = ["noFrame", "notBinary", "noRequest", "tooLong"];

@@ -16,11 +16,11 @@ export async function asleep(rig: Rig, regions: readonly string[] = REGIONS): Pr
 }
 
 /** Returns the regions whose node is running, according to their logs. */
-async function awake(rig: Rig): Promise<string[]> {
+export async function awake(rig: Rig): Promise<string[]> {
   const regions = new Set<string>();
   for (const line of (await rig.counters()).log) {
     const [, region, event] =
-      /^(\w+) info This region (is awake|is idle|has left)/.exec(line) ?? [];
+      /^(\S+) info This region (is awake|is idle|has left|has stopped)/.exec(line) ?? [];
     if (event === "is awake") regions.add(region!);
     else regions.delete(region!);
   }
@@ -172,7 +172,8 @@ export async function sleepsAndReadsAlone(rig: Rig): Promise<void> {
   }
   await asleep(rig);
   const { log, ...counters } = await rig.counters();
-  expect(counters).toMatchObject({ messages: 0, calls: 0, alarms: 0 });
+  // The object that was reset asks the primary whether its storage was restored.
+  expect(counters).toMatchObject({ messages: 0, calls: 1, alarms: 0 });
   expect(log.filter((line) => !/^\w+ info/.test(line))).toEqual([]);
 }
 

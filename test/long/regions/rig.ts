@@ -40,6 +40,8 @@ export interface Counters {
   /** The requests and RPC calls between different places. */
   calls: number;
   alarms: number;
+  /** The greatest depth of nested calls since the last restart, as Cloudflare counts it. */
+  depth: number;
   /** The number of open links. It is too high after reset(). */
   links: number;
   /** The number of requests and RPC calls that have reached each region. */

@@ -13,9 +13,13 @@ export const state = {
   calls: 0,
   alarms: 0,
   links: 0,
+  depth: 0,
   reached: {},
   log: [],
 };
+
+/** The depth of the newest event in each object. Cloudflare limits it, and workerd does not. */
+export const depths = {};
 
 const isCut = (from, to) => from !== to && (state.cut.includes(from) || state.cut.includes(to));
 
@@ -29,7 +33,7 @@ async function travel(from, to) {
 }
 
 /** Returns the namespace as it appears to a Worker or an object in the region `from`. */
-export const seenFrom = (from, namespace) => ({
+export const seenFrom = (from, namespace, isObject) => ({
   idFromName: (name) => namespace.idFromName(name),
   jurisdiction: (name) => namespace.jurisdiction(name),
   getByName(to, options) {
@@ -37,7 +41,10 @@ export const seenFrom = (from, namespace) => ({
     const stub = namespace.getByName(to, options);
     const call = async (method, args) => {
       if (from !== to) state.calls++;
+      const depth = isObject ? depths[from] + 1 : 2;
+      state.depth = Math.max(state.depth, depth);
       await travel(from, to);
+      depths[to] = depth;
       state.reached[to] = (state.reached[to] ?? 0) + 1;
       const result = await stub[method](...args);
       const isClient = method === "fetch" && args[0].url?.endsWith("/client");

@@ -3,7 +3,7 @@ import { env as variables } from "cloudflare:workers";
 import { search } from "ringlet/search";
 import { nodeObject, regionalObject } from "ringlet/workers";
 import { advanceClock, freezeClock } from "./clock.mjs";
-import { countRows, seenFrom, state } from "./network.mjs";
+import { countRows, depths, seenFrom, state } from "./network.mjs";
 
 Object.assign(state, JSON.parse(variables.STATE));
 if (state.freezesClock) freezeClock();
@@ -23,8 +23,8 @@ function logOf(place) {
 
 export const Single = nodeObject(() => ({ password: "sesame", isolateMemoryBytes: "1gb" }));
 
-const Regional = regionalObject(({ STORE, place }) => ({
-  namespace: seenFrom(place, STORE),
+const Regional = regionalObject(({ STORE, place, isObject }) => ({
+  namespace: seenFrom(place, STORE, isObject),
   regions: ["enam", "weur", "apac"],
   primary: "enam",
   password: "sesame",
@@ -38,12 +38,13 @@ const Regional = regionalObject(({ STORE, place }) => ({
 export class Store extends (state.isStandalone ? Single : Regional) {
   constructor(ctx, env) {
     countRows(ctx.storage);
-    super(ctx, { ...env, place: ctx.id.name });
+    super(ctx, { ...env, place: ctx.id.name, isObject: true });
   }
 
   alarm() {
     advanceClock();
     state.alarms++;
+    depths[this.ctx.id.name] = 1;
     return super.alarm();
   }
 
@@ -51,12 +52,61 @@ export class Store extends (state.isStandalone ? Single : Regional) {
     return this.ctx.storage.getAlarm();
   }
 
+  /** Returns the tables and their rows. workerd has no point-in-time recovery. */
+  copy() {
+    const { sql } = this.ctx.storage;
+    const query = "SELECT name, sql FROM sqlite_master WHERE name LIKE 'ringlet%'";
+    const rowsOf = ({ name }) => [...sql.exec(`SELECT * FROM ${name}`).raw()];
+    return [...sql.exec(query)].map((table) => ({ ...table, rows: rowsOf(table) }));
+  }
+
+  restore(tables) {
+    const { storage } = this.ctx;
+    return this.ctx.blockConcurrencyWhile(async () => {
+      for (const { name } of this.copy()) storage.sql.exec(`DROP TABLE ${name}`);
+      for (const { name, sql, rows } of tables) {
+        storage.sql.exec(sql);
+        for (const row of rows) {
+          storage.sql.exec(`INSERT INTO ${name} VALUES (${row.map(() => "?")})`, ...row);
+        }
+      }
+      await storage.sync();
+      this.ctx.abort();
+    });
+  }
+
+  async erase() {
+    await this.ctx.storage.deleteAll();
+    await this.ctx.storage.sync();
+    this.ctx.abort();
+  }
+
   reset() {
     this.ctx.abort();
   }
 }
 
+const copies = {};
+
 const CONTROLS = {
+  async copy([region, name], env) {
+    copies[name] = await env.STORE.getByName(region).copy();
+    return true;
+  },
+  restore: ([region, name], env) => env.STORE.getByName(region).restore(copies[name]),
+  /** Asks a region for a delivery, as another region would at the end of a long chain of calls. */
+  async deepCall(region, env) {
+    depths[region] = 16;
+    const marks = { received: 0n, confirmed: 0n };
+    await env.STORE.getByName(region).ringletRegion({
+      kind: "deliver",
+      from: "weur",
+      marks,
+      depth: 16,
+    });
+    return true;
+  },
+  erase: (region, env) => env.STORE.getByName(region).erase(),
   state: (change) => Object.assign(state, change),
   alarm: (region, env) => env.STORE.getByName(region).alarmTime(),
   reset: (region, env) => env.STORE.getByName(region).reset(),

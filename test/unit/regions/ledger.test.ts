@@ -22,7 +22,7 @@ it("stores one row and sets the alarm for a series of writes", () => {
   const { disk, open } = setUp();
   const ledger = open();
   for (const mark of [1n, 2n, 3n]) ledger.noteWrite(mark);
-  expect(disk).toMatchObject({ saves: 1, alarm: 30_000 });
+  expect(disk).toMatchObject({ saves: 1, alarm: 5000 });
   ledger.settle();
   expect(disk.alarm).toBeUndefined();
   expect(open(9n).written).toBe(3n);
@@ -40,12 +40,12 @@ it("covers the whole table with its mark after a crash, but not after a sleep", 
 it("doubles the delay of the alarm across restarts, until the next write", () => {
   const { disk, open } = setUp();
   open().noteWrite(1n);
-  for (const seconds of [60, 120, 240, 480, 600, 600]) {
+  for (const seconds of [10, 20, 40, 80, 160, 320, 600, 600]) {
     open().renewAlarm();
     expect(disk.alarm).toBe(seconds * 1000);
   }
   open().noteWrite(2n);
-  expect(disk.alarm).toBe(30_000);
+  expect(disk.alarm).toBe(5000);
 });
 
 it("stores the newest received mark before it sleeps", () => {

@@ -18,7 +18,13 @@ beforeEach(() => {
 afterEach(() => void vi.unstubAllGlobals());
 
 it("a ticket opens one link, for the region that has asked for it", () => {
-  const links = new RegionLinks("enam", { stub: () => expect.unreachable() });
+  const unused = () => expect.unreachable();
+  const links = new RegionLinks("enam", {
+    stub: unused,
+    marksFor: unused,
+    compare: unused,
+    depth: { call: unused, noteEvent() {} },
+  });
   const accepted: string[] = [];
   const answer = (ticket: string) => {
     const request = new Request("http://region/", { headers: { "ringlet-link-ticket": ticket } });

@@ -23,6 +23,7 @@ const runtime: Pick<Runtime, "after"> = {
 
 it("finds the nearest region, also across the date line", () => {
   expect(nearestRegion(regions, { latitude: "-13.8", longitude: "-171.8" })).toBe("apac");
+  expect(nearestRegion(["apac", "apac-ne", "apac-se"], TOKYO)).toBe("apac-ne");
   expect(nearestRegion(regions, { latitude: 0, longitude: 0 })).toBe("weur");
   expect(nearestRegion(regions, { latitude: "", longitude: null })).toBeUndefined();
 });
@@ -49,6 +50,7 @@ const [ELSEWHERE, BEHIND, UNREACHABLE] = [
 
 it.for([
   ["a failed read moves on", READ, ["fails", "hangs"], "apac enam weur", "ok"],
+  ["an overloaded region keeps its reads", READ, ["overloaded"], "apac", UNREACHABLE],
   ["a failed write does not", WRITE, ["fails"], "apac", UNREACHABLE],
   ["nor does a write without an answer", WRITE, ["hangs"], "apac", UNREACHABLE],
   ["the primary replaces a joining region", WRITE, [ELSEWHERE], "apac enam", "ok"],
@@ -68,6 +70,7 @@ it.for([
     const fault = faults[asked.push(region) - 1];
     if (fault === undefined) return "ok";
     if (fault === "hangs") return never();
+    if (fault === "overloaded") throw Object.assign(new Error("busy"), { overloaded: true });
     throw fault === "fails" ? new Error("reset") : new RingletError(fault, "refused");
   };
   const request = { kind, token: readToken("enam.1_weur.1"), from: TOKYO, send };

@@ -3,6 +3,8 @@
  * from an RPC call, which only code with the binding can make, so no forwarded request opens one.
  */
 import { messageOf, RingletError } from "../../../base/errors.ts";
+import { type CallDepth, CLIENT_DEPTH } from "../../../regions/call-depth.ts";
+import type { PeerMarks } from "../../../regions/mark-limits.ts";
 import { memberNameOf } from "../../../regions/members.ts";
 import type { RegionName } from "../../../regions/places.ts";
 import { withTimeout } from "../../../regions/timeout.ts";
@@ -16,6 +18,8 @@ import type { RegionalConfig } from "./options.ts";
 export interface RegionReplies {
   /** The receiver's primary, if it belongs to a ring. The receiver does not wake. */
   primary: RegionName | undefined;
+  /** Only exchanges the marks. The receiver does not wake. */
+  marks: undefined;
   /** Wakes the receiver, and returns a ticket for one link. */
   ticket: string;
   /** Invites the receiver to the ring of the sender. */
@@ -29,6 +33,25 @@ export interface RegionReplies {
 export interface RegionCall {
   readonly kind: keyof RegionReplies;
   readonly from: RegionName;
+  /** Release 0.6.0 omits these two fields, and exchanges bare results instead of a RegionReply. */
+  readonly marks?: Marks;
+  readonly depth?: number;
+}
+
+/** The marks of a region, or "empty" if it belongs to no ring. */
+export type Marks = PeerMarks | "empty";
+
+export interface RegionReply {
+  readonly marks: Marks;
+  /** Undefined if an empty region cannot do what was asked. */
+  readonly result: RegionReplies[RegionCall["kind"]];
+}
+
+export interface RegionLinksParts extends Pick<RegionalConfig, "stub"> {
+  readonly depth: Pick<CallDepth, "call" | "noteEvent">;
+  marksFor(region: RegionName): Marks;
+  /** Called for each reply. If it throws, the call fails. */
+  compare(region: RegionName, marks: Marks | undefined): void;
 }
 
 interface RegionStub {
@@ -37,23 +60,31 @@ interface RegionStub {
 }
 
 const TICKET_HEADER = "ringlet-link-ticket";
+const DEPTH_HEADER = "ringlet-call-depth";
 const CALL_TIMEOUT_MS = 10_000;
 /** Tickets of failed dials are never used, so the oldest ones are discarded. */
 const MAX_TICKETS = 32;
 
 export class RegionLinks {
   readonly #self: RegionName;
-  readonly #config: Pick<RegionalConfig, "stub">;
+  readonly #parts: RegionLinksParts;
   readonly #tickets = new Map<string, RegionName>();
 
-  constructor(self: RegionName, config: Pick<RegionalConfig, "stub">) {
+  constructor(self: RegionName, parts: RegionLinksParts) {
     this.#self = self;
-    this.#config = config;
+    this.#parts = parts;
   }
 
-  call<Kind extends RegionCall["kind"]>(to: RegionName, kind: Kind) {
-    const call = async () => this.#stub(to).ringletRegion({ kind, from: this.#self });
-    return withTimeout(webRuntime, CALL_TIMEOUT_MS, call()) as Promise<RegionReplies[Kind]>;
+  /** Resolves to undefined if the other region is empty. */
+  async call<Kind extends RegionCall["kind"]>(to: RegionName, kind: Kind) {
+    const call = this.#parts.depth.call(async (depth) => {
+      const marks = this.#parts.marksFor(to);
+      return this.#stub(to).ringletRegion({ kind, from: this.#self, marks, depth });
+    });
+    const reply = await withTimeout(webRuntime, CALL_TIMEOUT_MS, call);
+    const { marks, result } = isRegionReply(reply) ? reply : { marks: undefined, result: reply };
+    this.#parts.compare(to, marks);
+    return result as RegionReplies[Kind] | undefined;
   }
 
   /** Opens a link, and wakes the other region. Rejects with RingletError DIAL_FAILED. */
@@ -81,6 +112,7 @@ export class RegionLinks {
     const from = this.#tickets.get(ticket);
     if (from === undefined) return undefined;
     this.#tickets.delete(ticket);
+    this.#parts.depth.noteEvent(Number(request.headers.get(DEPTH_HEADER) ?? CLIENT_DEPTH));
     const { 0: theirs, 1: ours } = new WebSocketPair();
     accept(opened(ours, memberNameOf(from)));
     return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
@@ -88,15 +120,19 @@ export class RegionLinks {
 
   async #dial(to: RegionName): Promise<ByteStream> {
     const ticket = await this.call(to, "ticket");
-    const headers = { upgrade: "websocket", [TICKET_HEADER]: ticket };
-    const { status, webSocket } = await this.#stub(to).fetch(
-      new Request("http://region/", { headers }),
-    );
+    if (ticket === undefined) throw new Error("its storage is empty");
+    const { status, webSocket } = await this.#parts.depth.call(async (depth) => {
+      const headers = { upgrade: "websocket", [TICKET_HEADER]: ticket, [DEPTH_HEADER]: `${depth}` };
+      return this.#stub(to).fetch(new Request("http://region/", { headers }));
+    });
     if (webSocket === null) throw new Error(`it refused the link (HTTP status ${status})`);
     return opened(webSocket, memberNameOf(to));
   }
 
   #stub(region: RegionName): RegionStub {
-    return this.#config.stub(region) as unknown as RegionStub;
+    return this.#parts.stub(region) as unknown as RegionStub;
   }
 }
+
+const isRegionReply = (reply: unknown): reply is RegionReply =>
+  typeof reply === "object" && reply !== null && "marks" in reply;

@@ -1,6 +1,8 @@
 /** Serves the requests and calls that a Worker has routed to the object of one region. */
 import { RingletError } from "../../../base/errors.ts";
+import { refuseLogin } from "../../../doors/web/door.ts";
 import { explainFull, explainFullIn } from "../../../regions/full-region.ts";
+import { loginError } from "../../../regions/login-check.ts";
 import type { RegionName } from "../../../regions/places.ts";
 import { ReadYourWrites } from "../../../regions/read-your-writes.ts";
 import type { RequestKind } from "../../../regions/request-kind.ts";
@@ -10,17 +12,20 @@ import {
   type SyncToken,
   tokenText,
 } from "../../../regions/sync-token.ts";
+import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts";
+import { Tickets } from "../../../server/tickets/tickets.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
 import { type CallOutcome, type Method, type ObjectCall, serveCall } from "../object-calls.ts";
 import type { Running } from "../object-node.ts";
-import { answer, remoteAddressOf } from "../object-requests.ts";
+import { readObjectOptions } from "../object-options.ts";
+import { answer } from "../object-requests.ts";
 import { REFUSAL_HEADER, type Refusal, SERVED_BY_HEADER, type Served } from "./client-protocol.ts";
 import type { Region } from "./region.ts";
 
 interface Work<T> {
   readonly kind: RequestKind;
   readonly token: SyncToken;
-  isAuthenticated(running: Running): Promise<boolean>;
+  readonly isAuthenticated: boolean;
   run(running: Running): Promise<T>;
 }
 
@@ -28,19 +33,26 @@ export class RegionServer {
   readonly region: Region;
   readonly #name: RegionName;
   readonly #ownWrites: ReadYourWrites;
+  readonly #options: ReturnType<typeof readObjectOptions>;
+  #tickets: Promise<Tickets | undefined> | undefined;
   #writes = 0;
 
   constructor(name: RegionName, region: Region) {
     this.region = region;
     this.#name = name;
+    this.#options = readObjectOptions(region.options);
     this.#ownWrites = new ReadYourWrites(name, region, webRuntime);
   }
 
   async fetch(request: Request, kind: RequestKind): Promise<Response> {
+    const error = await this.#loginError(request);
+    // A WebSocket logs in with a command.
+    const isSocket = request.headers.get("upgrade")?.toLowerCase() === "websocket";
+    if (error !== undefined && !isSocket) return this.#refuse(request, error);
     const served = await this.#serve({
       kind,
       token: readToken(request.headers.get(SYNC_TOKEN_HEADER)),
-      isAuthenticated: ({ door }) => door.authenticates(request, remoteAddressOf(request)),
+      isAuthenticated: error === undefined,
       run: async (running) => {
         const { statistics } = running.served.dispatcher;
         const refusals = () => statistics.errors("ever").get("OOM");
@@ -51,8 +63,7 @@ export class RegionServer {
         return refusals() === before ? response : explainFullIn(response, this.#name);
       },
     });
-    // workerd can fail a request whose body is still unread when the response ends.
-    if (!request.bodyUsed) await request.body?.pipeTo(new WritableStream());
+    await discardBody(request);
     if ("code" in served) {
       const headers = { [REFUSAL_HEADER]: encodeURIComponent(JSON.stringify(served)) };
       return new Response(null, { status: 503, headers });
@@ -76,7 +87,7 @@ export class RegionServer {
     return this.#serve<CallOutcome>({
       kind,
       token,
-      isAuthenticated: async () => true,
+      isAuthenticated: true,
       run: async ({ client }) => {
         this.region.authenticated();
         const run = (method: Method, args: unknown[]) =>
@@ -91,14 +102,38 @@ export class RegionServer {
     });
   }
 
+  async #loginError(request: Request): Promise<string | undefined> {
+    const { settings, ticketKeys } = this.#options;
+    // If the keys are invalid, the start of the node reports that.
+    this.#tickets ??= ticketsOf(ticketKeys).catch(() => undefined);
+    const tickets = await this.#tickets;
+    if (tickets === undefined && ticketKeys !== undefined) return undefined;
+    const current = this.region.running?.served.node.settings;
+    const password = current?.get("password") ?? settings.password ?? "";
+    const protectedMode = current?.get("protectedMode") ?? settings.protectedMode ?? true;
+    return loginError(request, { password, protectedMode, tickets }, webRuntime.now());
+  }
+
+  /** Refuses a request without waking the region. A running node counts and logs the refusal. */
+  async #refuse(request: Request, error: string): Promise<Response> {
+    const { running } = this.region;
+    const response = running
+      ? await answer(running, request)
+      : refuseLogin(request, error, this.#options.settings.webOrigins ?? "");
+    await discardBody(request);
+    response.headers.set(SERVED_BY_HEADER, this.#name);
+    return response;
+  }
+
   async #serve<T>(work: Work<T>): Promise<Served<T> | Refusal> {
     let hasBegun = false;
     try {
-      return await this.region.serve(async (running) => {
+      return await this.region.serve(work.kind, async (running) => {
         this.#reportLogins(running);
-        const token = await this.#ownWrites.wait(work.token, () => work.isAuthenticated(running));
+        const token = await this.#ownWrites.wait(work.token, async () => work.isAuthenticated);
         hasBegun = true;
         const result = await work.run(running);
+        if (work.isAuthenticated) this.region.authenticated();
         return { result, token: this.#ownWrites.next(token, work.kind) };
       });
     } catch (error) {
@@ -113,4 +148,16 @@ export class RegionServer {
     if (dispatcher.access.isOpen && !node.settings.get("protectedMode"))
       this.region.authenticated();
   }
+}
+
+async function ticketsOf(keys: string | undefined): Promise<Tickets | undefined> {
+  if (keys === undefined) return undefined;
+  const tickets = new Tickets({ subtle: crypto.subtle, audiences: [DEFAULT_CLUSTER_NAME] });
+  await tickets.useKeys(keys);
+  return tickets;
+}
+
+/** workerd can fail a request whose body is still unread when the response ends. */
+async function discardBody(request: Request): Promise<void> {
+  if (!request.bodyUsed) await request.body?.pipeTo(new WritableStream());
 }

@@ -2,22 +2,26 @@
  * Runs one region in a Durable Object: starts its node on demand, closes the node when it is idle,
  * and answers the alarm and the other regions. See docs/internals/regions.md.
  */
+import { capitalised } from "../../../base/capitalised.ts";
 import { hasCode, messageOf, RingletError } from "../../../base/errors.ts";
 import { type Logger, SILENT } from "../../../base/logger.ts";
 import { sleep } from "../../../base/sleep.ts";
 import kernel from "../../../kernel.wasm";
 import { AwakeRegion } from "../../../regions/awake-region.ts";
-import { Ledger, type LedgerState, newLedgerState } from "../../../regions/ledger.ts";
+import { CallDepth, CLIENT_DEPTH } from "../../../regions/call-depth.ts";
+import { Ledger, type LedgerParts } from "../../../regions/ledger.ts";
 import { clusterOptionsOf, memberIn } from "../../../regions/members.ts";
 import type { RegionName } from "../../../regions/places.ts";
 import { requireNoRing, requireSamePrimary } from "../../../regions/primary.ts";
+import type { RequestKind } from "../../../regions/request-kind.ts";
+import { describeRestore, RestoreCheck } from "../../../regions/restore-check.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
 import { memberParts } from "../object-member.ts";
 import { type Running, start } from "../object-node.ts";
 import type { ObjectState } from "../platform.ts";
 import { WorkerTransport } from "../transport.ts";
 import type { RegionalConfig } from "./options.ts";
-import { type RegionCall, RegionLinks, type RegionReplies } from "./region-links.ts";
+import { type Marks, type RegionCall, RegionLinks, type RegionReply } from "./region-links.ts";
 import { ledgerStorage, readLedger } from "./sql-ledger.ts";
 
 /** A started node. */
@@ -48,8 +52,15 @@ export class Region {
   readonly #config: RegionalConfig;
   readonly #links: RegionLinks;
   readonly #log: Logger;
+  readonly #depth: CallDepth;
+  readonly #ledgerParts: LedgerParts;
+  readonly #failing = new Set<RegionName>();
   /** Undefined while the region belongs to no ring. */
   #ledger: Ledger | undefined;
+  /** Undefined unless the ledger was loaded, because a restore restarts the object. */
+  #restoreCheck: RestoreCheck | undefined;
+  /** Set while the node of a restored region is stopping. */
+  #stopping: Promise<void> | undefined;
   #starting: Promise<Awake> | undefined;
   #awake: Awake | undefined;
   #closing: Promise<void> | undefined;
@@ -61,10 +72,41 @@ export class Region {
     this.#state = state;
     this.#name = name;
     this.#config = config;
-    this.#links = new RegionLinks(name, config);
     this.#log = config.node.log ?? SILENT;
+    const storage = ledgerStorage(state.storage, this.#log);
+    const depth = new CallDepth({
+      runtime: webRuntime,
+      requestAlarm: () => storage.setAlarm(webRuntime.now()),
+      releaseAlarm: () => this.#ledger?.restoreAlarm(),
+    });
+    this.#depth = depth;
+    this.#ledgerParts = {
+      runtime: webRuntime,
+      idleMs: config.idleMs,
+      storage: {
+        save: storage.save,
+        setAlarm: (time) => depth.awaitsAlarm || storage.setAlarm(time),
+        deleteAlarm: () => depth.awaitsAlarm || storage.deleteAlarm(),
+      },
+    };
+    this.#links = new RegionLinks(name, {
+      stub: (region) => config.stub(region),
+      depth,
+      marksFor: (region) => this.#marksFor(region),
+      compare: (region, marks) => this.#compare(region, marks),
+    });
     const stored = readLedger(state.storage);
-    this.#ledger = stored && this.#ledgerOf(stored);
+    if (stored !== undefined) this.#load(new Ledger(this.#ledgerParts, stored));
+  }
+
+  /** The options of the region's node. */
+  get options(): RegionalConfig["node"] {
+    return this.#config.node;
+  }
+
+  /** The node, if the region is awake. */
+  get running(): Running | undefined {
+    return this.#awake?.running;
   }
 
   /** The mark of all writes that this region has acknowledged. It is valid inside serve(). */
@@ -81,12 +123,20 @@ export class Region {
    * Runs a client's request on the node. Rejects with RingletError REGION_ELSEWHERE, before `work`
    * has run, if the primary must serve the request instead.
    */
-  async serve<T>(work: (running: Running) => Promise<T>): Promise<T> {
+  async serve<T>(kind: RequestKind, work: (running: Running) => Promise<T>): Promise<T> {
     const { primary } = this.#config;
     const isPrimary = this.#name === primary;
+    const check = this.#restoreCheck;
+    this.#depth.noteEvent(CLIENT_DEPTH);
     if (this.#ledger !== undefined) requireSamePrimary(this.#ledger.primary, primary);
     else if (isPrimary) await this.#checkFounding();
     else throw this.#elsewhere();
+    if (isPrimary && this.#ledger?.restoreWitness !== undefined) {
+      await this.#stopping;
+      await check?.review();
+    }
+    check?.requireCurrent();
+    check?.begin();
     this.#requests++;
     try {
       const { running, life } = await this.#wake(primary).catch((error: unknown) => {
@@ -96,17 +146,19 @@ export class Region {
         });
         throw this.#elsewhere();
       });
+      if (isPrimary || kind.writes) await check?.untilAnswered();
+      check?.requireCurrent();
       if (!isPrimary && !life.canServe) throw this.#elsewhere();
       return await work(running);
     } finally {
       this.#requests--;
-      this.#awake?.life.touch();
     }
   }
 
   /** Reports an authenticated request, which may wake other regions for unfinished work. */
   authenticated(): void {
     const life = this.#awake?.life;
+    life?.touch();
     life?.resume();
     const { primary } = this.#config;
     // Without writes, the primary may get no request after a deployment.
@@ -126,15 +178,16 @@ export class Region {
     if (origin === this.#name || memberIn(ring, origin) === undefined) return true;
     let wanted = mark;
     let deadline = webRuntime.monotonic() + CATCH_UP_MS;
-    this.#links.call(origin, "deliver").then(
-      ({ written, confirmed }) => {
-        this.#ledger?.noteReceived(origin, confirmed);
-        if (written < wanted) wanted = written;
-      },
-      () => {
-        deadline = Number.NEGATIVE_INFINITY;
-      },
-    );
+    const giveUp = () => {
+      deadline = Number.NEGATIVE_INFINITY;
+    };
+    this.#links.call(origin, "deliver").then((reply) => {
+      if (reply === undefined) return giveUp();
+      if (reply.confirmed > this.received(origin)) {
+        this.#ledger?.noteReceived(origin, reply.confirmed);
+      }
+      if (reply.written < wanted) wanted = reply.written;
+    }, giveUp);
     while (this.received(origin) < wanted) {
       if (webRuntime.monotonic() > deadline) return false;
       await sleep(webRuntime, POLL_MS);
@@ -149,17 +202,29 @@ export class Region {
   }
 
   /** Answers the call of another region. */
-  async call({ kind, from }: RegionCall): Promise<RegionReplies[RegionCall["kind"]]> {
+  async call(call: RegionCall): Promise<RegionReply | RegionReply["result"]> {
+    const { from, marks, depth = CLIENT_DEPTH } = call;
+    this.#depth.noteEvent(depth);
+    this.#compare(from, marks);
+    const result = await this.#answer(call);
+    return marks === undefined ? result : { result, marks: this.#marksFor(from) };
+  }
+
+  async #answer({ kind, from, marks }: RegionCall): Promise<RegionReply["result"]> {
     const ledger = this.#ledger;
+    if (kind === "marks") return undefined;
     if (kind === "primary") return ledger?.primary ?? (this.#founding && this.#name);
+    this.#restoreCheck?.requireCurrent();
     if (kind === "join") return this.#join(from);
     if (ledger === undefined && this.#starting === undefined) {
+      if (marks !== undefined) return undefined;
       throw new RingletError("NOT_A_MEMBER", `${this.#name} does not belong to the ring`);
     }
     if (kind === "deliver" && ledger?.isPending === false) {
       return { written: ledger.written, confirmed: ledger.written };
     }
     const { running, life } = await (this.#starting ?? this.#wake(ledger!.primary));
+    this.#noteReported(from, marks);
     if (kind === "deliver") {
       life.attempt();
       const member = memberIn(running.served.node.ring!, from);
@@ -172,7 +237,9 @@ export class Region {
 
   async alarm(): Promise<void> {
     const ledger = this.#ledger;
-    if (ledger === undefined) return;
+    const isForCalls = this.#depth.awaitsAlarm;
+    this.#depth.noteAlarm();
+    if (ledger === undefined || isForCalls || ledger.restoreWitness !== undefined) return;
     if (this.#awake?.life.isDone) return ledger.settle();
     // The platform retries a failed alarm only six times, so the next one is set first.
     ledger.renewAlarm();
@@ -183,6 +250,59 @@ export class Region {
         reason: messageOf(error),
       });
     }
+  }
+
+  #load(ledger: Ledger): void {
+    const found = (witness: RegionName) => {
+      this.#stopping = this.#stopAfterRestore(ledger, witness).catch((error: unknown) =>
+        this.#log.error("This region failed to close.", { reason: messageOf(error) }),
+      );
+    };
+    this.#ledger = ledger;
+    this.#restoreCheck = new RestoreCheck({
+      self: this.#name,
+      regions: this.#config.regions,
+      ledger,
+      runtime: webRuntime,
+      ask: (region) => this.#links.call(region, "marks"),
+      found,
+    });
+    if (ledger.restoreWitness !== undefined) found(ledger.restoreWitness);
+  }
+
+  #marksFor(region: RegionName): Marks {
+    return this.#ledger?.marksFor(region) ?? "empty";
+  }
+
+  /** Throws if the marks of another region prove a restore, so that no link to it opens. */
+  #compare(region: RegionName, marks: Marks | undefined): void {
+    this.#restoreCheck?.compare(region, marks === "empty" ? undefined : marks);
+    this.#noteReported(region, marks);
+  }
+
+  /** Arranges a delivery to a region that lacks writes. */
+  #noteReported(region: RegionName, marks: Marks | undefined): void {
+    const ledger = this.#ledger;
+    if (marks === undefined || ledger === undefined) return;
+    // Only the primary can invite an empty member.
+    if (marks === "empty" && this.#name !== ledger.primary) return;
+    const received = marks === "empty" ? marks : marks.received;
+    if (this.#awake !== undefined) this.#awake.life.noteReported(region, received);
+    else if (received === "empty" || received < ledger.written) ledger.notePending();
+  }
+
+  /** Closes the node. A replica also deletes its data, because a merge could revive deleted keys. */
+  async #stopAfterRestore({ primary }: Ledger, witness: RegionName): Promise<void> {
+    const isPrimary = this.#name === primary;
+    const report = `${capitalised(describeRestore(this.#name, witness, isPrimary))}.`;
+    (this.#config.node.log ?? console).error(report);
+    const awake = await this.#starting?.catch(() => undefined);
+    this.#forgetNode();
+    await (awake?.running.served.close() ?? this.#closing);
+    this.#log.info("This region has stopped.", { region: this.#name });
+    if (isPrimary) return;
+    await this.#erase();
+    this.#links.call(primary, "resume").catch(() => {});
   }
 
   async #join(primary: RegionName): Promise<undefined> {
@@ -207,7 +327,7 @@ export class Region {
   #wake(primary: RegionName): Promise<Awake> {
     this.#starting ??= this.#start(primary).catch(async (error: unknown) => {
       // The object has crashed between leaving the ring and deleting its data.
-      if (hasCode(error, "LEFT_CLUSTER")) await this.#erase();
+      if (hasCode(error, "LEFT_CLUSTER")) await this.#leave();
       this.#starting = undefined;
       throw error;
     });
@@ -220,7 +340,7 @@ export class Region {
     const member = memberParts({
       options: clusterOptionsOf(this.#name, primary),
       transport: this.#transport(),
-      onLeft: () => this.#erase(),
+      onLeft: () => this.#leave(),
     });
     const running = await start(
       { state: this.#state, handlers: { alarm: false, sockets: false }, socket: undefined },
@@ -230,12 +350,14 @@ export class Region {
       },
     );
     if (this.#ledger === undefined) {
-      this.#ledger = this.#ledgerOf(newLedgerState(primary));
-      this.#ledger.save();
+      this.#ledger = Ledger.create(this.#ledgerParts, primary);
+      // No membership change proves that a member whose storage was deleted has its data again.
+      this.#ledger.setLacking(primary, this.#name !== primary);
     }
     const [{ served }, ledger] = [running, this.#ledger];
     const invite = (region: RegionName) => this.#links.call(region, "join");
-    const awake = { running, life: new AwakeRegion({ served, ledger, config, invite }) };
+    const life = new AwakeRegion({ served, ledger, config, invite, failing: this.#failing });
+    const awake = { running, life };
     served.node.onTick(() => this.#sleepIfIdle(awake, ledger));
     this.#awake = awake;
     this.#log.info("This region is awake.", { region: this.#name });
@@ -259,7 +381,7 @@ export class Region {
   #sleepIfIdle({ running, life }: Awake, ledger: Ledger): void {
     const { served, share } = running;
     const idleMs = Math.min(this.#config.idleMs, share.isWanted ? CROWDED_IDLE_MS : Infinity);
-    if (this.#requests > 0 || served.isDraining || life.idleForMs < idleMs) return;
+    if (this.#requests > 0 || served.isDraining || !life.maySleep(idleMs)) return;
     this.#forgetNode();
     this.#closing = served.close().then(
       () => {
@@ -278,19 +400,19 @@ export class Region {
   }
 
   /** Deletes all data of a region that has left, so that it can join again as a new member. */
-  async #erase(): Promise<void> {
-    const { storage } = this.#state;
-    this.#ledger = undefined;
-    await storage.deleteAll!();
-    await storage.deleteAlarm();
+  async #leave(): Promise<void> {
+    await this.#erase();
     this.#log.info("This region has left the ring, and has deleted its data.", {
       region: this.#name,
     });
   }
 
-  #ledgerOf(state: LedgerState): Ledger {
-    const storage = ledgerStorage(this.#state.storage, this.#log);
-    return new Ledger({ storage, runtime: webRuntime, idleMs: this.#config.idleMs }, state);
+  async #erase(): Promise<void> {
+    const { storage } = this.#state;
+    this.#ledger = undefined;
+    this.#restoreCheck = undefined;
+    await storage.deleteAll!();
+    await storage.deleteAlarm();
   }
 
   #elsewhere(): RingletError {
