@@ -3,7 +3,7 @@ import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { RegionName } from "./places.ts";
 import type { RequestKind } from "./request-kind.ts";
-import { ALL_WRITES, mergeTokens, type SyncToken } from "./sync-token.ts";
+import { ALL_WRITES, mergeTokens, type SyncToken, tokenText } from "./sync-token.ts";
 import { withTimeout } from "./timeout.ts";
 
 /** The replication progress of one region. */
@@ -23,6 +23,8 @@ export class ReadYourWrites {
   readonly #name: RegionName;
   readonly #progress: Progress;
   readonly #runtime: Pick<Runtime, "after">;
+  /** The waits in progress, by token. Requests share them, and so stay in their order. */
+  readonly #waits = new Map<string, Promise<unknown>>();
 
   constructor(name: RegionName, progress: Progress, runtime: Pick<Runtime, "after">) {
     this.#name = name;
@@ -38,8 +40,16 @@ export class ReadYourWrites {
     const missing = [...token].filter(
       ([origin, mark]) => origin !== this.#name && mark > this.#markOf(origin),
     );
-    if (missing.length > 0 && !(await isAuthenticated())) return token;
-    await Promise.all(missing.map(([origin, mark]) => this.#catchUp(origin, mark)));
+    const text = tokenText(token);
+    if (missing.length > 0 || this.#waits.has(text)) {
+      if (!(await isAuthenticated())) return token;
+      if (!this.#waits.has(text)) {
+        const arrivals = missing.map(([origin, mark]) => this.#catchUp(origin, mark));
+        const wait = Promise.all(arrivals).finally(() => this.#waits.delete(text));
+        this.#waits.set(text, wait);
+      }
+      await this.#waits.get(text);
+    }
     return new Map([...token].map(([origin, mark]) => [origin, min(mark, this.#markOf(origin))]));
   }
 

@@ -43,6 +43,11 @@ export class RestoreCheck {
     this.#unanswered.delete(self);
   }
 
+  /** True once untilAnswered() has been called. */
+  get isAwaited(): boolean {
+    return this.#waiting !== undefined;
+  }
+
   /** Asks the regions that have not answered yet, with backoff. It starts no node there. */
   begin(): void {
     const { runtime, ask } = this.#parts;

@@ -142,6 +142,19 @@ it("reports a full region, and serves its clients elsewhere until it has caught 
   await rig.at("enam", "DEL", "large");
 });
 
+it("runs the first write of a restored replica in the primary", async () => {
+  await rig.control("copy", ["weur", "earlier"]);
+  await rig.at("weur", "INCR", "restored");
+  await asleep(rig);
+  await rig.control("restore", ["weur", "earlier"]);
+  expect(await rig.at("weur", "INCR", "restored")).toBe(2);
+  await rig.formed();
+  expect(await rig.at("weur", "INCR", "restored")).toBe(3);
+  await asleep(rig);
+  expect(await readAlone(rig, ["GET", "restored"])).toEqual(["3", "3", "3"]);
+  await rig.zero();
+});
+
 it("loses no acknowledged write in kills and cuts", async () => {
   await survivesKills(rig, 3);
 });

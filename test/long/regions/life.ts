@@ -122,6 +122,7 @@ export async function survivesKills(rig: Rig, kills: number): Promise<Load> {
     for (let kill = 1; kill < kills; kill++) {
       await rig.set({ cut: REGIONS.filter(() => pick(4) === 0) });
       await load.more(1 + pick(8));
+      expect((await rig.counters()).log.join()).not.toContain("was restored");
       await (kill % 3 === 0 ? rig.restart() : rig.reset(REGIONS[pick(3)]!));
     }
     await rig.set({ cut: REGIONS });

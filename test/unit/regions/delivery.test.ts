@@ -1,26 +1,12 @@
 // Tests that a region confirms the writes of another region only when it has stored all of them.
 import { expect, it } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
-import { AwakeRegion } from "../../../src/regions/awake-region.ts";
 import { Ledger, type LedgerState, newLedgerState } from "../../../src/regions/ledger.ts";
-import { places, type SimNode } from "../../../src/sim/cluster.ts";
+import { places } from "../../../src/sim/cluster.ts";
 import { startRing } from "../ring/commands/simulated-ring.ts";
+import { wake } from "./awake.ts";
 
 const NO_ALARM = { setAlarm() {}, deleteAlarm() {} };
-
-function wake(node: SimNode) {
-  const served = node.served!;
-  const storage = { ...NO_ALARM, save() {} };
-  const { runtime } = served.node;
-  const ledger = new Ledger({ storage, runtime, idleMs: 60_000 }, newLedgerState("enam"));
-  const config = {
-    regions: ["enam", "weur"],
-    retired: [],
-    idleMs: 60_000,
-    writes: "primary",
-  } as const;
-  return new AwakeRegion({ served, ledger, config, invite: async () => {} });
-}
 
 /** Starts two regions without hints, and completes a first delivery, which always copies. */
 async function start(settings: Partial<SettingValues> = {}) {
@@ -86,6 +72,18 @@ it("keeps a full region from confirming or serving until it has the refused writ
   expect([sender.isDone, receiver.canServe]).toEqual([false, false]);
   settings.set("maxMemoryBytes", 0);
   expect([await keysWhenDone(), receiver.canServe]).toEqual([2, true]);
+});
+
+it("holds a PUBLISH for an unreachable region only until its first failed dial", async () => {
+  const { near, far, world, separate, receiver } = await start();
+  const hold = () => far.served!.dispatcher.untilLinked!("publish");
+  separate(near, far);
+  await world.advance(3000);
+  expect(hold()).toBeDefined();
+  receiver.dialFailed("enam");
+  await world.advance(3000);
+  expect(receiver.mayDial).toBe(false);
+  expect(hold()).toBeUndefined();
 });
 
 it("covers the writes of a region that crashes after it has slept with an unfinished delivery", () => {

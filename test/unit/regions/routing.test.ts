@@ -94,6 +94,13 @@ describe("a sync token", () => {
     expect(tokenText(region.next(checked, WRITE))).toBe("enam.4_weur.5_oc.5_apac.7");
   });
 
+  it("has one wait for concurrent requests", async () => {
+    const asked: RegionName[] = [];
+    const region = regionThat(async (origin) => asked.push(origin) > 0);
+    await Promise.all([1, 2].map(() => region.wait(readToken("enam.6"), async () => true)));
+    expect(asked).toEqual(["enam"]);
+  });
+
   it("causes a bounded wait", async () => {
     const waited = regionThat(never).wait(readToken("enam.6"), async () => true);
     await expect(waited).rejects.toMatchObject({ code: BEHIND });

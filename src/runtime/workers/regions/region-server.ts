@@ -19,7 +19,13 @@ import { type CallOutcome, type Method, type ObjectCall, serveCall } from "../ob
 import type { Running } from "../object-node.ts";
 import { readObjectOptions } from "../object-options.ts";
 import { answer } from "../object-requests.ts";
-import { REFUSAL_HEADER, type Refusal, SERVED_BY_HEADER, type Served } from "./client-protocol.ts";
+import {
+  REFUSAL_HEADER,
+  type Refusal,
+  refuseRouting,
+  SERVED_BY_HEADER,
+  type Served,
+} from "./client-protocol.ts";
 import type { Region } from "./region.ts";
 
 interface Work<T> {
@@ -40,7 +46,7 @@ export class RegionServer {
   constructor(name: RegionName, region: Region) {
     this.region = region;
     this.#name = name;
-    this.#options = readObjectOptions(region.options);
+    this.#options = readObjectOptions(region.config.node);
     this.#ownWrites = new ReadYourWrites(name, region, webRuntime);
   }
 
@@ -49,7 +55,7 @@ export class RegionServer {
     // A WebSocket logs in with a command.
     const isSocket = request.headers.get("upgrade")?.toLowerCase() === "websocket";
     if (error !== undefined && !isSocket) return this.#refuse(request, error);
-    const served = await this.#serve({
+    const work: Work<Response> = {
       kind,
       token: readToken(request.headers.get(SYNC_TOKEN_HEADER)),
       isAuthenticated: error === undefined,
@@ -62,7 +68,8 @@ export class RegionServer {
         if (kind.blocks && response.ok) return response;
         return refusals() === before ? response : explainFullIn(response, this.#name);
       },
-    });
+    };
+    const served = refuseRouting(request, this.region.config) ?? (await this.#serve(work));
     await discardBody(request);
     if ("code" in served) {
       const headers = { [REFUSAL_HEADER]: encodeURIComponent(JSON.stringify(served)) };

@@ -99,9 +99,8 @@ export class Region {
     if (stored !== undefined) this.#load(new Ledger(this.#ledgerParts, stored));
   }
 
-  /** The options of the region's node. */
-  get options(): RegionalConfig["node"] {
-    return this.#config.node;
+  get config(): RegionalConfig {
+    return this.#config;
   }
 
   /** The node, if the region is awake. */
@@ -146,7 +145,8 @@ export class Region {
         });
         throw this.#elsewhere();
       });
-      if (isPrimary || kind.writes) await check?.untilAnswered();
+      // A replica's read needs no answer, but must not overtake a write that waits for one.
+      if (isPrimary || kind.writes || check?.isAwaited) await check?.untilAnswered();
       check?.requireCurrent();
       if (!isPrimary && !life.canServe) throw this.#elsewhere();
       return await work(running);
