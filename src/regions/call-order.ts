@@ -1,49 +1,41 @@
 /**
- * Preserves the order of one client's calls that take different routes. Consecutive calls on one
- * route are sent without waiting, because the route itself delivers them in order.
+ * Keeps a client's reads in order with its writes, by sending them to the primary too while a write
+ * is running. No call waits for another, which may belong to a request that has been cancelled.
  */
+import type { Runtime } from "../base/runtime.ts";
+
+/** The age, in ms, at which a write has timed out or was cancelled with its request. */
+const MAX_WRITE_MS = 30_000;
+
 export class CallOrder {
-  /** The newest calls that share a route. Undefined if all calls have ended. */
-  #last: Run | undefined;
+  readonly #runtime: Pick<Runtime, "monotonic">;
+  /** The running writes, oldest first. */
+  readonly #writes = new Set<{ readonly startedAt: number }>();
+  /** The reads that wait for a microtask, in case a write follows them. */
+  readonly #reads: ((atPrimary: boolean) => void)[] = [];
 
-  /** Calls `send` once the earlier calls on other routes have ended. */
-  run<T>(route: unknown, send: () => Promise<T>): Promise<T> {
-    if (this.#last === undefined || this.#last.route !== route) {
-      const next: Run = { route, open: 0, queued: this.#last && [] };
-      if (this.#last !== undefined) this.#last.next = next;
-      this.#last = next;
+  constructor(runtime: Pick<Runtime, "monotonic">) {
+    this.#runtime = runtime;
+  }
+
+  read<T>(send: (atPrimary: boolean) => Promise<T>): Promise<T> {
+    for (const write of this.#writes) {
+      if (this.#runtime.monotonic() - write.startedAt < MAX_WRITE_MS) return send(true);
+      this.#writes.delete(write);
     }
-    const run = this.#last;
-    run.open++;
-    return new Promise<T>((resolve) => {
-      if (run.queued === undefined) resolve(send());
-      else run.queued.push(() => resolve(send()));
-    }).finally(() => this.#ended(run));
+    void Promise.resolve().then(() => this.#sendReads(false));
+    return new Promise((resolve) => this.#reads.push((atPrimary) => resolve(send(atPrimary))));
   }
 
-  /** Like run(), but later calls do not wait for the reply, which may depend on them. */
-  async runBlocking<T>(route: unknown, send: () => Promise<T>): Promise<T> {
-    const { reply } = await this.run(route, async () => ({ reply: send() }));
-    return reply;
+  /** Later reads are not ordered after a write that `blocks`. */
+  write<T>(blocks: boolean, send: () => Promise<T>): Promise<T> {
+    this.#sendReads(true);
+    const write = { startedAt: this.#runtime.monotonic() };
+    if (!blocks) this.#writes.add(write);
+    return send().finally(() => this.#writes.delete(write));
   }
 
-  #ended(run: Run): void {
-    if (--run.open > 0) return;
-    if (run.next === undefined) {
-      this.#last = undefined;
-      return;
-    }
-    const queued = run.next.queued!;
-    run.next.queued = undefined;
-    for (const send of queued) send();
+  #sendReads(atPrimary: boolean): void {
+    for (const send of this.#reads.splice(0)) send(atPrimary);
   }
-}
-
-interface Run {
-  readonly route: unknown;
-  /** The number of calls that have not ended. */
-  open: number;
-  /** The calls that wait for the previous run. Undefined once that run has ended. */
-  queued: (() => void)[] | undefined;
-  next?: Run;
 }

@@ -4,7 +4,7 @@ import {
   MAYBE_BLOCKING_COMMANDS,
   READ_COMMANDS,
 } from "../base/generated/commands.ts";
-import { pageAt, takesJson } from "../doors/web/commands.ts";
+import { endpointAt, takesJson } from "../doors/web/endpoints.ts";
 import type { JsonCommand } from "../doors/web/json-command.ts";
 import { readTarget } from "../doors/web/path-command.ts";
 import { lowerCaseArgument } from "../doors/web/unanswerable.ts";
@@ -28,7 +28,7 @@ const NEUTRAL_COMMANDS = ["select", "multi", "exec", "discard"];
 
 export function kindOfRequest(url: URL, method: string, body: Uint8Array): RequestKind {
   const target = readTarget(url.pathname + url.search);
-  const { methods, read } = pageAt(target);
+  const { methods, read } = endpointAt(target);
   if (!methods.includes(method)) return READ;
   if (takesJson(target) && body.length > MAX_PARSED_BYTES) return BLOCKING_WRITE;
   try {

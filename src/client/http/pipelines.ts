@@ -102,9 +102,18 @@ async function errorOf(response: Response): Promise<RingletError> {
     );
   }
   if (response.status === 413) return new RingletError("TOO_LONG", error);
-  if (error.startsWith("NOAUTH")) {
-    return replyError("NOAUTH nothing was run: set the option password of the client");
-  }
+  const reply = replyError(error);
+  // Older releases do not know the format.
   const isOlder = error.includes(FORMAT_HEADER);
-  return replyError(isOlder ? "ERR nothing was run: upgrade Ringlet in the store's Worker" : error);
+  const remedy = isOlder ? "upgrade Ringlet in the store's Worker" : REMEDIES.get(reply.code);
+  return remedy === undefined ? reply : replyError(`${reply.code} nothing was run: ${remedy}`);
 }
+
+/** The remedies for errors that the client's options cause, by code. */
+const REMEDIES: ReadonlyMap<string, string> = new Map([
+  ["NOAUTH", "give the client the option password"],
+  [
+    "REGION_NOT_ROUTED",
+    "give the client the binding of the class with the options regions and primary, or a Worker that calls the fetch() of the class",
+  ],
+]);

@@ -1,18 +1,21 @@
 /**
- * Maps the paths of the web door to commands and runs them. Each request uses its own connection.
+ * Runs the commands of a request to the web door. Each request uses its own connection.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import { type MemoryClient, NOT_RUN } from "../../client/memory-client.ts";
 import type { CommandArgument, PipelinedClient } from "../../client/pipelined-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
+import { type Endpoint, endpointAt } from "./endpoints.ts";
 import { singleLineEvent, standardEvent } from "./event-formats.ts";
-import { EVENT_STREAM_TYPE, EventStream, isSubscription } from "./event-stream.ts";
+import { EVENT_STREAM_TYPE, EventStream } from "./event-stream.ts";
 import { errorJson, JSON_TYPE, type ReplyFormat, type WebBody } from "./formats.ts";
-import { type JsonCommand, readCommand, readCommands } from "./json-command.ts";
-import { pathCommand, type Target } from "./path-command.ts";
+import type { JsonCommand } from "./json-command.ts";
+import type { Target } from "./path-command.ts";
 import { asOneCommand, scanWithTypes, withoutTypeOption } from "./typed-scan.ts";
 import { type BatchKind, whyUnanswerable } from "./unanswerable.ts";
 import type { WrittenReply } from "./written-reply.ts";
+
+export { takesJson } from "./endpoints.ts";
 
 /** The response to a request. */
 export interface WebAnswer {
@@ -25,10 +28,7 @@ export interface WebAnswer {
 }
 
 /** Defines how an endpoint parses and runs a request. */
-export interface WebPage {
-  readonly methods: readonly string[];
-  /** Parses the request into commands. Throws RingletError BAD_REQUEST. */
-  readonly read: (target: Target, body: Uint8Array) => readonly JsonCommand[];
+export interface WebPage extends Omit<Endpoint, "name"> {
   readonly run: (
     client: MemoryClient,
     commands: readonly JsonCommand[],
@@ -37,42 +37,16 @@ export interface WebPage {
   ) => Promise<WebAnswer>;
 }
 
-const WITH_BODY = ["POST", "PUT"];
-
-const WEB_PAGES: ReadonlyMap<string, WebPage> = new Map<string, WebPage>([
-  ["/", { methods: WITH_BODY, read: (_, body) => [readCommand(body)], run: inProtocol(runOne) }],
-  [
-    "/pipeline",
-    { methods: WITH_BODY, read: (_, body) => readCommands(body), run: inProtocol(runAll) },
-  ],
-  [
-    "/multi-exec",
-    { methods: WITH_BODY, read: (_, body) => readCommands(body), run: runTransaction },
-  ],
-]);
-
-/** Handles every other path, which is itself a command. */
-const COMMAND_PAGE: WebPage = {
-  methods: ["GET", "HEAD", ...WITH_BODY],
-  read: (target, body) => [pathCommand(target, body)],
-  run: inProtocol(runOne),
+const RUNS: Readonly<Record<Endpoint["name"], WebPage["run"]>> = {
+  command: inProtocol(runOne),
+  pipeline: inProtocol(runAll),
+  transaction: runTransaction,
+  subscription: runForever,
 };
 
-/** Streams published messages until the client disconnects. */
-const SUBSCRIPTION_PAGE: WebPage = {
-  methods: ["GET", "POST"],
-  // Ignore the body, because the Upstash client sends an empty command in it.
-  read: (target) => [pathCommand(target, NO_BODY)],
-  run: runForever,
-};
-const NO_BODY = new Uint8Array(0);
-
-/** Returns true if the endpoint parses its body as JSON. */
-export const takesJson = ({ path }: Target): boolean => WEB_PAGES.has(path);
-
-export function pageAt({ path }: Target): WebPage {
-  const page = isSubscription(path.slice(1).split("/")) ? SUBSCRIPTION_PAGE : COMMAND_PAGE;
-  return WEB_PAGES.get(path) ?? page;
+export function pageAt(target: Target): WebPage {
+  const { name, methods, read } = endpointAt(target);
+  return { methods, read, run: RUNS[name] };
 }
 
 /** Makes an endpoint switch its connection to RESP3 first, if the reply format needs that. */

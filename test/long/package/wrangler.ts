@@ -30,11 +30,18 @@ export const WORKER_SETTINGS = {
 /** Runs a local command of wrangler, without the user's login or any request to the internet. */
 export async function wrangler(context: TestContext, folder: string, args: readonly string[]) {
   const main = join(requirePackages(context, "wrangler"), "node_modules/wrangler");
+  const env = wranglerEnv(folder);
+  // Wrangler does not run on Node.js 20.
+  return promisify(execFile)(requireNode(context, 24), [main, ...args], { cwd: folder, env });
+}
+
+/** Returns the variables that keep wrangler offline, with its own files in `folder`. */
+export function wranglerEnv(folder: string) {
   // After an error, wrangler looks for a newer version unless it has a recent answer.
   mkdirSync(join(folder, "update-check"), { recursive: true });
   const answer = JSON.stringify({ latest: null, lastUpdate: Date.now() });
   writeFileSync(join(folder, "update-check/wrangler-latest.json"), answer);
-  const env = {
+  return {
     TMPDIR: folder,
     HOME: folder,
     NODE_COMPILE_CACHE: join(process.env.RINGLET_TEST_RUN_FOLDER!, "wrangler-code"),
@@ -43,6 +50,4 @@ export async function wrangler(context: TestContext, folder: string, args: reado
     WRANGLER_SEND_ERROR_REPORTS: "false",
     WRANGLER_HIDE_BANNER: "true",
   };
-  // Wrangler does not run on Node.js 20.
-  return promisify(execFile)(requireNode(context, 24), [main, ...args], { cwd: folder, env });
 }

@@ -1,5 +1,5 @@
 /** Implements the clients of Store.nearest() and Store.primary(), which run in a Worker. */
-import { RingletError } from "../../../base/errors.ts";
+import { hasCode, RingletError } from "../../../base/errors.ts";
 import { CallOrder } from "../../../regions/call-order.ts";
 import { ClientToken } from "../../../regions/client-token.ts";
 import type { RegionName } from "../../../regions/places.ts";
@@ -42,31 +42,24 @@ export function regionalClient(config: RegionalConfig, from: From): RegionalClie
       return session.token.text;
     },
     set syncToken(text) {
-      session.assignToken(text);
+      session.token.text = text;
     },
   };
 }
 
 class Session {
   readonly token = new ClientToken();
-  readonly #order = new CallOrder();
+  readonly #order = new CallOrder(webRuntime);
   readonly #stubs: SharedStubs<RegionName>;
   readonly #config: RegionalConfig;
   readonly #position: From;
   /** The number of running transactions whose commands come from a function. */
   #transactions = 0;
-  /** True if the next write may have to wait for the writes of an assigned token. */
-  #mayCatchUp = false;
 
   constructor(config: RegionalConfig, position: From) {
     this.#config = config;
     this.#position = position;
     this.#stubs = new SharedStubs(config.stub);
-  }
-
-  assignToken(text: string): void {
-    this.token.text = text;
-    this.#mayCatchUp = this.#config.writes === "nearest" && this.token.current.size > 0;
   }
 
   fetch(request: Request): Promise<Response> {
@@ -91,16 +84,22 @@ class Session {
     return this.#transactions > 0 && this.#config.writes === "primary" ? "primary" : this.#position;
   }
 
-  /** Reads and writes can run in different regions, so each kind waits for the other. */
-  #sendInOrder(call: ObjectCall, kind: RequestKind): Promise<CallOutcome> {
+  async #sendInOrder(call: ObjectCall, kind: RequestKind): Promise<CallOutcome> {
     const from = this.#from;
     const send = () => this.#route(call, kind, from);
-    const route = kind.writes || from === "primary" ? "writer" : "reader";
-    if (kind.blocks) return this.#order.runBlocking(route, send);
-    if (route === "reader" || !this.#mayCatchUp) return this.#order.run(route, send);
-    // A region does not preserve the order of calls that wait for writes from other regions.
-    this.#mayCatchUp = false;
-    return this.#order.run(Symbol("alone"), send);
+    // In these cases reads and writes share a stub, which preserves their order.
+    if (this.#position === "primary" || this.#config.writes === "nearest") return send();
+    if (kind.writes) return this.#order.write(kind.blocks, send);
+    if (from === "primary") return send();
+    const read = withCopiedArguments(call);
+    return this.#order.read(async (atPrimary) => {
+      try {
+        if (atPrimary) return await this.#route(read, kind, "primary");
+      } catch (error) {
+        if (!hasCode(error, "REGION_UNREACHABLE")) throw error;
+      }
+      return this.#route(read, kind, from);
+    });
   }
 
   async #route(call: ObjectCall, kind: RequestKind, from: From): Promise<CallOutcome> {
@@ -117,6 +116,16 @@ class Session {
     const served = await route(this.#config, { kind, token, from, send }, webRuntime);
     receive(served.token);
     return served.result;
+  }
+}
+
+/** The application may change its arguments as soon as it has made the call. */
+function withCopiedArguments(call: ObjectCall): ObjectCall {
+  try {
+    return { ...call, args: structuredClone(call.args) };
+  } catch {
+    // RPC can send more kinds of values, and reports those that it cannot send.
+    return call;
   }
 }
 
