@@ -5,7 +5,6 @@
 import { typeName } from "../base/type-name.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
-import type { Result } from "./call.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 import { REPLY_FORMATS, type ReplyFormat } from "./reply-format.ts";
@@ -249,12 +248,6 @@ export function setArguments(options: AnySetOptions): CommandArgument[] {
     words.push("PX", Math.ceil(expiresInMs));
   }
   return words;
-}
-
-/** Returns what set() resolves to. */
-export function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
-  if (get) return "value";
-  return nx === undefined && xx === undefined ? "nothing" : "isSet";
 }
 
 /**

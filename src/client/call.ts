@@ -3,7 +3,7 @@ import { afterTimeout, type TimeoutRuntime } from "../base/application-time.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import type { ExecuteOptions } from "./call-options.ts";
+import type { AnySetOptions, ExecuteOptions } from "./call-options.ts";
 import type { LongReplyTaker, NodeConnection, Waiter } from "./pipelined-client.ts";
 import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
 import { formatReply, type ReplyFormat } from "./reply-format.ts";
@@ -19,6 +19,12 @@ import type { Yielder } from "./yielder.ts";
  * - "nothing": undefined.
  */
 export type Result = "reply" | "value" | "isSet" | "nothing";
+
+/** Returns what set() resolves to. */
+export function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
+  if (get) return "value";
+  return nx === undefined && xx === undefined ? "nothing" : "isSet";
+}
 
 /** A call of several commands resolves to an array of their replies, including error replies. */
 export class Call implements Waiter, LongReplyTaker {

@@ -5,7 +5,7 @@
 
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
-import { Call, type Result } from "./call.ts";
+import { Call, type Result, resultOfSet } from "./call.ts";
 import {
   type AnySetOptions,
   type As,
@@ -16,7 +16,6 @@ import {
   readExecuteOptions,
   readOptions,
   readSetOptions,
-  resultOfSet,
   type SetConditions,
   type SetGetOptions,
   type SetOptions,

@@ -2,14 +2,13 @@
 import type { TimeoutRuntime } from "../../base/application-time.ts";
 import { RingletError } from "../../base/errors.ts";
 import { copyArguments } from "../../codec/request-writer.ts";
-import { Call, type Result } from "../call.ts";
+import { Call, type Result, resultOfSet } from "../call.ts";
 import {
   type Formatted,
   ofCall,
   readExecuteOptions,
   readOptions,
   readSetOptions,
-  resultOfSet,
   setArguments,
   TRANSACTION_OPTIONS,
   type TransactionOptions,

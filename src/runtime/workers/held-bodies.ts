@@ -2,9 +2,9 @@
  * Limits the memory for the request bodies that a Worker reads in order to route them. Only an
  * object can authenticate a client, so the Worker asks one before it reads a large body.
  */
-import type { Timer } from "../../base/runtime.ts";
 import { readBody } from "../../doors/web/body.ts";
-import { performance, realTimer } from "../web/real-time.ts";
+import { webRuntime } from "../web/web-runtime.ts";
+import { BodyLeases } from "./body-leases.ts";
 
 export interface BodyRules {
   readonly maxBytes: number;
@@ -21,20 +21,27 @@ const ANONYMOUS_TOTAL_BYTES = 4 * 1024 ** 2;
 /** The limit for all other bodies, unless a single body may be larger. */
 const TOTAL_BYTES = 32 * 1024 ** 2;
 
+/** The bodies of all requests in this isolate, because the platform limits an isolate's memory. */
+const ANONYMOUS = /* @__PURE__ */ new BodyLeases(webRuntime);
+const AUTHENTICATED = /* @__PURE__ */ new BodyLeases(webRuntime);
+
 /** Reads the body of a request and passes it to `answer`, or refuses the request. */
 export async function withBody(
   request: Request,
   rules: BodyRules,
   answer: (body: Uint8Array<ArrayBuffer>) => Promise<Response>,
 ): Promise<Response> {
-  const lease = new Lease();
+  let lease = ANONYMOUS.open();
+  let isAuthenticated = false;
   let refusal: Response | undefined;
   const admit = async (bytes: number): Promise<Response | undefined> => {
-    if (!lease.isAuthenticated) {
+    if (!isAuthenticated) {
       if (bytes <= ANONYMOUS_BODY_BYTES && lease.grow(bytes, ANONYMOUS_TOTAL_BYTES)) return;
       const refused = await refuseLogin(request, rules);
       if (refused !== undefined) return refused;
-      lease.isAuthenticated = true;
+      isAuthenticated = true;
+      lease.end();
+      lease = AUTHENTICATED.open();
     }
     const total = Math.max(TOTAL_BYTES, rules.maxBytes);
     if (lease.grow(bytes, total)) return;
@@ -69,47 +76,4 @@ async function refuseLogin(request: Request, rules: BodyRules): Promise<Response
   const text = await response.text();
   const isKnown = response.ok || text.startsWith('{"error":"NOPERM');
   return isKnown ? undefined : new Response(text, response);
-}
-
-const RENEW_MS = 1000;
-const LEASE_MS = 5000;
-
-/** The leases of all requests in this isolate. */
-const leases = new Set<Lease>();
-
-/**
- * The memory of one body. The platform can cancel a request without running any more of its code,
- * so a lease expires unless a timer of its request renews it.
- */
-class Lease {
-  isAuthenticated = false;
-  #bytes = 0;
-  #renewedAt = 0;
-  #timer: Timer | undefined;
-
-  /** Returns false if the leases of this kind would together exceed `totalBytes`. */
-  grow(bytes: number, totalBytes: number): boolean {
-    let sum = bytes;
-    for (const other of leases) {
-      if (performance.now() - other.#renewedAt > LEASE_MS) leases.delete(other);
-      else if (other !== this && other.isAuthenticated === this.isAuthenticated) {
-        sum += other.#bytes;
-      }
-    }
-    if (sum > totalBytes) return false;
-    this.#bytes = bytes;
-    this.#renew();
-    this.#timer ??= realTimer(RENEW_MS, () => this.#renew(), true);
-    return true;
-  }
-
-  end(): void {
-    this.#timer?.cancel();
-    leases.delete(this);
-  }
-
-  #renew(): void {
-    this.#renewedAt = performance.now();
-    leases.add(this);
-  }
 }

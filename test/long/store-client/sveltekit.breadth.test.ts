@@ -75,7 +75,8 @@ async function checkApplication(origin: string): Promise<void> {
       body: new URLSearchParams({ name: "Zoë" }),
       redirect: "manual",
     });
-  expect(await page("session=unknown")).toContain("Please log in");
+  // Wrangler connects to other Workers only after it has reported that it is ready.
+  await expect.poll(() => page("session=unknown")).toContain("Please log in");
   const cookie = (await submit("login")).headers.get("set-cookie")!.split(";")[0]!;
   expect(await page(cookie)).toContain("Hello, Zoë");
   await submit("logout", cookie);
