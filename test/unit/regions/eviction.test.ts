@@ -108,6 +108,7 @@ it("keeps the concurrent writes of another region when a write misses their key"
   evictAll(near);
   const heal = ring.separate(near, far);
   await run(ring, far, "RPUSH jobs new", "INCR count");
+  await run(ring, near, "SET other 1");
   await run(ring, near, "LPOP jobs", "INCR count");
   heal();
   await ring.whole();
@@ -151,7 +152,7 @@ it("a write deletes a key that was evicted before a restart", async () => {
   const heal = ring.separate(near, far);
   near.crash();
   near.start();
-  await ring.until(() => near.served !== undefined && !near.served.node.ring!.refusal);
+  await ring.world.advance(10_000);
   await run(ring, near, ...WRITE);
   heal();
   await ring.whole();
