@@ -1,4 +1,5 @@
 /** Checks the credentials of an HTTP request without a node, so that a refusal loads no data. */
+import type { Advice } from "../base/advice.ts";
 import { messageOf } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
 import { sameBytes } from "../base/same-bytes.ts";
@@ -9,6 +10,7 @@ export interface LoginRules {
   readonly password: string;
   readonly protectedMode: boolean;
   readonly tickets: Tickets | undefined;
+  readonly advice: Advice;
 }
 
 const TEXT = new TextEncoder();
@@ -16,12 +18,12 @@ const TEXT = new TextEncoder();
 /** Resolves to the error with which a node would refuse the request's client, if there is one. */
 export async function loginError(
   request: Request,
-  { password, protectedMode, tickets }: LoginRules,
+  { password, protectedMode, tickets, advice }: LoginRules,
   now: number,
 ): Promise<string | undefined> {
   if (password === "" && tickets === undefined) {
     if (!protectedMode) return undefined;
-    return "DENIED this node has no password. Set the option password or ticketKeys.";
+    return `DENIED this node has no password. ${advice.setPassword}`;
   }
   const given = secretOf(request);
   if (given === undefined) return "NOAUTH Authentication required.";

@@ -4,6 +4,7 @@
  * so the same rules, limits and password apply.
  */
 
+import type { Advice } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -248,9 +249,14 @@ export function secretOf(request: Request, target?: Target): string | Uint8Array
 }
 
 /** Answers a request that cannot log in, without a node. `allowed` is the setting webOrigins. */
-export function refuseLogin(request: Request, error: string, allowed: string): Response {
+export function refuseLogin(
+  request: Request,
+  error: string,
+  allowed: string,
+  advice: Advice,
+): Response {
   const origin = request.headers.get("origin");
-  const foreign = refusePage(request, { allowed, isOpen: false });
+  const foreign = refusePage(request, { allowed, isOpen: false }, advice);
   if (foreign !== undefined) {
     return responseOf({ status: 403, body: errorJson(`ERR nothing was run: ${foreign}`) }, null);
   }

@@ -15,6 +15,7 @@ import {
 import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts";
 import { Tickets } from "../../../server/tickets/tickets.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
+import { OBJECT_ADVICE } from "../advice.ts";
 import { type CallOutcome, type Method, type ObjectCall, serveCall } from "../object-calls.ts";
 import type { Running } from "../object-node.ts";
 import { readObjectOptions } from "../object-options.ts";
@@ -118,7 +119,8 @@ export class RegionServer {
     const current = this.region.running?.served.node.settings;
     const password = current?.get("password") ?? settings.password ?? "";
     const protectedMode = current?.get("protectedMode") ?? settings.protectedMode ?? true;
-    return loginError(request, { password, protectedMode, tickets }, webRuntime.now());
+    const rules = { password, protectedMode, tickets, advice: OBJECT_ADVICE };
+    return loginError(request, rules, webRuntime.now());
   }
 
   /** Refuses a request without waking the region. A running node counts and logs the refusal. */
@@ -126,7 +128,7 @@ export class RegionServer {
     const { running } = this.region;
     const response = running
       ? await answer(running, request)
-      : refuseLogin(request, error, this.#options.settings.webOrigins ?? "");
+      : refuseLogin(request, error, this.#options.settings.webOrigins ?? "", OBJECT_ADVICE);
     await discardBody(request);
     response.headers.set(SERVED_BY_HEADER, this.#name);
     return response;
