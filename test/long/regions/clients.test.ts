@@ -281,4 +281,12 @@ it("imports a nodeObject(), exports its own data, and reports its status", async
   await rig.at("single", "FLUSHALL");
   await move("apac", "single");
   expect(await rig.at("single", "LRANGE", "old", 0, -1)).toEqual(["a", "b"]);
+
+  // The same file returns all regions to their earlier state.
+  await rig.at("enam", "MSET", "old", "replaced", "later", 1);
+  await expect.poll(() => rig.at("apac", "GET", "later")).toBe("1");
+  await rig.at("enam", "FLUSHALL");
+  await runSnapshotWith(login, "import", join(folder, "apac.rdb"), rig.url("enam"));
+  await expect.poll(() => rig.at("apac", "LRANGE", "old", 0, -1)).toEqual(["a", "b"]);
+  expect(await rig.at("apac", "GET", "later")).toBeNull();
 });

@@ -59,6 +59,7 @@ it("publishes without contacting a replica", async () => {
   expect(await rig.at("enam", "PUBLISH", "news", "hello")).toBe(0);
   expect(await rig.at("enam", "SPUBLISH", "news", "hello")).toBe(0);
   expect(await rig.at("enam", "PUBSUB", "CHANNELS")).toEqual([]);
+  await asleep(rig);
   expect((await rig.counters()).calls).toBe(0);
 });
 
