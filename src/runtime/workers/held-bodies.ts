@@ -74,6 +74,7 @@ async function refuseLogin(request: Request, rules: BodyRules): Promise<Response
   }
   const response = await rules.ask(url, { method: "POST", headers, body: '["PING"]' });
   const text = await response.text();
-  const isKnown = response.ok || text.startsWith('{"error":"NOPERM');
+  // Status 400 is an error of PING itself, which may be disabled or not permitted.
+  const isKnown = response.ok || response.status === 400;
   return isKnown ? undefined : new Response(text, response);
 }

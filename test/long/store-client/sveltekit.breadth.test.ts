@@ -34,7 +34,8 @@ it.for(Object.entries(BINDINGS))(
     writeFileSync(config, JSON.stringify(settings));
 
     const node = requireNode(context, 24);
-    const options = { cwd: folder, env: wranglerEnv(folder) };
+    // Wrangler moves its registry of running Workers if the home folder gets a .wrangler folder.
+    const options = { cwd: folder, env: wranglerEnv(join(folder, "home")) };
     const vite = join(packages, "vite/bin/vite.js");
     const wrangler = [join(packages, "wrangler"), "dev", "--ip=127.0.0.1", "--inspector-port=0"];
     const serve = async (...args: string[]) => {
@@ -75,8 +76,7 @@ async function checkApplication(origin: string): Promise<void> {
       body: new URLSearchParams({ name: "Zoë" }),
       redirect: "manual",
     });
-  // Wrangler connects to other Workers only after it has reported that it is ready.
-  await expect.poll(() => page("session=unknown")).toContain("Please log in");
+  expect(await page("session=unknown")).toContain("Please log in");
   const cookie = (await submit("login")).headers.get("set-cookie")!.split(";")[0]!;
   expect(await page(cookie)).toContain("Hello, Zoë");
   await submit("logout", cookie);
