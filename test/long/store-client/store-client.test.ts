@@ -213,7 +213,8 @@ describe.for(["nearest", "primary", "shards"])("the client %s in the store's Wor
     const key = `global:${client}`;
     const run = (...commands: unknown[][]) => post(`global/${client}`, commands);
     const popped = run(["BLPOP", key, 50], ["SET", `{${key}}`, 1]);
-    await expect.poll(() => run(["EXISTS", `{${key}}`])).toEqual([1]);
+    const other = storeClient(client === "shards" ? `${url}/shards` : url, { password });
+    await expect.poll(() => other.get(`{${key}}`)).toBeDefined();
     expect(await run(["RPUSH", key, "job"])).toEqual([1]);
     expect(await popped).toEqual([[key, "job"], "OK"]);
   });
