@@ -18,6 +18,7 @@ export const CLOSINGS = {
   ticket: { code: 3000, text: "the ticket is refused, or has expired" },
   password: { code: 3000, text: "the password has changed" },
   user: { code: 3000, text: "the user was deleted, or has lost a permission" },
+  noLogin: { code: 3008, text: "the client did not log in in time" },
   idle: { code: 3008, text: "nothing was sent for too long" },
 } as const satisfies Readonly<Record<string, Closing>>;
 

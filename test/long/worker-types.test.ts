@@ -11,7 +11,7 @@ const TSC = fileURLToPath(new URL("../../node_modules/typescript/bin/tsc", impor
 const EXAMPLE = new URL("../../examples/worker-regions/worker.ts", import.meta.url);
 
 const WORKER = `
-import { memberObject, nodeObject, objectClient, shardedClient } from "ringlet/workers";
+import { memberObject, type NodeObject, nodeObject, objectClient, shardedClient } from "ringlet/workers";
 import { Store } from "./regions";
 
 export { Store };
@@ -29,6 +29,30 @@ export class Cache extends nodeObject((env: Env) => ({ password: env.TOKEN })) {
   size() {
     return this.ctx.storage.sql.databaseSize;
   }
+  #parts(): [DurableObjectState, Env, string] {
+    const { env } = this;
+    return [this.ctx, { ...env }, env.TOKEN];
+  }
+}
+
+export class Logged extends nodeObject(() => ({})) {
+  static callsSuper = ["alarm", "webSocketMessage", "webSocketClose"];
+  async alarm() {
+    await super.alarm();
+  }
+  webSocketMessage(socket: WebSocket, message: string | ArrayBuffer) {
+    return super.webSocketMessage(socket, message);
+  }
+  webSocketClose(socket: WebSocket, code: number, reason: string, wasClean: boolean) {
+    return super.webSocketClose(socket, code, reason, wasClean);
+  }
+}
+
+async function inOtherWorker(namespace: DurableObjectNamespace<NodeObject>) {
+  const stub = namespace.getByName("main");
+  const reply = await stub.execute(["INCR", "visits"]);
+  if (typeof reply === "number") reply.toFixed();
+  const visits: number = await objectClient(stub).execute(["INCR", "visits"]);
 }
 
 export const Member = memberObject((env: Env) => ({ cluster: { advertise: "host:443", secret: env.TOKEN } }));
@@ -80,6 +104,22 @@ export class WithDeclaration extends Base {
 
 declare const Fake: new () => Pick<NodeObject, "get" | "set" | "del" | "execute" | "transaction" | "fetch">;
 export const classes: NodeObjectClass<Bindings>[] = [Base, Fake];
+// @ts-expect-error
+export const wrong: NodeObjectClass<Bindings> = class {};
+
+export class WithNarrowFields extends Base {
+  constructor(private ctx: { id: unknown }, public env: Partial<Bindings>) {
+    super(ctx as never, env as never);
+  }
+}
+
+export const double = (fake: NodeObject): InstanceType<typeof Base> => fake;
+declare const traced: (base: NodeObjectClass<Bindings>) => NodeObjectClass<Bindings>;
+export const Traced: typeof Base = traced(Base);
+export class FromTraced extends traced(Base) {}
+export const create = (Class: NodeObjectClass<Bindings>, state: any): NodeObject => new Class(state, state);
+export const mixin = <T extends new (...args: any[]) => NodeObject>(Class: T) => class extends Class {};
+export class Mixed extends mixin(Base) {}
 `;
 
 it("the classes and their stubs have the types that wrangler generates", async (context) => {
@@ -106,7 +146,8 @@ it("the classes and their stubs have the types that wrangler generates", async (
 });
 
 it("subclasses compile without Cloudflare's types", () => {
-  expect(errorsOf(TSC, projectWith({ "earlier.ts": EARLIER_WORKER }), ["earlier.ts"])).toBe("");
+  const source = `${EARLIER_WORKER} export const fake: InstanceType<typeof Base> = new Fake();`;
+  expect(errorsOf(TSC, projectWith({ "earlier.ts": source }), ["earlier.ts"])).toBe("");
 });
 
 function errorsOf(tsc: string, cwd: string, files: readonly string[]): string {

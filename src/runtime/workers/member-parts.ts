@@ -5,7 +5,7 @@ import type { NodeParts } from "../../node/node.ts";
 import type { MeetClusterParts } from "../../node/start/meet-parts.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import type { ObjectStorage } from "./platform.ts";
+import type { NodeStorage } from "./node-storage.ts";
 
 /** The additional parts of a ring member. */
 export interface MemberParts {
@@ -21,7 +21,7 @@ export interface MemberParts {
 
 export interface MemberStart
   extends Pick<MeetClusterParts, "given" | "hasTickets" | "runtime" | "log"> {
-  readonly storage: ObjectStorage;
+  readonly storage: NodeStorage;
   readonly persistence: Persistence;
 }
 

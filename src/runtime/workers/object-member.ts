@@ -15,6 +15,7 @@ import type { PendingFounding } from "../../node/start/meet-parts.ts";
 import { keepTopology, markProvisional } from "../../ring/membership/persisted.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import type { Persistence } from "../../store/persistence.ts";
+import { wrapStreams } from "../../transport/forwarding-stream.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { Transport } from "../../transport/transport.ts";
 import { nodeLinkCrypto } from "../node/cluster/link-crypto.ts";
@@ -45,10 +46,11 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
     accept: (stream) => member.transport.accept(stream),
     async meet(start) {
       const { cluster, defaults, founding } = await meet(parts, start);
+      const transport = wrapStreams(member.transport, (stream) => start.storage.guard(stream));
       const document = cluster.persisted.topology?.document;
       if (document !== undefined) audiences[0] = document.cluster;
       return {
-        cluster: membership({ ...cluster, hasManagedClock: true }),
+        cluster: membership({ ...cluster, transport, hasManagedClock: true }),
         defaults: { ...defaults, ...(start.hasTickets && TICKET_SETTINGS) },
         follow: (served, stopped) =>
           void follow(served, { persistence: start.persistence, founding, onLeft }, stopped),

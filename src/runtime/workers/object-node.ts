@@ -33,9 +33,11 @@ import { prepareWake, type Waking } from "./hibernation/wake.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { commandsWithLua } from "./lua.ts";
 import type { MemberParts, Stopped } from "./member-parts.ts";
+import type { NodeStorage } from "./node-storage.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
 import { persistInObject } from "./sql-table.ts";
+import { enforceLoginDeadline } from "./stranger-limits.ts";
 
 /**
  * The memory budget of all objects in this isolate, whatever their class. The platform terminates
@@ -70,6 +72,7 @@ export interface ObjectParts {
 export interface Running {
   readonly member: MemberParts | undefined;
   readonly served: ServedNode;
+  readonly storage: NodeStorage;
   readonly door: WebDoor;
   readonly client: CommandClient;
   readonly maxBodyBytes: () => number;
@@ -81,8 +84,8 @@ export interface Running {
 }
 
 /**
- * Starts the node. `stopped` is called if the node closes after a kernel trap or a change of its
- * membership, or is unloaded, so that the next request can restart it.
+ * Starts the node. `stopped` is called if the node closes after a kernel trap, a change of its
+ * membership or deleteAll(), or is unloaded, so that the next request can restart it.
  */
 export async function start(
   waking: Waking,
@@ -152,17 +155,41 @@ export async function start(
       listenWeb(served, listen, codec).catch(reject);
     });
     const maxBodyBytes = () => node.settings.get("webMessageBytes");
+    enforceLoginDeadline(served);
     const hibernation = wake?.revive(served);
     const client = new CommandClient(served.clientParts(codec));
     const closed = () => stopped();
-    node.traps.onTrap(() => void served.close().then(closed, closed));
-    hibernation?.allowUnloading(closed);
+    const close = () => void served.close().then(closed, closed);
+    node.traps.onTrap(close);
+    const stopWatching = closeWhenErased(served, storage, close);
+    hibernation?.allowUnloading(() => {
+      stopWatching();
+      stopped();
+    });
     met?.follow(served, stopped);
-    return { member, served, door, client, maxBodyBytes, largeBodyBytes: 0, share, hibernation };
+    return {
+      member,
+      served,
+      storage,
+      door,
+      client,
+      maxBodyBytes,
+      largeBodyBytes: 0,
+      share,
+      hibernation,
+    };
   } catch (error) {
     await served.close();
     throw node.traps.failure ?? error;
   }
+}
+
+/** Returns a function that stops watching, after which the storage no longer retains the node. */
+function closeWhenErased(served: ServedNode, storage: NodeStorage, close: () => void): () => void {
+  const stopWatching = storage.onErased(close);
+  served.node.onTick(() => void storage.pollErased());
+  served.addListener({ ...NOWHERE, close: async () => stopWatching() });
+  return stopWatching;
 }
 
 async function ticketsOf(

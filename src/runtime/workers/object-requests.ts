@@ -5,6 +5,7 @@ import { CLIENT_PATH } from "./client-path.ts";
 import type { MemberParts } from "./member-parts.ts";
 import type { Running } from "./object-node.ts";
 import { opened } from "./socket.ts";
+import { answerWithBodyLimits } from "./stranger-limits.ts";
 
 export async function answer(running: Running, request: Request): Promise<Response> {
   const { door, member, maxBodyBytes } = running;
@@ -23,7 +24,7 @@ export async function answer(running: Running, request: Request): Promise<Respon
   const { 0: theirs, 1: ours } = new WebSocketPair();
   if (!isClient) member!.accept(opened(ours, remoteAddress));
   else if (running.hibernation?.acceptsSockets) running.hibernation.accept(ours, remoteAddress);
-  else door.acceptSocket(opened(ours, remoteAddress));
+  else door.acceptSocket(running.storage.guard(opened(ours, remoteAddress)));
   return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
 }
 
@@ -34,9 +35,9 @@ export const remoteAddressOf = ({ headers }: Request): string =>
 /** A body up to this size does not count against the memory for the bodies of other requests. */
 const SMALL_BODY_BYTES = 1024 ** 2;
 
-/** Answers an HTTP request. Its body arrives before its client is authenticated. */
+/** Answers an HTTP request, and counts its body against the memory of the isolate. */
 async function answerHttp(running: Running, request: Request, remoteAddress: string) {
-  const { door, share } = running;
+  const { door, share, served } = running;
   let charged = 0;
   const chargeBody = (bytes: number) => {
     const isLarge = bytes > SMALL_BODY_BYTES;
@@ -52,7 +53,8 @@ async function answerHttp(running: Running, request: Request, remoteAddress: str
     share.makeRoom(running.largeBodyBytes);
   };
   try {
-    return await door.answer(request, { isLocal: false, remoteAddress, openPipe, chargeBody });
+    const client = { isLocal: false, remoteAddress, openPipe, chargeBody };
+    return await answerWithBodyLimits(door, request, client, served.node.runtime);
   } finally {
     running.largeBodyBytes -= charged;
   }

@@ -10,6 +10,7 @@ export interface ObjectState {
   /** Accepts a WebSocket that stays open while the object hibernates. */
   acceptWebSocket(socket: WorkerSocket, tags: string[]): void;
   getWebSockets(tag: string): WorkerSocket[];
+  getTags?(socket: WorkerSocket): string[];
   /** Makes the platform answer a text message without waking the object. */
   setWebSocketAutoResponse(pair: { readonly request: string; readonly response: string }): void;
   getWebSocketAutoResponseTimestamp(socket: WorkerSocket): Date | null;

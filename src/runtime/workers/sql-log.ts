@@ -9,7 +9,7 @@
  */
 import { concat } from "../../codec/concat.ts";
 import type { ObjectStorage } from "./platform.ts";
-import { ROW_BYTES, run, transaction } from "./sql.ts";
+import { hasTable, ROW_BYTES, run, transaction } from "./sql.ts";
 
 /** The size up to which the last row is extended. Each append writes that row again. */
 const TAIL_BYTES = 16 * 1024;
@@ -43,7 +43,7 @@ export class SqlLog {
   /** Throws RingletError DISK_FAILED. */
   constructor(storage: ObjectStorage) {
     this.#storage = storage;
-    if (run(storage, "SELECT 1 FROM sqlite_master WHERE name = 'ringlet_log'").length === 0) return;
+    if (!hasTable(storage, "ringlet_log")) return;
     const rows = run(
       storage,
       "SELECT id, generation, start, stop, appends FROM ringlet_log WHERE generation = (SELECT max(generation) FROM ringlet_log) ORDER BY id",

@@ -18,6 +18,10 @@ export function run(
   }
 }
 
+/** Throws RingletError DISK_FAILED. */
+export const hasTable = (storage: ObjectStorage, name: string): boolean =>
+  run(storage, "SELECT 1 FROM sqlite_master WHERE name = ? LIMIT 1", name).length !== 0;
+
 /** Runs `task` atomically. Throws its errors, and RingletError DISK_FULL or DISK_FAILED. */
 export function transaction(storage: ObjectStorage, task: () => void): void {
   let taskError: unknown;

@@ -8,6 +8,7 @@ import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vite
 import { WebSocket } from "ws";
 import type { Setting } from "../../../src/base/settings/setting.ts";
 import { SETTINGS } from "../../../src/base/settings/setting-table.ts";
+import { defineCell } from "../../../src/collections/collections.ts";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";
 import { breadth } from "../../breadth.ts";
 import { encoded, POLL, RawClient, startWorker, type Worker } from "./harness.ts";
@@ -498,15 +499,26 @@ describe("an object", () => {
     await idle();
   });
 
-  // This object keeps its timers, so the test must be the last one.
-  it("stays awake while it has a collection", async () => {
+  it("stays awake only while a collection is open", async () => {
     await stage({ kind: "collections" });
     const connect = `ws://${base()}/client`;
     const edge = await createNode({ role: "edge", connect, password: "secret" });
     onTestFinished(() => edge.close());
     await edge.ready();
     await idle();
-    await (await login("HELLO 3", "RINGLET COLLECTION FOLLOW c 1 cell json")).close();
-    await expectAwake();
+    const topic = defineCell<string>({ name: "topic", type: "text@1" });
+    let previous: string | undefined;
+    for (const value of ["first", "after a pause", "after a wake", "after a wake for a key"]) {
+      if (value.includes("wake")) await hibernate();
+      if (value.includes("key")) await http("GET", "k").then(idle);
+      const cell = await topic.writer(edge);
+      expect(cell.value).toBe(previous);
+      await cell.set(value);
+      previous = value;
+      await expectAwake();
+      await cell.close();
+      await idle();
+      await stage({ passMs: HOUR });
+    }
   });
 });

@@ -12,7 +12,8 @@ import { TICK_MS } from "../../../node/tick-timer.ts";
 import { restoreSession, saveSession } from "../../../server/saved-session.ts";
 import { EMBEDDED_ADDRESS } from "../../../transport/embedded-address.ts";
 import { TEXT_PING, TEXT_PONG } from "../../../transport/text-ping.ts";
-import type { ObjectState, WorkerSocket } from "../platform.ts";
+import type { NodeState } from "../node-storage.ts";
+import type { WorkerSocket } from "../platform.ts";
 import { isExpiryAwaited, mayHearOfExpiry, nextExpiry } from "./deadlines.ts";
 import type { Fingerprints } from "./fingerprints.ts";
 import type { PausedTimers } from "./paused-timers.ts";
@@ -40,7 +41,7 @@ export interface OwnHandlers {
 }
 
 export interface HibernationParts {
-  readonly state: ObjectState;
+  readonly state: NodeState;
   readonly handlers: OwnHandlers;
   readonly served: ServedNode;
   readonly timers: PausedTimers;
@@ -201,19 +202,20 @@ export class Hibernation implements SocketOwner {
     this.#isHeldAwake = isHeldAwake;
     const delayMs = isHeldAwake ? TICK_MS : QUIET_MS;
     this.#check = this.#parts.served.node.runtime.after(delayMs, () => {
-      if (this.#parts.timers.isAbandoned) this.#parts.timers.pause();
+      const { timers, served } = this.#parts;
+      if (timers.isAbandoned || served.isDraining) timers.pause();
       else if (this.#wasActive) this.#scheduleCheck(false);
       else if (!this.#prepareToSleep()) this.#scheduleCheck(true);
       else {
         this.#check = undefined;
-        this.#parts.timers.pause();
+        timers.pause();
       }
     });
   }
 
   /** Saves what can be saved. Returns false if the object has to stay awake. */
   #prepareToSleep(): boolean {
-    const { served, handlers } = this.#parts;
+    const { served, handlers, state } = this.#parts;
     if (this.#openRequests !== 0) return false;
     const now = served.node.runtime.now();
     const isWritten = served.node.persisted!.flush();
@@ -221,7 +223,8 @@ export class Hibernation implements SocketOwner {
     if (!isWritten || !isSaved || this.#hasOtherState(now)) return false;
     const deadline = this.#nextDeadline(now);
     if (deadline < now + NEAR_MS) return false;
-    if (!handlers.alarm) return deadline === Number.POSITIVE_INFINITY;
+    const isAlarmTaken = now < (state.storage.sharedAlarm?.takenUntil ?? 0);
+    if (!handlers.alarm || isAlarmTaken) return deadline === Number.POSITIVE_INFINITY;
     this.#setAlarm(deadline);
     return true;
   }
@@ -255,7 +258,6 @@ export class Hibernation implements SocketOwner {
   /** Returns true if the node has state outside its sockets that a wake would lose. */
   #hasOtherState(now: number): boolean {
     const { node, dispatcher } = this.#parts.served;
-    if (node.groups !== undefined && node.groups.all.size !== 0) return true;
     const { lastPlace } = node.store.walker;
     if (lastPlace !== this.#scanPlace) this.#scannedAt = now;
     this.#scanPlace = lastPlace;
@@ -292,10 +294,20 @@ export class Hibernation implements SocketOwner {
     const { state, served } = this.#parts;
     const at = deadline === Number.POSITIVE_INFINITY ? undefined : Math.ceil(deadline);
     const set = this.#alarmAt;
-    if (at === undefined ? set === undefined : set !== undefined && set <= at) return;
-    this.#alarmAt = at === undefined ? at : Math.min(at, served.node.runtime.now() + MAX_ALARM_MS);
     const { storage } = state;
-    const done = at === undefined ? storage.deleteAlarm() : storage.setAlarm(this.#alarmAt!);
+    const { sharedAlarm } = storage;
+    const furthest = served.node.runtime.now() + MAX_ALARM_MS;
+    const next = at === undefined ? at : Math.min(at, set ?? furthest);
+    // The application may have replaced a shared alarm in the meantime.
+    if (next === set && (next === undefined || sharedAlarm === undefined)) return;
+    this.#alarmAt = next;
+    const stayAwakeIfTaken = () => {
+      if (!sharedAlarm?.takenUntil) return;
+      this.#alarmAt = undefined;
+      this.noteActivity();
+    };
+    const done =
+      next === undefined ? storage.deleteAlarm() : storage.setAlarm(next).then(stayAwakeIfTaken);
     done.catch((error: Error) => {
       this.#alarmAt = set;
       served.node.log.warn("Could not set the alarm of the object.", { reason: error.message });

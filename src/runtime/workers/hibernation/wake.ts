@@ -5,7 +5,8 @@ import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import type { Tickets } from "../../../server/tickets/tickets.ts";
 import type { Persistence } from "../../../store/persistence.ts";
-import type { ObjectState, WorkerSocket } from "../platform.ts";
+import type { NodeState } from "../node-storage.ts";
+import type { WorkerSocket } from "../platform.ts";
 import { fingerprintsOf } from "./fingerprints.ts";
 import { Hibernation, type OwnHandlers, type SavedSockets, TAG } from "./hibernation.ts";
 import { PausedTimers } from "./paused-timers.ts";
@@ -14,7 +15,7 @@ import { StoredState } from "./stored-state.ts";
 
 /** The object that is starting. */
 export interface Waking {
-  readonly state: ObjectState;
+  readonly state: NodeState;
   readonly handlers: OwnHandlers;
   /** The socket whose event has woken the object, if any. */
   readonly socket: WorkerSocket | undefined;

@@ -20,6 +20,7 @@ import { type CallOutcome, type Method, type ObjectCall, serveCall } from "../ob
 import type { Running } from "../object-node.ts";
 import { readObjectOptions } from "../object-options.ts";
 import { answer } from "../object-requests.ts";
+import { discardBody } from "../stranger-limits.ts";
 import {
   REFUSAL_HEADER,
   type Refusal,
@@ -71,7 +72,7 @@ export class RegionServer {
       },
     };
     const served = refuseRouting(request, this.region.config) ?? (await this.#serve(work));
-    await discardBody(request);
+    await discardBody(request, webRuntime);
     if ("code" in served) {
       const headers = { [REFUSAL_HEADER]: encodeURIComponent(JSON.stringify(served)) };
       return new Response(null, { status: 503, headers });
@@ -129,7 +130,7 @@ export class RegionServer {
     const response = running
       ? await answer(running, request)
       : refuseLogin(request, error, this.#options.settings.webOrigins ?? "", OBJECT_ADVICE);
-    await discardBody(request);
+    await discardBody(request, webRuntime);
     response.headers.set(SERVED_BY_HEADER, this.#name);
     return response;
   }
@@ -164,9 +165,4 @@ async function ticketsOf(keys: string | undefined): Promise<Tickets | undefined>
   const tickets = new Tickets({ subtle: crypto.subtle, audiences: [DEFAULT_CLUSTER_NAME] });
   await tickets.useKeys(keys);
   return tickets;
-}
-
-/** workerd can fail a request whose body is still unread when the response ends. */
-async function discardBody(request: Request): Promise<void> {
-  if (!request.bodyUsed) await request.body?.pipeTo(new WritableStream());
 }

@@ -16,9 +16,9 @@ import { requireNoRing, requireSamePrimary } from "../../../regions/primary.ts";
 import type { RequestKind } from "../../../regions/request-kind.ts";
 import { describeRestore, RestoreCheck } from "../../../regions/restore-check.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
+import type { NodeState } from "../node-storage.ts";
 import { memberParts } from "../object-member.ts";
 import { type Running, start } from "../object-node.ts";
-import type { ObjectState } from "../platform.ts";
 import { WorkerTransport } from "../transport.ts";
 import type { RegionalConfig } from "./options.ts";
 import { type Marks, type RegionCall, RegionLinks, type RegionReply } from "./region-links.ts";
@@ -47,7 +47,7 @@ const POLL_MS = 10;
 const REFUSAL_MS = 1000;
 
 export class Region {
-  readonly #state: ObjectState;
+  readonly #state: NodeState;
   readonly #name: RegionName;
   readonly #config: RegionalConfig;
   readonly #links: RegionLinks;
@@ -68,7 +68,7 @@ export class Region {
   #requests = 0;
   #hasRemindedPrimary = false;
 
-  constructor(state: ObjectState, name: RegionName, config: RegionalConfig) {
+  constructor(state: NodeState, name: RegionName, config: RegionalConfig) {
     this.#state = state;
     this.#name = name;
     this.#config = config;

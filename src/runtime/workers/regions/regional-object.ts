@@ -4,13 +4,15 @@ import { RingletError } from "../../../base/errors.ts";
 import type { Position } from "../../../regions/places.ts";
 import type { RequestKind } from "../../../regions/request-kind.ts";
 import type { SyncToken } from "../../../regions/sync-token.ts";
+import { Handlers } from "../handlers.ts";
+import { untilErased } from "../node-storage.ts";
 import type { AnyEnv, DurableBase } from "../object-api.ts";
 import type { ObjectCall } from "../object-calls.ts";
 import type { ObjectState } from "../platform.ts";
-import { KIND_HEADER, type RoutedCalls } from "./client-protocol.ts";
+import type { RoutedCalls } from "./client-protocol.ts";
 import { type RegionalObjectOptions, readRegionalOptions } from "./options.ts";
-import { Region } from "./region.ts";
-import { RegionServer } from "./region-server.ts";
+import type { Region } from "./region.ts";
+import { RegionHost } from "./region-host.ts";
 import { type RegionalClient, regionalClient } from "./regional-client.ts";
 
 /** A Durable Object class for a Worker to export, with the functions that reach its regions. */
@@ -33,8 +35,8 @@ export interface RegionalObjectClass<Env> {
   readonly primary: (env: Env) => RegionalClient;
 }
 
-const NOT_ROUTED =
-  "nothing was run: the objects of regionalObject() take no direct requests. Use fetch(request, env), nearest(request, env) or primary(env) of the class";
+/** A private field would fail if instrumentation calls the methods on a Proxy of the instance. */
+const HOST = Symbol("host");
 
 /**
  * Creates a Durable Object class whose objects replicate one store over several regions. The
@@ -69,35 +71,29 @@ export function regionalObject<Env = AnyEnv>(
       }
     };
 
-    #created: RegionServer | undefined;
+    readonly [HOST]: () => RegionHost;
+
+    constructor(state: ObjectState, env: Env) {
+      super(state, env);
+      const handlers = new Handlers(this, RegionalObject.prototype);
+      this[HOST] = untilErased(() => new RegionHost(this.ctx, handlers, () => configOf(this.env)));
+    }
 
     async fetch(request: Request): Promise<Response> {
-      const kind = request.headers.get(KIND_HEADER);
-      if (kind !== null) return this.#server.fetch(request, JSON.parse(kind));
-      const refusal = { error: `REGION_NOT_ROUTED ${NOT_ROUTED}` };
-      return this.#created?.region.link(request) ?? Response.json(refusal, { status: 403 });
+      return this[HOST]().fetch(request);
     }
 
     alarm(): Promise<void> {
-      return this.#server.region.alarm();
+      return this[HOST]().alarm();
     }
 
     /** Receives the calls of other regions. */
     ringletRegion(message: Parameters<Region["call"]>[0]): Promise<unknown> {
-      return this.#server.region.call(message);
+      return this[HOST]().server.region.call(message);
     }
 
     ringletRouted(call: ObjectCall, kind: RequestKind, token: SyncToken) {
-      return this.#server.call(call, kind, token);
-    }
-
-    get #server(): RegionServer {
-      if (this.#created !== undefined) return this.#created;
-      const config = configOf(this.env);
-      const name = config.regionOf(this.ctx.id);
-      if (name === undefined) throw new RingletError("REGION_NOT_ROUTED", NOT_ROUTED);
-      this.#created = new RegionServer(name, new Region(this.ctx, name, config));
-      return this.#created;
+      return this[HOST]().server.call(call, kind, token);
     }
   } as unknown as RegionalObjectClass<Env>;
 }

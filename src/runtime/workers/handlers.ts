@@ -1,0 +1,92 @@
+/**
+ * Finds out whether the platform's events still reach Ringlet after an application has wrapped or
+ * extended the class. Instrumentation reads a handler from the instance and then replaces it. A
+ * subclass defines a method or field without reading the handler, so it must state that it calls
+ * `super`.
+ */
+import type { Logger } from "../../base/logger.ts";
+import { visibleLog } from "./ineffective-settings.ts";
+import type { SharedAlarm } from "./shared-alarm.ts";
+
+export const SOCKET_HANDLERS = ["webSocketMessage", "webSocketClose", "webSocketError"] as const;
+export type HandlerName = "alarm" | (typeof SOCKET_HANDLERS)[number];
+
+/** A "wrapped" handler runs code of the application, which calls Ringlet's handler. */
+export type HandlerUse = "original" | "wrapped" | "replaced";
+
+type Instance = Partial<Record<HandlerName, unknown>>;
+
+/** The classes that have had their warning in this isolate. */
+const warned = new WeakSet<object>();
+
+export class Handlers {
+  readonly #class: object & { readonly callsSuper?: unknown };
+  readonly #uses = new Map<HandlerName, () => HandlerUse>();
+
+  /** Call it while `instance` is constructed. `original` is the prototype of Ringlet's class. */
+  constructor(instance: Instance, original: Instance) {
+    this.#class = instance.constructor;
+    for (const name of ["alarm", ...SOCKET_HANDLERS] as const) {
+      if (!(name in original)) continue;
+      const isInherited = instance[name] === original[name];
+      this.#uses.set(name, isInherited ? watch(instance, name) : () => "replaced");
+    }
+  }
+
+  useOf(name: HandlerName): HandlerUse {
+    const use = this.#uses.get(name)?.();
+    const { callsSuper } = this.#class;
+    const isListed = Array.isArray(callsSuper) && callsSuper.includes(name);
+    return use === "replaced" && isListed ? "wrapped" : (use ?? "original");
+  }
+
+  reachesNode(...names: readonly HandlerName[]): boolean {
+    return names.every((name) => this.useOf(name) !== "replaced");
+  }
+
+  /** Warns once for each class that has replaced a handler. `effect` describes what is lost. */
+  warnIfReplaced(log: Logger, effect: string): void {
+    const replaced = [...this.#uses.keys()].filter((name) => !this.reachesNode(name));
+    if (replaced.length === 0) return;
+    const methods = replaced.map((name) => `${name}()`).join(", ");
+    const list = replaced.map((name) => `"${name}"`).join(", ");
+    this.#warn(
+      log,
+      `This class defines its own ${methods}, so ${effect}. Call super in each of these handlers, and list them in the class: static callsSuper = [${list}].`,
+    );
+  }
+
+  /** Warns once for each class whose own alarm is in the way of Ringlet's. */
+  warnIfDelayed(alarm: SharedAlarm | undefined, log: Logger, effect: string): void {
+    if (alarm === undefined) return;
+    const message = `This class has set its own alarm, which Ringlet never replaces. Until that alarm has run, ${effect}. Set your alarms in another Durable Object class.`;
+    alarm.onDelayed = () => this.#warn(log, message);
+  }
+
+  #warn(log: Logger, message: string): void {
+    if (warned.has(this.#class)) return;
+    warned.add(this.#class);
+    visibleLog(log).warn(message);
+  }
+}
+
+/** Observes the reads and replacements of a handler. Returns a function that reports its use. */
+function watch(instance: Instance, name: HandlerName): () => HandlerUse {
+  let handler = instance[name];
+  let use: HandlerUse = "original";
+  let wasRead = false;
+  const useAfterChange = () => (wasRead && use !== "replaced" ? "wrapped" : "replaced");
+  const get = () => {
+    wasRead = true;
+    return handler;
+  };
+  const set = (next: unknown) => {
+    use = useAfterChange();
+    handler = next;
+    wasRead = false;
+  };
+  Object.defineProperty(instance, name, { get, set, configurable: true });
+  // Class fields and Object.defineProperty() remove the accessor instead of calling it.
+  return () =>
+    Object.getOwnPropertyDescriptor(instance, name)?.get === get ? use : useAfterChange();
+}

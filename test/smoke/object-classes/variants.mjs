@@ -1,0 +1,68 @@
+// The ways in which applications and instrumentation change a Durable Object class.
+const HANDLERS = ["alarm", "webSocketMessage", "webSocketClose", "webSocketError"];
+
+/** A Proxy that returns a new function for each read of a method, also of `storage.sql`. */
+const traced = (object) =>
+  new Proxy(object, {
+    get(target, name) {
+      const value = target[name];
+      if (name === "storage" || name === "sql") return traced(value);
+      return typeof value === "function" ? (...args) => target[name](...args) : value;
+    },
+  });
+
+const wrapping = (replace) => (Base) =>
+  new Proxy(Base, {
+    construct(Class, [ctx, env]) {
+      const object = new Class(ctx, traced(env));
+      object.ctx = traced(ctx);
+      for (const name of ["fetch", ...HANDLERS]) {
+        if (object[name]) replace(object, name, object[name].bind(object));
+      }
+      return object;
+    },
+  });
+
+const assigned = wrapping(Reflect.set);
+
+const ownMethods = (Base) =>
+  class extends Base {
+    alarm() {}
+    webSocketMessage() {}
+  };
+
+const ownFields = (Base) =>
+  class extends Base {
+    alarm = () => {};
+    constructor(ctx, env) {
+      super(ctx, env);
+      this.webSocketMessage = () => {};
+    }
+  };
+
+export const VARIANTS = {
+  plain: (Base) => Base,
+  assigned,
+  defined: wrapping((object, name, value) => Object.defineProperty(object, name, { value })),
+  proxied: (Base) =>
+    new Proxy(Base, { construct: (Class, args) => new Proxy(new Class(...args), {}) }),
+  callsSuper: (Base) =>
+    class extends Base {
+      static callsSuper = ["alarm", "webSocketMessage"];
+      fetch(request) {
+        if (!request.url.endsWith("/echo")) return super.fetch(request);
+        const { 0: theirs, 1: ours } = new WebSocketPair();
+        this.ctx.acceptWebSocket(ours, ["echo"]);
+        return new Response(null, { status: 101, webSocket: theirs });
+      }
+      alarm() {
+        return super.alarm();
+      }
+      async webSocketMessage(socket, message) {
+        await super.webSocketMessage(socket, message);
+        if (this.ctx.getTags(socket).includes("echo")) socket.send(message);
+      }
+    },
+  ownMethods,
+  wrappedOwnFields: (Base) => assigned(ownFields(Base)),
+};
