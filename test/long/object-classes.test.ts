@@ -202,7 +202,32 @@ describe.each(KINDS)("a %s object", (kind) => {
   });
 });
 
+it.each(["standalone", "shard", "region"])(
+  "a stranger's request starts no %s node",
+  async (kind) => {
+    await define(kind);
+    expect((await post("/", ["PING"], "wrong")).status).toBe(401);
+    expect(await inObject("tables")).toEqual([]);
+  },
+);
+
 describe("a standalone object", () => {
+  it.each([
+    ["ACL SETUSER app on >other +ping", "app:other"],
+    ["CONFIG SET requirepass other", "other"],
+  ])("wakes for a password from %s", async (command, password) => {
+    await define("standalone");
+    await login(command);
+    await inObject("restart");
+    expect((await post("/", ["PING"], password)).status).toBe(200);
+  });
+
+  it("wakes for a pipeline that begins with AUTH", async () => {
+    await define("standalone");
+    const response = await post("/pipeline", [["AUTH", "secret"], ["PING"]], "");
+    expect(await response.json()).toEqual([{ result: "OK" }, { result: "PONG" }]);
+  });
+
   it("waits for a slow body only with the password", async () => {
     await create("standalone");
     const upload = (headers: Record<string, string | number>) => {

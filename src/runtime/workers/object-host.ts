@@ -15,6 +15,7 @@ import { type CallOutcome, type Method, type ObjectCall, serveCall } from "./obj
 import { type ObjectParts, type Running, start } from "./object-node.ts";
 import { answer } from "./object-requests.ts";
 import type { ObjectState, WorkerSocket } from "./platform.ts";
+import { refuseAsleep } from "./refuse-asleep.ts";
 import { ShardRecord } from "./shards/record.ts";
 import { discardBody } from "./stranger-limits.ts";
 
@@ -45,6 +46,11 @@ export class ObjectHost {
   }
 
   async fetch(request: Request): Promise<Response> {
+    if (this.#started === undefined) {
+      const { member, options } = this.#configure();
+      const refusal = member ? undefined : await refuseAsleep(request, options, this.state.storage);
+      if (refusal !== undefined) return refusal;
+    }
     try {
       return this.#shard.refuse(request) ?? (await this.#serve((node) => answer(node, request)));
     } catch (error) {

@@ -192,7 +192,7 @@ function closeWhenErased(served: ServedNode, storage: NodeStorage, close: () => 
   return stopWatching;
 }
 
-async function ticketsOf(
+export async function ticketsOf(
   keys: string,
   audiences: readonly string[] = [DEFAULT_CLUSTER_NAME],
   log: Logger,

@@ -1,0 +1,50 @@
+/** Refuses the HTTP requests of strangers before a standalone object loads or stores any data. */
+import { SILENT } from "../../base/logger.ts";
+import { refuseLogin, secretOf } from "../../doors/web/door.ts";
+import { loginError } from "../../regions/login-check.ts";
+import { AREA } from "../../store/persistence.ts";
+import { webRuntime } from "../web/web-runtime.ts";
+import { OBJECT_ADVICE } from "./advice.ts";
+import type { NodeStorage } from "./node-storage.ts";
+import { ticketsOf } from "./object-node.ts";
+import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
+import { SqlPersistence } from "./sql-persistence.ts";
+import { discardBody } from "./stranger-limits.ts";
+
+/** Resolves to the refusal of a request, or to undefined if the node has to decide. */
+export async function refuseAsleep(
+  request: Request,
+  options: NodeObjectOptions,
+  storage: NodeStorage,
+): Promise<Response | undefined> {
+  const { settings, ticketKeys } = readObjectOptions(options);
+  const { password = "", protectedMode = true, webOrigins = "", aclUsers } = settings;
+  if (aclUsers || mayLogInWithCommand(request)) return undefined;
+  const tickets =
+    ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, undefined, SILENT);
+  const rules = { password, protectedMode, tickets, advice: OBJECT_ADVICE };
+  const error = await loginError(request, rules, webRuntime.now());
+  if (error === undefined || (await hasStoredRules(storage))) return undefined;
+  await discardBody(request, webRuntime);
+  return refuseLogin(request, error, webOrigins, OBJECT_ADVICE);
+}
+
+function mayLogInWithCommand(request: Request): boolean {
+  if (request.headers.has("upgrade")) return true;
+  const isPipeline =
+    request.method === "POST" && /^\/pipeline/i.test(new URL(request.url).pathname);
+  return isPipeline && secretOf(request) === undefined;
+}
+
+/** Resolves to true if ACL SETUSER or CONFIG SET may have changed who can log in. */
+async function hasStoredRules(storage: NodeStorage): Promise<boolean> {
+  if (!storage.hasData) return false;
+  const persistence = new SqlPersistence(storage);
+  for (const area of [AREA.users, AREA.hibernation]) {
+    const found = await persistence.scan(Uint8Array.of(area), Uint8Array.of(area + 1), {
+      entries: 1,
+    });
+    if (found.length !== 0) return true;
+  }
+  return false;
+}
