@@ -16,15 +16,17 @@ export type HandlerUse = "original" | "wrapped" | "replaced";
 
 type Instance = Partial<Record<HandlerName, unknown>>;
 
-/** The classes that have had their warning in this isolate. */
-const warned = new WeakSet<object>();
-
 export class Handlers {
   readonly #class: object & { readonly callsSuper?: unknown };
   readonly #uses = new Map<HandlerName, () => HandlerUse>();
+  readonly #warned: WeakSet<object>;
 
-  /** Call it while `instance` is constructed. `original` is the prototype of Ringlet's class. */
-  constructor(instance: Instance, original: Instance) {
+  /**
+   * Call it while `instance` is constructed. `original` is the prototype of Ringlet's class, and
+   * `warned` holds the subclasses that have had their warning.
+   */
+  constructor(instance: Instance, original: Instance, warned: WeakSet<object>) {
+    this.#warned = warned;
     this.#class = instance.constructor;
     for (const name of ["alarm", ...SOCKET_HANDLERS] as const) {
       if (!(name in original)) continue;
@@ -64,8 +66,8 @@ export class Handlers {
   }
 
   #warn(log: Logger, message: string): void {
-    if (warned.has(this.#class)) return;
-    warned.add(this.#class);
+    if (this.#warned.has(this.#class)) return;
+    this.#warned.add(this.#class);
     visibleLog(log).warn(message);
   }
 }

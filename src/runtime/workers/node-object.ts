@@ -14,12 +14,13 @@ import type { ObjectState, WorkerSocket } from "./platform.ts";
 const HOST = Symbol("host");
 
 export function objectClass<Env>(configure: (env: Env) => ObjectParts): DurableNodeClass<Env> {
+  const warned = new WeakSet<object>();
   return class RingletObject extends DurableObject<Env> implements NodeObject {
     readonly [HOST]: () => ObjectHost;
 
     constructor(state: ObjectState, env: Env) {
       super(state, env);
-      const handlers = new Handlers(this, RingletObject.prototype);
+      const handlers = new Handlers(this, RingletObject.prototype, warned);
       this[HOST] = untilErased(() => new ObjectHost(this.ctx, handlers, () => configure(this.env)));
     }
 

@@ -63,7 +63,7 @@ export class FollowedMachines {
 
   leave(key: string): void {
     this.#observers.get(key)?.leave();
-    this.#observers.delete(key);
+    this.#forget(key);
   }
 
   /** Stops following the collections that the client may no longer read. */
@@ -73,12 +73,18 @@ export class FollowedMachines {
       observer.end(
         new GroupError("GROUP_CLOSED", "the ticket does not allow reading the collection"),
       );
-      this.#observers.delete(key);
+      this.#forget(key);
     }
   }
 
   leaveAll(): void {
     for (const key of [...this.#observers.keys()]) this.leave(key);
+  }
+
+  /** A connection without collections needs no pusher, which would prevent hibernation. */
+  #forget(key: string): void {
+    this.#observers.delete(key);
+    if (this.#observers.size !== 0) return;
     this.#release?.();
     this.#release = undefined;
   }

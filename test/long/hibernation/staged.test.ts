@@ -449,7 +449,7 @@ describe("an object", () => {
     // The declared lengths exceed isolateMemoryBytes together.
     const uploads = Array.from({ length: 64 }, () => {
       const socket = connect(Number(port), host).on("error", () => {});
-      const head = `host: localhost\r\ncontent-length: ${2 ** 24}`;
+      const head = `host: localhost\r\nauthorization: Bearer secret\r\ncontent-length: ${2 ** 24}`;
       socket.write(`POST /staged/${objects}/set/k HTTP/1.1\r\n${head}\r\n\r\nx`);
       return socket;
     });

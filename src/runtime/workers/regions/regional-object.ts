@@ -59,6 +59,7 @@ export function regionalObject<Env = AnyEnv>(
   const nearest = (request: Request, env: Env) =>
     regionalClient(configOf(env), (request as { cf?: Position }).cf);
 
+  const warned = new WeakSet<object>();
   return class RegionalObject extends DurableObject<Env> implements RoutedCalls {
     static readonly nearest = nearest;
     static readonly primary = (env: Env) => regionalClient(configOf(env), "primary");
@@ -75,7 +76,7 @@ export function regionalObject<Env = AnyEnv>(
 
     constructor(state: ObjectState, env: Env) {
       super(state, env);
-      const handlers = new Handlers(this, RegionalObject.prototype);
+      const handlers = new Handlers(this, RegionalObject.prototype, warned);
       this[HOST] = untilErased(() => new RegionHost(this.ctx, handlers, () => configOf(this.env)));
     }
 
