@@ -77,8 +77,7 @@ export class Store extends (state.isStandalone ? Single : Regional) {
 
   async erase() {
     await this.ctx.storage.deleteAll();
-    await this.ctx.storage.sync();
-    this.ctx.abort();
+    return true;
   }
 
   reset() {
