@@ -27,6 +27,8 @@ import { floorsInit } from "./kernel/records/floors";
 import { revivedInit } from "./kernel/merge/revived";
 import { evictionsInit } from "./kernel/table/evictions";
 import { readKeysInit } from "./kernel/table/read-keys";
+import { blockCacheInit } from "./kernel/types/filters/block-cache";
+import { filterElementsInit } from "./kernel/types/filters/elements";
 import { gravesInit } from "./kernel/table/graves";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomInit } from "./kernel/random";
@@ -189,6 +191,8 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   changesInit();
   digestsInit();
   gravesInit();
+  blockCacheInit();
+  filterElementsInit();
   evictionsInit();
   readKeysInit();
   revivedInit();

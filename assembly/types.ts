@@ -16,6 +16,8 @@ import { digestsInit } from "./kernel/table/digests";
 import { entriesInit, evictedEntries, expiredEntries } from "./kernel/table/entries";
 import { hits, misses } from "./kernel/table/lookups";
 import { floorsInit } from "./kernel/records/floors";
+import { blockCacheInit } from "./kernel/types/filters/block-cache";
+import { filterElementsInit } from "./kernel/types/filters/elements";
 import { gravesInit } from "./kernel/table/graves";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomInit } from "./kernel/random";
@@ -98,6 +100,8 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   changesInit();
   digestsInit();
   gravesInit();
+  blockCacheInit();
+  filterElementsInit();
   expiredFieldsInit();
   fieldEventsInit();
   dirtyKeysInit();

@@ -6,7 +6,8 @@ import { existsSync, readFileSync } from "node:fs";
 const MAX_NAMED_BYTES = 32;
 
 /** Returns the name of the kernel function that runs a command. */
-export const functionOf = (name) => `command${name[0].toUpperCase()}${name.slice(1)}`;
+export const functionOf = (name) =>
+  `command${name[0].toUpperCase()}${name.slice(1).replace(".", "_")}`;
 
 /** Throws for the first field that is missing or contradicts another field. */
 export function checkRows({ commands, sessionCommands, serverOnlyCommands }) {

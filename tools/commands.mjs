@@ -124,7 +124,7 @@ const hasOneKey = ({ keys }) => keys.first === 1 && keys.last === 1;
  * a ring's quorum slots coordinate come first, because their numbers must fit in 5 bits of a slot.
  * Shortcuts come last, because members of different releases exchange the other numbers, which
  * `pinned` lists. Those that a ring's kernel lacks follow the others, so their numbers may have
- * another meaning in a ring. Within each group, single-key commands come first.
+ * another meaning in a ring. Among shortcuts, single-key commands come first.
  */
 export function numbered(rows, pinned) {
   const all = rows.filter((row) => row.kernel !== undefined);
@@ -139,16 +139,13 @@ export function numbered(rows, pinned) {
     throw new Error("commands: only 128 shortcuts can have kernel.outsideRing");
   const names = Object.values(pinned);
   const byNumber = (some) => some.toSorted((a, b) => names.indexOf(a.name) - names.indexOf(b.name));
-  const groups = [
-    byNumber(coordinated),
-    byNumber(all.filter(isAtExecutor)),
-    all.filter(isShortcut).filter(isInRing),
-    all.filter(isOutsideRing),
+  const byKeys = (some) => [...some.filter(hasOneKey), ...some.filter((row) => !hasOneKey(row))];
+  const ordered = [
+    ...byNumber(coordinated),
+    ...byNumber(all.filter(isAtExecutor)),
+    ...byKeys(all.filter(isShortcut).filter(isInRing)),
+    ...byKeys(all.filter(isOutsideRing)),
   ];
-  const ordered = groups.flatMap((some) => [
-    ...some.filter(hasOneKey),
-    ...some.filter((row) => !hasOneKey(row)),
-  ]);
   const moved = ordered.findIndex(
     (row, i) => isInRing(row) && pinned[i + 1] !== (isShortcut(row) ? undefined : row.name),
   );
@@ -194,7 +191,7 @@ import { RING } from "../features";
 
 ${imports.map(([file, names]) => `import { ${names.join(", ")} } from "../commands/${file}";`).join("\n")}
 
-${rows.map(({ name }, i) => `export const ${name.toUpperCase()}: u32 = ${i + 1};`).join("\n")}
+${rows.map(({ name }, i) => `export const ${constantOf(name)}: u32 = ${i + 1};`).join("\n")}
 
 /** A ring runs the commands with higher numbers at the executor, or locally at DC_ONE. */
 export const LAST_COORDINATED: u32 = ${coordinated.length};
@@ -223,7 +220,7 @@ export const ringKinds: usize = memory.data<u8>([
 // @ts-ignore: decorator
 @inline
 export function hashed(command: u32): bool {
-  return command - 1 < ${coordinated.filter(hasOneKey).length} || command - ${coordinated.length + 1} < ${others.filter(hasOneKey).length} || command - FIRST_SHORTCUT < ${shortcuts.filter(hasOneKey).length} || (!RING && command - FIRST_OUTSIDE_RING < ${outsideRing.filter(hasOneKey).length});
+  return ${conditionFor(rows, (row) => hasOneKey(row) && isInRing(row))} || (!RING && (${conditionFor(rows, (row) => hasOneKey(row) && isOutsideRing(row))}));
 }
 
 /**
@@ -271,8 +268,21 @@ ${outsideRing.map(caseOfRow).join("\n")}
 `;
 }
 
+const constantOf = (name) => name.toUpperCase().replace(".", "_");
+
+/** Returns a condition for the numbers of the rows that `fits` accepts, with a test for each range. */
+function conditionFor(rows, fits) {
+  const ranges = [];
+  for (const [i, row] of rows.entries()) {
+    if (!fits(row)) continue;
+    if (i > 0 && fits(rows[i - 1])) ranges.at(-1).count++;
+    else ranges.push({ first: i + 1, count: 1 });
+  }
+  return ranges.map(({ first, count }) => `command - ${first} < ${count}`).join(" || ");
+}
+
 const caseOfRow = ({ name }) =>
-  `    case ${name.toUpperCase()}:\n      return ${functionOf(name)}(argv, argc, hash);`;
+  `    case ${constantOf(name)}:\n      return ${functionOf(name)}(argv, argc, hash);`;
 
 /** The longest name that names.ts can distinguish, and the number of bits in its index. */
 const MAX_NAME = 24;

@@ -14,6 +14,7 @@ const TYPES = new Map([
   ["OK", '"OK"'],
   ["integer", "number"],
   ["double", "number"],
+  ["boolean", "boolean"],
   ["null", "null"],
   ["map<", "Map<string, "],
 ]);

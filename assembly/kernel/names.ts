@@ -2,7 +2,8 @@
 
 import { word, wordOfEach } from "./commands/command";
 import { RING } from "./features";
-import { FIRST_OUTSIDE_RING, FIRST_SHORTCUT, NAME_FACTOR, names, namesOutsideRing } from "./generated/commands";
+import { BF_ADD, FIRST_OUTSIDE_RING, FIRST_SHORTCUT, NAME_FACTOR, names, namesOutsideRing } from "./generated/commands";
+import { hasFilters } from "./ring-format";
 
 const INDEX_BITS: u64 = 12;
 /** The hash table: a u8 command number per position. */
@@ -17,6 +18,7 @@ const index: usize = memory.data(4096, 8);
 const entries: usize = memory.data(256 * 32, 8);
 /** A value for the maximum number of arguments, which means that any odd number is allowed. */
 const ODD: u32 = 255;
+const DOT: u8 = 46;
 
 // @ts-ignore: decorator
 @inline
@@ -32,7 +34,10 @@ function placeOf(first: u64, last: u64): usize {
 @inline
 export function identify(name: u32, length: u32, argc: u32): u32 {
   const command = identifyAny(name, length, argc);
-  return RING && command >= FIRST_SHORTCUT ? 0 : command;
+  if (command < BF_ADD) return command;
+  if (command >= FIRST_SHORTCUT) return RING ? 0 : command;
+  // The lookup ignores the bit for letter case, also in the dot of the commands on Bloom filters.
+  return load<u8>(name, 2) == DOT && (!RING || hasFilters) ? command : 0;
 }
 
 /** Like identify(), but in a ring also finds shortcuts: host commands whose common cases the kernel runs. */

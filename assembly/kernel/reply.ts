@@ -58,6 +58,12 @@ export function replyNullArray(): void {
   outNext += 5;
 }
 
+/** Writes "#t" or "#f" in RESP3, and ":1" or ":0" in RESP2. */
+export function replyBoolean(value: bool): void {
+  store<u32>(outNext, resp3 ? (value ? 0x0a0d7423 : 0x0a0d6623) : value ? 0x0a0d313a : 0x0a0d303a);
+  outNext += 4;
+}
+
 const decimal: u32 = <u32>memory.data(64, 8);
 
 /** Writes a double, which is a bulk string in RESP2. */

@@ -6,11 +6,14 @@ export let hasAllTypes: bool = false;
 export let ordersWrites: bool = false;
 /** From format 5 on, a change of an expiry never counts as a write to the value. */
 export let separatesExpiry: bool = false;
+/** From format 7 on, keys can hold Bloom filters. */
+export let hasFilters: bool = false;
 
 export function setRingFormat(format: u32): void {
   hasAllTypes = format >= 2;
   ordersWrites = format >= 4;
   separatesExpiry = format >= 5;
+  hasFilters = format >= 7;
 }
 
 /** Overrides `separatesExpiry`, and returns its previous value. */

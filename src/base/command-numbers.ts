@@ -1,7 +1,7 @@
 // The numbers by which the members of a ring identify commands. An executor reports errors by these
 // numbers, also to members of other releases, so a number must never change or be used again.
 //
-// The kernel's commands come first. It gives its shortcuts the numbers 97 to 121, which it never
+// The kernel's commands come first. It gives its shortcuts the numbers 101 to 121, which it never
 // sends. The host's commands start at 122, and a number is one byte. The shortcuts with
 // `outsideRing` take none of these numbers. Scripts start at 256, and their errors are reported
 // in a format of their own.
@@ -104,6 +104,10 @@ export const COMMAND_NUMBERS: Readonly<Record<number, string>> = {
   94: "setrange",
   95: "lmove",
   96: "rpoplpush",
+  97: "bf.add",
+  98: "bf.exists",
+  99: "bf.madd",
+  100: "bf.mexists",
   122: "multi",
   123: "exec",
   124: "blpop",

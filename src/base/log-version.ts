@@ -35,10 +35,12 @@ export const LOG_VERSION = {
   rewinds: 7,
   /** Changes of consumer groups do not abort a transaction that watches their stream. */
   watchIgnoresGroups: 7,
+  /** Adds Bloom filters, DIGEST, INCREX, XNACK, CLAIM in XREADGROUP, and IFDEQ and IFDNE. */
+  bloomFilters: 8,
 } as const;
 
 /** The newest log version that this release can apply. */
-export const LATEST_LOG_VERSION: number = LOG_VERSION.rewinds;
+export const LATEST_LOG_VERSION: number = LOG_VERSION.bloomFilters;
 
 /** The log version with which a shard begins. Every release that has shards supports it. */
 export const SHARD_LOG_VERSION: number = LOG_VERSION.trimPolicies;

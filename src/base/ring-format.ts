@@ -29,12 +29,14 @@ export const RING_FORMAT = {
    * transactions with watched keys.
    */
   smallMessages: 6,
+  /** Adds Bloom filters, DIGEST, INCREX, XNACK, CLAIM in XREADGROUP, and IFDEQ and IFDNE. */
+  bloomFilters: 7,
 } as const;
 
 export type RingFormatName = keyof typeof RING_FORMAT;
 
 /** The newest ring format that this release supports. */
-export const LATEST_RING_FORMAT: number = RING_FORMAT.smallMessages;
+export const LATEST_RING_FORMAT: number = RING_FORMAT.bloomFilters;
 
 /** Describes what a ring offers in a format, for operators. */
 export function featuresOf(format: number): string {

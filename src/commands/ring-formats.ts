@@ -11,6 +11,7 @@ const FEATURES: Readonly<Partial<Record<CommandFacts["group"], string>>> = {
   geo: "sorted sets",
   "sorted-set": "sorted sets",
   json: "JSON documents",
+  bf: "Bloom filters",
   search: "search commands",
 };
 

@@ -202,6 +202,7 @@ export interface CommandFacts {
     | "hyperloglog"
     | "stream"
     | "json"
+    | "bf"
     | "search"
     | "pubsub"
     | "connection"

@@ -155,6 +155,7 @@ export class EmbeddedStore implements Table {
   #scratchPages = 0;
   #now = 0;
   #logVersion = LATEST_LOG_VERSION;
+  #followsLog = false;
   #isExpiryOff = false;
   #isHeld = false;
   #ringFormat: number;
@@ -216,9 +217,23 @@ export class EmbeddedStore implements Table {
 
   set logVersion(version: number) {
     this.#logVersion = version;
+    this.#followsLog = true;
     this.types.setLogVersion(version);
     this.kernel.setCountsFrequency(this.countsFrequency ? 1 : 0);
     this.search?.followLogVersion();
+  }
+
+  /**
+   * The size in bytes that no value can exceed. The members of a strict database can have different
+   * limits, on which the result of a command must not depend.
+   */
+  get capacityBytes(): number {
+    if (this.#followsLog) return DEFAULT_CEILING_BYTES;
+    return Math.min(
+      this.#maxMemoryBytes || Infinity,
+      this.sharedLimitBytes ?? Infinity,
+      this.#ceilingBytes,
+    );
   }
 
   /** Encodes and decodes the scan cursors of this store. For a ring member, see joinRing(). */

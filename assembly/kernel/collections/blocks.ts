@@ -10,6 +10,7 @@
 // Sizes up to 1 KiB are multiples of 64 bytes. For larger sizes, a page is divided into as many
 // equal blocks as fit. A block that is larger than a page is a run of pages.
 
+import { FILTER } from "../../generated/filters";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import { requestMaintenance } from "../records/arena";
 import { age, isRead, keepBlock } from "./readers";
@@ -31,6 +32,15 @@ export let blockPages: u32 = 0;
 
 /** Counts the events that may move tree elements. While it is unchanged, no element has moved. */
 export let blockTurns: u32 = 0;
+
+let isFilterBlockFreed: bool = false;
+
+/** Returns true if a block that may have held a full block of a Bloom filter was freed since the last call. */
+export function takeFilterBlockFreed(): bool {
+  const isFreed = isFilterBlockFreed;
+  isFilterBlockFreed = false;
+  return isFreed;
+}
 
 /** Resets the allocator. The pages must already have been freed by pagesInit(). */
 export function blocksInit(): void {
@@ -112,6 +122,7 @@ function unlink(first: usize, page: u32): void {
 /** Frees a block. If a reader may still need the block, it is freed later. */
 export function giveBlock(block: u32): void {
   blockTurns++;
+  if (load<u32>(block) - FILTER.blockBytes - 1 < STEP_BYTES) isFilterBlockFreed = true;
   if (isRead(block)) {
     keepBlock(block);
     return;

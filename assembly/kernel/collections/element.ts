@@ -70,6 +70,14 @@ export function openEach(element: u32, pairs: bool): void {
   valueLength = second;
 }
 
+/** Opens an element whose name and lengths are known. */
+export function openAt(name: u32, length: u32, second: u32): void {
+  nameAt = name;
+  nameLength = length;
+  valueAt = name + length;
+  valueLength = second;
+}
+
 function whereverItIs(element: u32): u32 {
   return load<u8>(element) == ELSEWHERE ? load<u32>(element, 4) + ELEMENT_IN_BLOCK : element;
 }

@@ -6,6 +6,7 @@
 //    8 tree of the elements (nodes.ts)
 //   20 sorted sets: tree from members to scores
 //   32 sorted sets: tree of removed members whose scores are still stored (types/gone-members.ts)
+//   40 Bloom filters: u32 token of their cached blocks (types/filters/block-cache.ts)
 
 import { COLLECTION } from "../../generated/collections";
 import { FLAG_OBJECT, recordFlags, recordValue, recordValueLength } from "../records/record";
@@ -22,6 +23,7 @@ export const MARK_AT: u32 = 4;
 export const TREE_AT: u32 = 8;
 export const SCORES_AT: u32 = COLLECTION.scores;
 export const GONE_AT: u32 = 32;
+export const FILTER_TOKEN_AT: u32 = 40;
 export const ROOT_BYTES: u32 = 44;
 
 /** Returns the encoding flags (types/encoding.ts) of the collection at an address. */

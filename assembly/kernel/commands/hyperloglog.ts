@@ -2,6 +2,7 @@
 // src/commands/hyperloglog/format.ts for the format.
 
 import { HYPERLOGLOG } from "../../generated/limits";
+import { murmur64 } from "../records/murmur";
 import { FLAG_RAW, recordValue } from "../records/record";
 import { noteHit } from "../table/lookups";
 import { mostPacked } from "../types/encoding";
@@ -70,7 +71,7 @@ export function commandPfadd(argv: u32, argc: u32, hash: u32): i32 {
     else memory.copy(scratch, recordValue(record), end - scratch);
   }
   for (let i: u32 = 2; i < argc; i++) {
-    const bits = murmur64(argument(argv, i), argumentLength(argv, i));
+    const bits = murmur64(argument(argv, i), argumentLength(argv, i), SEED);
     const index = <u32>bits & (REGISTERS - 1);
     const value = <u32>ctz((bits >> INDEX_BITS) | (<u64>1 << (64 - INDEX_BITS))) + 1;
     if (encoding == SPARSE) {
@@ -160,18 +161,4 @@ function joinRuns(at: u32): void {
   }
 }
 
-const FACTOR: u64 = 0xc6a4a7935bd1e995;
 const SEED: u64 = 0xadc83b19;
-
-/** Returns the MurmurHash64A of an element. */
-function murmur64(at: u32, length: u32): u64 {
-  let hash = SEED ^ (<u64>length * FACTOR);
-  for (; length >= 8; length -= 8) {
-    const part = load<u64>(at) * FACTOR;
-    hash = (hash ^ ((part ^ (part >> 47)) * FACTOR)) * FACTOR;
-    at += 8;
-  }
-  if (length != 0) hash = (hash ^ (load<u64>(at) & ((<u64>1 << <u64>(length << 3)) - 1))) * FACTOR;
-  hash = (hash ^ (hash >> 47)) * FACTOR;
-  return hash ^ (hash >> 47);
-}

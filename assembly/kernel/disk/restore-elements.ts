@@ -1,6 +1,7 @@
 // Restores collections from their frames (elements.ts) into the table of a standalone node.
 
 import { ELEMENTS_AT, ELEMENT_AT, ELEMENT_BYTES, ENCODING, LIST_RUN_AT, TAKE_RESULT } from "../../generated/collections";
+import { FILTER_NAME_BYTES } from "../../generated/filters";
 import { FRAME_AT } from "../../generated/frames";
 import { expiredUpTo, observeStamp } from "../clock";
 import { HASH, isCollectionKind, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
@@ -18,6 +19,9 @@ import { MARK_VOLATILE, slotMarks, slotRecord, slotSet, tableFind, tableVolatile
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "../table/table-walk";
 import { create, enlarge, fit, isLarge, kind, openRecord, record, removeKey, setFlags, size } from "../types/collection";
 import { noteAdded } from "../types/encoding";
+import { applyPatch } from "../types/filters/bits";
+import { isFilterElement, isFilterOpen, storeElement } from "../types/filters/elements";
+import { recordPatch } from "../types/filters/patches";
 import { markFields } from "../table/expired-fields";
 import { putNumbers } from "../types/list-numbers";
 import { push } from "../types/lists";
@@ -154,6 +158,7 @@ function takeAll(from: u32, end: u32): i32 {
         setNewExpiry(load<u64>(value + bytes));
       }
       if (kind == STREAM && !isStreamElement(at + 9, length, value, bytes)) return TAKEN_BROKEN;
+      if (isFilterOpen() && !isFilterElement(length, value, bytes)) return TAKEN_BROKEN;
       if (!setElement(at + 9, length, value, bytes)) return TAKEN_NO_MEMORY;
       at = value + bytes + behind;
     } else if (what == ELEMENT_GONE && left >= 5 && <u64>5 + length <= left) {
@@ -202,6 +207,11 @@ let isNoting: bool = false;
 
 function setElement(name: u32, length: u32, value: u32, bytes: u32): bool {
   if (kind == STREAM) return putEntry(name, length, value, bytes);
+  if (isFilterOpen()) {
+    if (length != FILTER_NAME_BYTES.patch) return storeElement(name, length, value, bytes);
+    recordPatch(load<u32>(name), value, bytes, 0, 0);
+    return applyPatch(load<u32>(name), value, bytes, 0, 0);
+  }
   if (kind != SORTED_SET) {
     if (put(name, length, value, kind == SET ? 0 : bytes) == PUT_NOTHING) return false;
     if (isNoting) noteAdded(max(length, bytes));

@@ -14,6 +14,7 @@ import {
   ENTRY_FLOOR,
   ENTRY_KEY,
   ENTRY_NAME,
+  ENTRY_PATCH,
   entryDatabase,
   entryFlags,
   entryHash,
@@ -54,6 +55,7 @@ import { completeWrite } from "../table/states";
 import { slotRecord, tableFind } from "../table/table";
 import { openRecord } from "../types/collection";
 import { bytesOf } from "../types/copy";
+import { takeJournaledPatch } from "./filters";
 import {
   beginStateFrame,
   encodedClear,
@@ -118,7 +120,8 @@ function markJournaled(flag: bool): u64 {
     const name = entryName(entry);
     const length = entryNameLength(entry);
     if (entryType(entry) >= ENTRY_NAME) {
-      if (hasElements && takeNamedItem(name, length) && setNoted(flag)) bytes += itemBytes();
+      if (entryType(entry) == ENTRY_PATCH) bytes += hasElements && takeJournaledPatch(name, length) ? itemBytes() : 0;
+      else if (hasElements && takeNamedItem(name, length) && setNoted(flag)) bytes += itemBytes();
       continue;
     }
     const slot = entryType(entry) == ENTRY_KEY ? tableFind(entryDatabase(entry), entryHash(entry), name, length) : 0;
@@ -194,7 +197,9 @@ function encodeKey(entry: u32, end: u32): void {
 
 function encodeNames(first: u32, end: u32): void {
   for (let entry = first; entry < end && entryType(entry) >= ENTRY_NAME; entry = nextEntry(entry)) {
-    if (takeNamedItem(entryName(entry), entryNameLength(entry)) && setNoted(false)) encodeItem();
+    const name = entryName(entry);
+    const length = entryNameLength(entry);
+    if (entryType(entry) == ENTRY_PATCH ? takeJournaledPatch(name, length) : takeNamedItem(name, length) && setNoted(false)) encodeItem();
   }
 }
 

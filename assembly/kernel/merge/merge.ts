@@ -71,6 +71,7 @@ import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from ".
 import { slotRecord, tableFind } from "../table/table";
 import { create, fit, kind, openRecord, record, shrink, size } from "../types/collection";
 import { isCounterBlock } from "../types/counter-elements";
+import { isFilterOpen } from "../types/filters/elements";
 import { FACT_BYTES, ID_BYTES, isEntryName } from "../types/stream-elements";
 import { ensureFacts } from "../types/streams";
 import { walkFrom, walkOn } from "../types/walk";
@@ -78,6 +79,7 @@ import { findByName, openByAddress, putItem, removeFound } from "./by-name";
 import { mergeCounterItem } from "./counter-elements";
 import { mergeCounterDeletion, mergeCounterString, mergeReplacedIntoString } from "./counter-strings";
 import { flushJournal } from "./effects";
+import { mergeFilterItem } from "./filters";
 import { encodedClear, encodedLength, encodedStart, encodedTake, encodedTruncate } from "./frame-writer";
 import { lastWriteOfElement, lastWriteOfFrame, lastWriteOfItem, lastWriteOfRecord } from "./last-write";
 import { noteRevived } from "./revived";
@@ -418,6 +420,12 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   const state = stateOf(record);
   if (isBelowFloor(state, itemStamp, itemNode)) return MERGE_STALE;
   if (stateHasPassed(state) && itemStamp >> 16 < stateExpiry(state)) return MERGE_EQUAL;
+  if (isFilterOpen()) {
+    // Filters have no element tombstones, so only the deletion of the whole key can have been freed.
+    const merged = isBuried && !findByName(itemName, itemNameLength) ? MERGE_STALE : mergeFilterItem();
+    if (merged == MERGE_CHANGED) noteMerged(key, keyLength, itemStamp);
+    return merged;
+  }
   const bringsCounter = isCounterBlock(itemExtra, itemExtraLength);
   if (bringsCounter) {
     const last = lastWriteOfItem();

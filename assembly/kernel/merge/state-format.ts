@@ -14,6 +14,7 @@
 // Extra bytes are the block of a counter (counters/block.ts). For counter strings, see counters/record.ts.
 // Before the ring has switched to all types, there are only hashes, and no element has flags.
 
+import { FILTER } from "../../generated/filters";
 import { STATE_AT, STATE_ELEMENT_AT, STATE_ELEMENT_FLAG } from "../../generated/merge-states";
 import { HASH, isCollectionKind, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { DECIMAL, DOUBLE, SKETCH } from "../counters/amounts";
@@ -22,6 +23,7 @@ import { COUNTER, counterBlock, HAS_EXTRA } from "../counters/record";
 import { copyCalled } from "../memory/bytes";
 import { stateExpiryNode, stateExpiryStamp, stateFloor, stateFloorNode } from "../records/state";
 import { isNewer } from "../ring/links/frames";
+import { isFilterElement } from "../types/filters/elements";
 import { isPlaceLength } from "../types/list-places";
 import { ID_BYTES, isStreamElement } from "../types/stream-elements";
 
@@ -150,6 +152,7 @@ function hasValidBlock(stamp: u64, wrongForm: u32): bool {
 
 /** Returns true if the item can be an element of a collection of this kind. */
 function fitsKind(kind: u32): bool {
+  if (kind == FILTER.kind) return itemIsLive && itemExpiry == 0 && isFilterElement(itemNameLength, itemValue, itemValueLength);
   if (itemExtraLength != 0) {
     if (kind != HASH && kind != SORTED_SET) return false;
     const form = formOf(itemExtra, itemExtraLength);

@@ -19,6 +19,8 @@ export const ENTRY_NAME: u32 = 3;
 /** An element that a command has written, or removed. completeWrite() updates its tombstone. */
 export const ENTRY_PUT: u32 = 4;
 export const ENTRY_GONE: u32 = 5;
+/** The bits that an item has set in a Bloom filter (types/filters/patches.ts). */
+export const ENTRY_PATCH: u32 = 6;
 
 /** Flags of a key: all its elements must be sent; clients may see a difference. */
 export const KEY_WHOLE: u32 = 1;

@@ -16,6 +16,7 @@ import { arenaTake } from "../records/arena";
 import { floorNode, floorStamp } from "../records/floors";
 import {
   ENTRY_NAME,
+  ENTRY_PATCH,
   ENTRY_PUT,
   entryDatabase,
   entryHash,
@@ -256,7 +257,7 @@ function updateTombstones(record: u32, stamp: u64): void {
   const end = journalStart() + journalLength();
   for (let entry = journalStart() + pendingFrom; entry < end; entry = nextEntry(entry)) {
     const type = entryType(entry);
-    if (type <= ENTRY_NAME) continue;
+    if (type <= ENTRY_NAME || type == ENTRY_PATCH) continue;
     // journalElement() must not merge a later entry into one that has been handled.
     store<u8>(entry, <u8>ENTRY_NAME);
     if (type == ENTRY_PUT && !findRemoved(state, entryName(entry), entryNameLength(entry))) continue;

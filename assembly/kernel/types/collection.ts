@@ -1,6 +1,7 @@
 // The open collection, which the current command works on. Only one collection is open at a time.
 // This module tracks its record, which moves when the collection grows.
 
+import { FILTER } from "../../generated/filters";
 import { expiryOf, isNamed, isOther, newBytes, openElement, preparedHash, putPrepared } from "../collections/element";
 import { hasValues, LIST, MODULE } from "../collections/kinds";
 import {
@@ -92,6 +93,13 @@ export function hasUsedModules(): bool {
   return hasCreatedModule;
 }
 
+let hasCreatedFilter: bool = false;
+
+/** Returns true if this kernel has ever created or loaded a Bloom filter. */
+export function hasUsedFilters(): bool {
+  return hasCreatedFilter;
+}
+
 /** Opens the collection of a key. `at` is the record of a collection, or 0 if there is none. */
 export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, length: u32): void {
   if (RING) completeWrite();
@@ -159,6 +167,7 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   store<u32>(root, ofKind | (isWide ? WIDE : 0));
   kind = ofKind & KIND_MASK;
   if (kind == MODULE) hasCreatedModule = true;
+  if (ofKind == FILTER.kind) hasCreatedFilter = true;
   isLarge = false;
   if (RING) beginState(wasVisible, wasOtherKind && !followsHidden);
   return true;

@@ -1,5 +1,6 @@
 // Copies a whole collection, and measures its memory use.
 
+import { FILTER } from "../../generated/filters";
 import { noteWhole } from "../disk/changes";
 import { RING } from "../features";
 import { FLAG_OBJECT, recordExpiry, recordSize, recordValue, recordValueLength } from "../records/record";
@@ -8,7 +9,7 @@ import { entryFind, entryWrite } from "../table/entries";
 import { makeRoom } from "../table/room";
 import { takeBlock } from "../collections/blocks";
 import { copyBlock, copyTree } from "../collections/copy-tree";
-import { isLargeAt, SCORES_AT, TREE_AT } from "../collections/shape";
+import { FILTER_TOKEN_AT, isLargeAt, kindOf, SCORES_AT, TREE_AT } from "../collections/shape";
 import { blocksOfElements, leafCount, leafOwn } from "../collections/leaf";
 import { HASH } from "../collections/kinds";
 import { block, childAt, childCount, leaf, LEAF_AT, nextLeaf, nodeInCopy, setChildAt, setChildCount, TREE_HEIGHT } from "../collections/nodes";
@@ -80,6 +81,7 @@ function place(from: u32, toDatabase: u32, toKey: u32, toLength: u32, tree: u32,
   if (isLargeAt(from)) {
     store<u32>(value, tree, TREE_AT);
     store<u32>(value, scores, SCORES_AT);
+    if (kindOf(to) == FILTER.kind) store<u32>(value, 0, FILTER_TOKEN_AT);
     if (!RING) noteWhole(to);
     markFields(to);
   } else {

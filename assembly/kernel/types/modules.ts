@@ -1,11 +1,13 @@
 // Values of the types that Redis has as modules, such as JSON. The kernel stores and merges their
-// elements like the fields of a hash. Only the host knows what the elements mean.
+// elements like the fields of a hash. Only the host knows what the elements mean, except in Bloom filters.
 
+import { FILTER } from "../../generated/filters";
 import { bytesInLeaf, valueAt, valueLength } from "../collections/element";
 import { MAX_LEAF } from "../collections/nodes";
 import { arenaHasRoom } from "../records/arena";
 import { recordSize, recordValue, recordValueLength } from "../records/record";
 import { create, openRoot, record, settle } from "./collection";
+import { storeElement } from "./filters/elements";
 import { find, put, PUT_NOTHING, remove } from "./named";
 
 /** Returns the address of the value of a record's element, or 0 if there is no such element. */
@@ -24,9 +26,9 @@ export function modulePut(kind: u32, name: u32, length: u32, value: u32, bytes: 
   // put() removes the old element before it enlarges the record, so that step must not fail.
   if (record != 0 && !arenaHasRoom(recordSize(record) + MAX_LEAF)) return false;
   if (record == 0 && !create(kind, 1, bytesInLeaf(length, bytes, true))) return false;
-  const outcome = put(name, length, value, bytes);
+  const isStored = kind == FILTER.kind ? storeElement(name, length, value, bytes) : put(name, length, value, bytes) != PUT_NOTHING;
   settle();
-  return outcome != PUT_NOTHING;
+  return isStored;
 }
 
 /** Removes an element from the open collection. Returns true if it existed. */

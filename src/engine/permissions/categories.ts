@@ -28,6 +28,7 @@ export const CATEGORIES: readonly string[] = [
   "scripting",
   "json",
   "search",
+  "bloom",
 ];
 
 const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
@@ -46,6 +47,7 @@ const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
   scripting: "scripting",
   json: "json",
   search: "search",
+  bf: "bloom",
 };
 
 /** The commands whose categories in Redis are not those of their group. */

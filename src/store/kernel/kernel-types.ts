@@ -1,5 +1,6 @@
 // The TypeScript view of the kernel's data types: exports, constants and encoding names.
 
+import type { FilterKernelExports } from "./kernel-filters.ts";
 import type { StreamKernelExports } from "./kernel-streams.ts";
 
 export { COLLECTION, KIND, TAKE_RESULT as TAKEN } from "../../base/layouts/collections.ts";
@@ -8,7 +9,7 @@ export { COLLECTION, KIND, TAKE_RESULT as TAKEN } from "../../base/layouts/colle
  * The kernel's exports for data types (assembly/kernel/collections/ and types/). Those that serve
  * only standalone nodes and strict databases are missing from `kernel.wasm`.
  */
-export interface TypesKernelExports extends StreamKernelExports {
+export interface TypesKernelExports extends StreamKernelExports, FilterKernelExports {
   /** Selects small buffers and small steps of memory growth. Call it before reset(). */
   startSmall(): void;
   /** Suspends (1) or resumes (0) expiry. */

@@ -1,5 +1,6 @@
 // The registry of data types. See "Adding a type" in docs/internals/types.md.
 
+import { FILTER_TYPE } from "../bloom/type.ts";
 import { JSON_TYPE } from "../json/type.ts";
 import { KIND } from "../kernel/kernel-types.ts";
 import { SUGGESTIONS_TYPE } from "../suggestions/type.ts";
@@ -52,6 +53,7 @@ export const VALUE_TYPES: readonly ValueType[] = [
   },
   JSON_TYPE,
   SUGGESTIONS_TYPE,
+  FILTER_TYPE,
 ];
 
 /** Returns the type with a kind, or undefined if there is none. */
