@@ -5,9 +5,12 @@
  */
 
 import type { Arguments } from "../store/arguments.ts";
+import { FILTER_TYPE } from "../store/bloom/type.ts";
 import type { CommandFacts } from "../store/command.ts";
+import type { Database } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
+import { unnamedElement } from "../store/types/module-value.ts";
 import type { ScriptCommand } from "./script-host.ts";
 
 /** The base cost of a command that the host handles. */
@@ -55,7 +58,8 @@ const RATES: ReadonlyMap<string, Rate> = new Map(
 );
 
 /** Returns true if the run time of a command may depend on the size of its keys. */
-export function mayBeSlow({ flags, name }: CommandFacts): boolean {
+export function mayBeSlow({ flags, group, name }: CommandFacts): boolean {
+  if (group === "bf") return true;
   // Redis does not flag SET as fast, because it frees the old value.
   return !flags.includes("fast") && name !== "set";
 }
@@ -71,6 +75,7 @@ export function workOf(
   if (!mayBeSlow(facts)) return COMMAND_WORK;
   const name = fullName.split("|")[0]!;
   const database = store.databases[index]!;
+  if (facts.group === "bf") return total(filterWork(database, args));
   const visited = name.endsWith("scan") ? scanCount(args) : Number.POSITIVE_INFINITY;
   if (name === "keys" || name === "scan") {
     return total(Math.min(database.size, visited) * WORK_PER_KEY);
@@ -108,4 +113,12 @@ function scanCount(args: Arguments): number {
     if (count > 0) return count;
   }
   return DEFAULT_SCAN_COUNT;
+}
+
+/** Each item probes every layer of a Bloom filter, and the length of the header reflects the layers. */
+function filterWork(database: Database, args: Arguments): number {
+  if (args.length < 2) return 0;
+  const entry = database.peek({ pointer: args.pointer(1), length: args.size(1) });
+  if (entry === 0 || database.valueType(entry) !== FILTER_TYPE) return 0;
+  return args.length * (unnamedElement(database, entry)?.length ?? 0);
 }

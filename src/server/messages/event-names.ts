@@ -59,6 +59,11 @@ const listSide = (word: string | undefined): string => (word === "right" ? "r" :
  */
 const FIXED: Readonly<Record<string, string>> = {
   append: "$append",
+  "bf.add": "dbf.add",
+  "bf.insert": "dbf.insert",
+  "bf.loadchunk": "dbf.loadchunk",
+  "bf.madd": "dbf.madd",
+  "bf.reserve": "dbf.reserve",
   bitfield: "$setbit",
   bitop: "$set",
   copy: "- gcopy_to",
