@@ -2,8 +2,10 @@
 // all Redis releases read. DUMP serializes a large collection in steps, as it was when the command
 // started.
 
+import { FILTER } from "../base/layouts/filters.ts";
 import { EXPIRY_BYTES, OMITTED } from "../commands/generic/mdump.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
+import { HeldFilter } from "../store/bloom/held-filter.ts";
 import type { Call } from "../store/command.ts";
 import type { Database, Entry } from "../store/database.ts";
 import { type Element, Elements, OpenElements } from "../store/elements.ts";
@@ -12,6 +14,7 @@ import { expiryTime } from "../store/far-expiry.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { HeldElements } from "../store/slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
+import { dumpFilter, isLongFilter } from "./bloom/dump.ts";
 import { moduleFormatOf, writeModuleValue } from "./module-values.ts";
 import { sealPayload } from "./payload.ts";
 import { RdbOutput } from "./rdb-output.ts";
@@ -45,6 +48,11 @@ export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
     return;
   }
   const elements = new Elements(store, database.index, call.key(1));
+  if (elements.kind === FILTER.kind && isLong(elements)) {
+    const [key, filter] = [call.args.bytes(1), new HeldFilter(store, elements)];
+    call.goOn({ steps: (long) => dumpFilter(key, filter, long) });
+    return;
+  }
   const held = isLong(elements) ? HeldElements.hold(store) : undefined;
   if (held !== undefined) {
     const type = typeOf(database, entry, elements.kind);
@@ -92,7 +100,10 @@ export function dumpValues(call: Call, streamType: number = TYPE.stream2): void 
 }
 
 /** Returns true if DUMP serializes a value in steps. */
-export const isLong = ({ kind, size }: Elements): boolean => size > FEW_ELEMENTS && kind in TYPES;
+export function isLong(elements: Elements): boolean {
+  const { kind, size } = elements;
+  return kind === FILTER.kind ? isLongFilter(elements) : size > FEW_ELEMENTS && kind in TYPES;
+}
 
 /** Writes the value at the key in argument `index`, and returns the RDB version that it needs. */
 export function writeValue(

@@ -28,6 +28,60 @@ export function unpackLzf(packed: Uint8Array, length: number): Uint8Array<ArrayB
   return whole;
 }
 
+const PIECE_BYTES = 64 * 1024;
+
+/**
+ * Like unpackLzf(), with bounded memory. `input` is at the start of `packedBytes` bytes of LZF data.
+ * Each piece is valid until the next is requested.
+ */
+export function* unpackInPieces(
+  input: ByteSource,
+  packedBytes: number,
+  length: number,
+): Generator<Uint8Array, void, void> {
+  const window = new Uint8Array(Math.min(length, PIECE_BYTES) + LZF.maxReference);
+  const end = input.position + packedBytes;
+  let left = length;
+  for (let from = 0; input.position < end; from = LZF.maxDistance) {
+    const to = fillWindow(input, end, window, from);
+    left -= to - from;
+    if (left < 0 || input.position > end) throw notPacked();
+    yield window.subarray(from, to);
+    window.copyWithin(0, to - LZF.maxDistance, to);
+  }
+  if (left !== 0) throw notPacked();
+}
+
+interface ByteSource {
+  readonly position: number;
+  u8(): number;
+}
+
+/** Decompresses until the window is full or the input is at `end`. Returns the end of the output. */
+function fillWindow(input: ByteSource, end: number, window: Uint8Array, from: number): number {
+  let to = from;
+  while (input.position < end && to + LZF.maxReference <= window.length) {
+    const control = input.u8();
+    if (control < LZF.maxLiterals) {
+      for (let left = control; left >= 0; left--) window[to++] = input.u8();
+      continue;
+    }
+    let count = (control >> 5) + 2;
+    if (count === LZF.longLength + 2) count += input.u8();
+    let back = to - ((control & 31) << 8) - input.u8() - 1;
+    if (back < 0) throw notPacked();
+    const stop = to + count;
+    if (count <= LZF.maxLiterals) while (to < stop) window[to++] = window[back++]!;
+    else if (back === to - 1) window.fill(window[back]!, to, stop);
+    // A reference can overlap its own output, so the part that can be copied doubles each time.
+    else
+      for (; to < stop; to += to - back)
+        window.copyWithin(to, back, Math.min(to, back + stop - to));
+    to = stop;
+  }
+  return to;
+}
+
 /** Compressing longer strings would delay other clients. */
 const MOST_BYTES = 4 * 1024 * 1024;
 const MAX_PLACE = 2 ** 31 - 1;

@@ -1,22 +1,29 @@
 // The data of a Redis module in the RDB format: a sequence of items, each preceded by its type.
 
+import type { Steps } from "../store/slices/steps.ts";
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
+import type { PiecedString } from "./pieced-string.ts";
 import { broken } from "./rdb-error.ts";
-import type { RdbInput } from "./rdb-input.ts";
+import type { LongString, RdbInput } from "./rdb-input.ts";
 import type { RdbOutput } from "./rdb-output.ts";
+
+export type ModuleCommand = readonly (string | Uint8Array)[];
 
 /** Imports and exports a module type. Versions are the RDB encoding versions of the Redis module. */
 export interface ModuleFormat {
   readonly type: ValueType;
   readonly readVersions: readonly number[];
-  /** Returns valid elements. Throws RdbError. */
-  read(input: ModuleInput, version: number): ModuleElement[];
+  /**
+   * Returns valid elements, which can be iterated repeatedly. An element with an empty value is not
+   * to be stored, and only lets the caller pause. Throws RdbError, also during an iteration.
+   */
+  read(input: ModuleInput, version: number): Iterable<ModuleElement>;
   readonly writeVersion: number;
   write(output: ModuleOutput, elements: readonly ModuleElement[]): void;
   /** Returns true if an element in a snapshot is one that the type's commands could have stored. */
   isValid(element: ModuleElement): boolean;
-  /** Returns the command that adds an element to a key. */
-  commandOf(key: Uint8Array, element: ModuleElement): readonly (string | Uint8Array)[];
+  /** Returns the commands that create a missing key. */
+  commandsOf(key: Uint8Array, elements: Iterable<ModuleElement>): Iterable<ModuleCommand>;
 }
 
 const ITEM = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
@@ -47,6 +54,10 @@ export class ModuleInput {
     return this.#expect(ITEM.string).string();
   }
 
+  longString(): LongString {
+    return this.#expect(ITEM.string).longString();
+  }
+
   #expect(item: number): RdbInput {
     if (this.#input.length() !== item) throw malformed();
     return this.#input;
@@ -60,8 +71,13 @@ export class ModuleOutput {
     this.#output = output;
   }
 
-  integer(value: number): void {
-    this.#output.length(ITEM.unsigned).length(value);
+  /** See RdbOutput.reserve(). */
+  reserve(bytes: number): void {
+    this.#output.reserve(bytes);
+  }
+
+  integer(value: number | bigint): void {
+    this.#output.length(ITEM.unsigned).integer(BigInt(value));
   }
 
   double(value: number): void {
@@ -70,6 +86,10 @@ export class ModuleOutput {
 
   string(bytes: Uint8Array): void {
     this.#output.length(ITEM.string).string(bytes);
+  }
+
+  piecedString(string: PiecedString): Steps {
+    return string.write(this.#output.length(ITEM.string));
   }
 
   end(): void {

@@ -2,6 +2,7 @@
 // in nine characters of 6 bits each, and the encoding version in 10 bits.
 
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
+import { FILTER_FORMAT } from "./bloom/format.ts";
 import { JSON_FORMAT } from "./json/format.ts";
 import { type ModuleFormat, ModuleInput, ModuleOutput, passModule } from "./module-items.ts";
 import { RdbError } from "./rdb-error.ts";
@@ -10,7 +11,7 @@ import type { RdbOutput } from "./rdb-output.ts";
 import { SUGGESTIONS_FORMAT } from "./suggestions.ts";
 
 /** These are not part of the registry of types, so that bundles without RDB code omit them. */
-const FORMATS: readonly ModuleFormat[] = [JSON_FORMAT, SUGGESTIONS_FORMAT];
+const FORMATS: readonly ModuleFormat[] = [JSON_FORMAT, SUGGESTIONS_FORMAT, FILTER_FORMAT];
 
 const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const NAME_LENGTH = 9;
@@ -20,7 +21,8 @@ const shiftOf = (letter: number): bigint => BigInt(58 - letter * 6);
 
 export interface ModuleContents {
   readonly type: ValueType;
-  readonly elements: readonly ModuleElement[];
+  /** See ModuleFormat.read(). */
+  readonly elements: Iterable<ModuleElement>;
 }
 
 /** Returns the format of a kind, or undefined if the kind is not that of a module type. */
@@ -35,12 +37,18 @@ export function moduleName(id: bigint): string {
 
 /**
  * Reads the value that follows an ID. Skips it and returns undefined if Ringlet does not have the
- * type. Throws RdbError.
+ * type, or not in `logVersion`. Throws RdbError.
  */
-export function readModuleValue(input: RdbInput, id: bigint): ModuleContents | undefined {
+export function readModuleValue(
+  input: RdbInput,
+  id: bigint,
+  logVersion = Number.POSITIVE_INFINITY,
+): ModuleContents | undefined {
   const name = moduleName(id);
   const version = Number(id & VERSION_MASK);
-  const format = FORMATS.find(({ type }) => type.name === name);
+  const format = FORMATS.find(
+    ({ type }) => type.name === name && (type.logVersion ?? 0) <= logVersion,
+  );
   if (format?.readVersions.includes(version) === false) {
     throw new RdbError("RDB_UNKNOWN", `Ringlet does not read version ${version} of ${name}`);
   }
@@ -58,11 +66,16 @@ export function writeModuleValue(
   format: ModuleFormat,
   elements: readonly ModuleElement[],
 ): void {
+  const items = beginModuleValue(output, format);
+  format.write(items, elements);
+  items.end();
+}
+
+/** Writes the ID of a module type. The caller writes the items and their end. */
+export function beginModuleValue(output: RdbOutput, format: ModuleFormat): ModuleOutput {
   let id = BigInt(format.writeVersion);
   for (let at = 0; at < NAME_LENGTH; at++) {
     id |= BigInt(LETTERS.indexOf(format.type.name[at]!)) << shiftOf(at);
   }
-  const items = new ModuleOutput(output.integer(id));
-  format.write(items, elements);
-  items.end();
+  return new ModuleOutput(output.integer(id));
 }

@@ -8,7 +8,7 @@
 
 import { fromLatin1 } from "../base/latin1.ts";
 import { u32At } from "../base/little-endian.ts";
-import { unpackLzf } from "./lzf.ts";
+import { unpackInPieces, unpackLzf } from "./lzf.ts";
 import { broken, type RdbError } from "./rdb-error.ts";
 
 /** The first bytes of long lengths and of specially encoded strings. */
@@ -22,6 +22,13 @@ const SPECIAL = {
 } as const;
 
 const NO_BYTES = new Uint8Array(0);
+
+/** A string that has been skipped, and can be read any number of times. */
+export interface LongString {
+  readonly length: number;
+  /** Each piece is valid until the next is requested. Throws RdbError RDB_BROKEN. */
+  pieces(): Iterable<Uint8Array>;
+}
 
 export class RdbInput {
   readonly #total: number;
@@ -134,15 +141,47 @@ export class RdbInput {
     }
   }
 
+  /** Like string(), for a string that may be too long to hold in memory. */
+  longString(): LongString {
+    const first = this.u8();
+    const isPacked = first === SPECIAL.lzf;
+    if (!isPacked) this.#at--;
+    if (!isPacked && first >= SPECIAL.text8) {
+      const text = this.string();
+      return { length: text.length, pieces: () => [text] };
+    }
+    const stored = this.length();
+    const length = isPacked ? this.length() : stored;
+    if (stored > this.left) throw this.#broken("it is cut off");
+    const start = this.#fork();
+    this.skipTo(this.position + stored);
+    const pieces = () =>
+      isPacked ? unpackInPieces(start.#fork(), stored, length) : start.#fork().#pieces(length);
+    return { length, pieces };
+  }
+
+  /** Returns an independent reader at the same position. */
+  #fork(): RdbInput {
+    const input = new RdbInput(this.#total, this.#chunkAt, this.#begin);
+    input.#bytes = this.#bytes;
+    input.#at = this.#at;
+    return input;
+  }
+
+  *#pieces(length: number): Generator<Uint8Array, void, void> {
+    for (const end = this.position + length; this.position < end; ) {
+      if (this.#at === this.#bytes.length) this.#advance();
+      yield this.take(Math.min(end - this.position, this.#bytes.length - this.#at));
+    }
+  }
+
   #gather(length: number): Uint8Array {
     if (length > this.left) throw this.#broken("it is cut off");
     const whole = new Uint8Array(length);
-    for (let filled = 0; filled < length; ) {
-      if (this.#at === this.#bytes.length) this.#advance();
-      const part = this.#bytes.subarray(this.#at, this.#at + length - filled);
+    let filled = 0;
+    for (const part of this.#pieces(length)) {
       whole.set(part, filled);
       filled += part.length;
-      this.#at += part.length;
     }
     return whole;
   }

@@ -47,6 +47,16 @@ export class RdbOutput extends ByteWriter {
     return this;
   }
 
+  /** Allocates space for `bytes` more bytes, so that the buffer is not copied when it is large. */
+  reserve(bytes: number): void {
+    this.clear(this.out.take(bytes));
+  }
+
+  /** Writes what precedes the LZF data of a string. */
+  packedLengths(packedBytes: number, length: number): this {
+    return this.u8(SPECIAL.packed).length(packedBytes).length(length);
+  }
+
   /** Writes a string, as an integer or with LZF compression if that is shorter. */
   string(bytes: Uint8Array): this {
     const value = integerIn(bytes);
@@ -54,7 +64,7 @@ export class RdbOutput extends ByteWriter {
       this.#packer ??= new LzfPacker();
       const packed = this.#packer.pack(bytes);
       if (packed === undefined) return this.length(bytes.length).raw(bytes);
-      return this.u8(SPECIAL.packed).length(packed.length).length(bytes.length).raw(packed);
+      return this.packedLengths(packed.length, bytes.length).raw(packed);
     }
     if (value === (value << 24) >> 24) return this.u8(SPECIAL.text8).u8(value & 0xff);
     if (value === (value << 16) >> 16) return this.u8(SPECIAL.text16).u16(value & 0xffff);

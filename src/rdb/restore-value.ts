@@ -115,17 +115,19 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
 
 function prepareModule(call: Call, input: RdbInput, expiry: number): () => void {
   const { store } = call;
-  const contents = readModuleValue(input, input.integer());
-  if (contents === undefined || store.logVersion < (contents.type.logVersion ?? 0)) {
-    throw unknownModule();
-  }
+  const contents = readModuleValue(input, input.integer(), store.logVersion);
+  if (contents === undefined) throw unknownModule();
   const { type, elements } = contents;
-  if (elements.length === 0) throw emptyValue();
+  // The iteration validates the elements, before any memory is taken for them.
+  let count = 0;
+  for (const _ of elements) count++;
+  if (count === 0) throw emptyValue();
   requireRingFormat(store, type.ringFormat, type.plural);
   return () =>
     restoreStaged(call, expiry, (staged) => {
       const restored = new ModuleValue(staged.database, staged.key(1), type);
       for (const { name, value } of elements) {
+        if (value.length === 0) continue;
         if (!store.makeRoom(name.length + value.length)) throw store.outOfMemory();
         restored.set(name, value);
       }

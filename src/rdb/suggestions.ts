@@ -41,9 +41,11 @@ export const SUGGESTIONS_FORMAT: ModuleFormat = {
     }
   },
   isValid: ({ value }) => isSuggestion(value),
-  commandOf(key, { name, value }) {
-    const { score, payload } = decodeSuggestion(value);
-    const options = payload.length === 0 ? [] : ["PAYLOAD", payload];
-    return ["FT.SUGADD", key, name, scoreText(score), ...options];
+  *commandsOf(key, elements) {
+    for (const { name, value } of elements) {
+      const { score, payload } = decodeSuggestion(value);
+      const options = payload.length === 0 ? [] : ["PAYLOAD", payload];
+      yield ["FT.SUGADD", key, name, scoreText(score), ...options];
+    }
   },
 };

@@ -54,6 +54,8 @@ export function* commandsOf(
   now: number,
 ): Generator<Command, void, void> {
   const isExpired = hasPassed(part.expiry, now);
+  // The input is already past the value of a module type.
+  if (isExpired && part.kind === "module") return;
   for (const command of commandsOfValue(file, input, part, now)) if (!isExpired) yield command;
 }
 

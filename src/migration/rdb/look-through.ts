@@ -165,6 +165,7 @@ async function sizeOfValue(
     for (const { name, value } of part.contents.elements) {
       add(name);
       add(value);
+      if (slice.isOver) await slice.next();
     }
   } else if (kind === "stream") {
     const begin = input.position;

@@ -56,7 +56,10 @@ export class Spool {
   readonly #buffer = new GrowingBytes();
   /** The position of each block in the file. */
   readonly #starts = [0];
-  #written = 0;
+  /** The bytes that precede those of #buffer, and are not written yet. */
+  readonly #queued: Uint8Array[] = [];
+  /** The position of #buffer in the file. */
+  #bufferAt = 0;
 
   constructor(file: FileHandle, space: FreeSpace) {
     this.#file = file;
@@ -64,9 +67,22 @@ export class Spool {
   }
 
   /** Buffers a record until flush(). */
-  add({ database, flushes, key, expiry, body, version }: SpooledKey): void {
-    const at = this.#buffer.take(HEAD_BYTES + key.length + body.length);
-    const position = this.#written + at;
+  add(record: SpooledKey): void {
+    this.#addHead(record);
+    this.#buffer.add(record.body);
+  }
+
+  /** Like add(), but does not copy the value, which must not be modified later. */
+  addLarge(record: SpooledKey): void {
+    this.#addHead(record);
+    this.#queued.push(this.#buffer.taken.slice(), record.body);
+    this.#bufferAt += this.#buffer.length + record.body.length;
+    this.#buffer.length = 0;
+  }
+
+  #addHead({ database, flushes, key, expiry, body, version }: SpooledKey): void {
+    const at = this.#buffer.take(HEAD_BYTES + key.length);
+    const position = this.#bufferAt + at;
     if (position - this.#starts.at(-1)! >= BLOCK_BYTES) this.#starts.push(position);
     const { bytes, view } = this.#buffer;
     view.setUint32(at, key.length, true);
@@ -76,7 +92,6 @@ export class Spool {
     bytes[at + 20] = database;
     bytes[at + 21] = version;
     bytes.set(key, at + HEAD_BYTES);
-    bytes.set(body, at + HEAD_BYTES + key.length);
   }
 
   /** Like add(), for many keys of one database. */
@@ -88,21 +103,25 @@ export class Spool {
 
   /** Writes the buffered records if they have at least `least` bytes. */
   async flush(least = BLOCK_BYTES): Promise<void> {
-    const bytes = this.#buffer.taken;
-    if (bytes.length < least) return;
+    for (const bytes of this.#queued.splice(0)) await this.#write(bytes);
+    if (this.#buffer.length < least) return;
+    await this.#write(this.#buffer.taken);
+    this.#bufferAt += this.#buffer.length;
+    this.#buffer.length = 0;
+  }
+
+  async #write(bytes: Uint8Array): Promise<void> {
     this.#space.require(bytes.length);
     for (let done = 0; done < bytes.length; ) {
       done += (await this.#file.write(bytes, done)).bytesWritten;
     }
-    this.#written += bytes.length;
-    this.#buffer.length = 0;
   }
 
   /** Yields all records, the newest first. Each list is valid until the next is requested. */
   async *newestFirst(): AsyncGenerator<SpooledKey[]> {
     await this.flush(0);
     const buffer = this.#buffer;
-    let end = this.#written;
+    let end = this.#bufferAt;
     for (const start of this.#starts.toReversed()) {
       buffer.length = 0;
       buffer.take(end - start);

@@ -7,17 +7,21 @@
 // Those that keep changing are held at the last moment, and serialized afterwards.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { FILTER } from "../../base/layouts/filters.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
+import { incompleteFilter, writeHeldFilter } from "../../rdb/bloom/dump.ts";
 import { isLong, STEP_ELEMENTS, typeOf, writeElements, writeValue } from "../../rdb/dump-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import type { ValueBatch } from "../../rdb/value-batch.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
+import { HeldFilter } from "../../store/bloom/held-filter.ts";
 import type { FeedListener } from "../../store/changes/feed.ts";
 import type { Database, Entry } from "../../store/database.ts";
 import { Elements, OpenElements } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { HeldElements } from "../../store/slices/held-elements.ts";
+import type { Steps } from "../../store/slices/steps.ts";
 import type { Spool, SpooledKey } from "./spool.ts";
 
 /** Values above this size are postponed. Their names then take little memory beside them. */
@@ -38,7 +42,7 @@ export interface Spools {
 }
 
 interface HeldValue extends Omit<SpooledKey, "body" | "version"> {
-  readonly elements: HeldElements;
+  readonly elements: HeldElements | HeldFilter;
   readonly kind: number;
   readonly type: number;
 }
@@ -206,8 +210,24 @@ export class TableCopy implements FeedListener {
       spool.add({ database: database.index, flushes, key, ...DELETED });
       return;
     }
-    if (database.length(entry) + database.objectBytes(entry) > maxBytes) {
+    // An empty filter takes little memory, but can be large when it is serialized.
+    const isLongFilter = open.kind === FILTER.kind && isLong(open);
+    const bytes = database.length(entry) + database.objectBytes(entry);
+    if (bytes > maxBytes || (isLongFilter && maxBytes === LARGE_BYTES)) {
       copied.postponed.add(latin1(key));
+      return;
+    }
+    const record = {
+      database: database.index,
+      flushes,
+      key,
+      expiry: database.expiry(entry),
+      kind: open.kind,
+    };
+    if (isLongFilter) {
+      const filter = new HeldFilter(store, open);
+      this.#held.push({ ...record, elements: filter, type: TYPE.module });
+      if (filter.header === undefined) throw new RdbError("RDB_REFUSED", incompleteFilter(key));
       return;
     }
     const elements = maxBytes > LARGE_BYTES && isLong(open) ? HeldElements.hold(store) : undefined;
@@ -215,9 +235,7 @@ export class TableCopy implements FeedListener {
       this.#spool(copied, key, entry, spool);
       return;
     }
-    const { kind } = open;
-    const [type, expiry] = [typeOf(database, entry, kind), database.expiry(entry)];
-    this.#held.push({ database: database.index, flushes, key, expiry, elements, kind, type });
+    this.#held.push({ ...record, elements, type: typeOf(database, entry, open.kind) });
   }
 
   #spool({ database, flushes }: CopiedDatabase, key: Uint8Array, entry: Entry, spool: Spool): void {
@@ -237,25 +255,34 @@ export class TableCopy implements FeedListener {
   }
 
   *#serializeHeld(): Generator<void, void, void> {
-    const store = this.#store;
     while (this.#held.length > 0) {
       const { elements, kind, type, ...record } = this.#held.at(-1)!;
-      const { size } = elements;
-      const output = new RdbOutput().u8(type).length(size);
-      for (let done = 0; done < size; done += STEP_ELEMENTS) {
-        yield;
-        if (!elements.open()) throw noMemory();
-        const count = Math.min(STEP_ELEMENTS, size - done);
-        this.#batch.open(store);
-        const encoded = this.#batch.encodeElements(type, done, count);
-        this.#batch.close();
-        if (encoded !== undefined) output.raw(encoded);
-        else {
-          writeElements(store, output, type, new OpenElements(store, kind, size).read(done, count));
-        }
-      }
+      const output = new RdbOutput();
+      const steps =
+        elements instanceof HeldFilter
+          ? writeHeldFilter(output, elements)
+          : this.#writeCollection(output, elements, kind, type);
+      for (const _ of steps) yield;
       this.#held.pop()!.elements.release();
-      this.#spools.changed.add({ ...record, body: output.done(), version: versionOf(type) });
+      this.#spools.changed.addLarge({ ...record, body: output.done(), version: versionOf(type) });
+    }
+  }
+
+  *#writeCollection(output: RdbOutput, elements: HeldElements, kind: number, type: number): Steps {
+    const store = this.#store;
+    const { size } = elements;
+    output.u8(type).length(size);
+    for (let done = 0; done < size; done += STEP_ELEMENTS) {
+      yield;
+      if (!elements.open()) throw noMemory();
+      const count = Math.min(STEP_ELEMENTS, size - done);
+      this.#batch.open(store);
+      const encoded = this.#batch.encodeElements(type, done, count);
+      this.#batch.close();
+      if (encoded !== undefined) output.raw(encoded);
+      else {
+        writeElements(store, output, type, new OpenElements(store, kind, size).read(done, count));
+      }
     }
   }
 }

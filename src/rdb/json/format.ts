@@ -29,7 +29,7 @@ export const JSON_FORMAT: ModuleFormat = {
   writeVersion: VERSION.text,
   write: (output, [document]) => output.string(document!.value),
   isValid: ({ name, value }) => name.length === 0 && isCompactJson(value),
-  commandOf: (key, { value }) => ["JSON.SET", key, "$", value],
+  commandsOf: (key, [document]) => [["JSON.SET", key, "$", document!.value]],
 };
 
 function readText(input: ModuleInput, version: number): Uint8Array {

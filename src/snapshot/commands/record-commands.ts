@@ -62,7 +62,7 @@ export class RecordTranslator {
     const kind = write.value[0]!;
     if (moduleFormatOf(kind) !== undefined) {
       const elements = plainElements(frame, write);
-      const commands = commandsOfModule(kind, key, elements, expiryTime(Number(expiry)));
+      const commands = [...commandsOfModule(kind, key, elements, expiryTime(Number(expiry)))];
       return { database, commands, continues: false };
     }
     const { type, items, expiring: fields } = readElements(frame, write);

@@ -69,14 +69,14 @@ export function commandsOfItems(
   return replacing(key, additions.commands, expiry);
 }
 
-/** Returns the commands that recreate a value of a module type from its elements. */
-export function commandsOfModule(
+/** Yields the commands that recreate a value of a module type from its elements. */
+export function* commandsOfModule(
   kind: number,
   key: Uint8Array,
   elements: Iterable<ModuleElement>,
   expiry: bigint,
-): readonly Command[] {
-  const format = moduleFormatOf(kind)!;
-  const added = Array.from(elements, (element) => words(format.commandOf(key, element)));
-  return replacing(key, added, expiry);
+): Generator<Command, void, void> {
+  yield words(["DEL", key]);
+  for (const command of moduleFormatOf(kind)!.commandsOf(key, elements)) yield words(command);
+  yield* expiring(key, expiry);
 }

@@ -1,0 +1,26 @@
+// Imports and exports Bloom filters. Their RDB encoding is that of Redis 8:
+//
+//   filter   items, number of layers, flags, expansion, and the layers
+//   layer    capacity, error rate, hashes, bits per item, number of bits, exponent, the bits, items
+
+import { isHeader, isStoredElement } from "../../store/bloom/elements.ts";
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import { runNow } from "../../store/slices/steps.ts";
+import type { ModuleFormat } from "../module-items.ts";
+import { chunkCommands } from "./commands.ts";
+import { FilterImage } from "./image.ts";
+import { readFilter, VERSION } from "./read.ts";
+
+export const FILTER_FORMAT: ModuleFormat = {
+  type: FILTER_TYPE,
+  readVersions: Object.values(VERSION),
+  read: readFilter,
+  writeVersion: VERSION.expansion,
+  write(output, elements) {
+    const image = new FilterImage(elements.find(isHeader)!.value);
+    image.addElements(elements);
+    runNow(image.write(output));
+  },
+  isValid: isStoredElement,
+  commandsOf: chunkCommands,
+};
