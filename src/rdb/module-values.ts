@@ -1,6 +1,7 @@
 // Values of module types in the RDB format. A value starts with a 64-bit ID: the name of the type
 // in nine characters of 6 bits each, and the encoding version in 10 bits.
 
+import { bytesOf, decodeHeader } from "../store/bloom/header.ts";
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
 import { FILTER_FORMAT } from "./bloom/format.ts";
 import { JSON_FORMAT } from "./json/format.ts";
@@ -23,6 +24,12 @@ export interface ModuleContents {
   readonly type: ValueType;
   /** See ModuleFormat.read(). */
   readonly elements: Iterable<ModuleElement>;
+}
+
+/** Returns the size of all bits of a Bloom filter, or 0 for another type. */
+export function filterBytesOf({ type, elements }: ModuleContents): number {
+  const [header] = type === FILTER_FORMAT.type ? elements : [];
+  return header === undefined ? 0 : bytesOf(decodeHeader(header.value));
 }
 
 /** Returns the format of a kind, or undefined if the kind is not that of a module type. */

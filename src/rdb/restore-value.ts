@@ -2,6 +2,7 @@
 
 import { latin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
+import { requireSpace } from "../commands/bloom/stored-filter.ts";
 import { MAX_EXPIRY_MS, parseInteger, readInteger } from "../commands/parse.ts";
 import { requireRingFormat } from "../commands/ring-formats.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -11,7 +12,7 @@ import { storedExpiry } from "../store/far-expiry.ts";
 import { COLLECTION, KIND } from "../store/kernel/kernel-types.ts";
 import { ModuleValue } from "../store/types/module-value.ts";
 import { typeNamed } from "../store/types/registry.ts";
-import { readModuleValue } from "./module-values.ts";
+import { filterBytesOf, readModuleValue } from "./module-values.ts";
 import { NewCollection } from "./new-collection.ts";
 import { type OpenPayload, openPayload } from "./payload.ts";
 import { RdbError } from "./rdb-error.ts";
@@ -118,6 +119,7 @@ function prepareModule(call: Call, input: RdbInput, expiry: number): () => void 
   const contents = readModuleValue(input, input.integer(), store.logVersion);
   if (contents === undefined) throw unknownModule();
   const { type, elements } = contents;
+  requireSpace(call, filterBytesOf(contents));
   // The iteration validates the elements, before any memory is taken for them.
   let count = 0;
   for (const _ of elements) count++;

@@ -13,6 +13,11 @@ import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
+import {
+  continuesFilter,
+  filterFrames,
+  isLargeFilter,
+} from "../store/replication/filter-frames.ts";
 import { elementFrame, recordStamp } from "../store/replication/record-frames.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
 import { BODY_HEAD, badRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
@@ -45,32 +50,32 @@ export class PlainRecords {
     this.#parts = parts;
   }
 
-  /** Returns the plain frames that are complete after this frame. Throws RingletError. */
-  push(frame: Uint8Array): Uint8Array[] {
+  /** Yields the plain frames that are complete after this frame. Throws RingletError. */
+  *push(frame: Uint8Array): Generator<Uint8Array, void, void> {
     const write = frameHead(frame).type === FRAME.write ? decodeWrite(frame) : undefined;
     if (write === undefined || (write.flags & FRAME_FLAG.object) === 0 || hasElements(frame)) {
-      return [...this.end(), frame];
+      yield* this.end();
+      yield frame;
+      return;
     }
     const { database, key, stamp } = write;
     const isSameKey = this.#open?.database === database && sameBytes(this.#open.key, key);
-    const complete = isSameKey ? [] : this.end();
+    if (!isSameKey) yield* this.end();
     this.#open ??= { database, key: key.slice() };
     this.#store ??= this.#emptyStore();
     // The receiver of the plain record decides whether its stamp is too far ahead.
     this.#store.kernel.observeStamp(stamp);
     if (applyFrame(this.#store, frame) === "noMemory") throw this.#store.outOfMemory();
     this.#store.afterCommand();
-    return complete;
   }
 
-  /** Returns the frame of the last key, if it has not been returned yet. */
-  end(): Uint8Array[] {
+  /** Yields the frames of the last key, if they have not been yielded yet. */
+  *end(): Generator<Uint8Array, void, void> {
     const [store, open] = [this.#store, this.#open];
-    if (store === undefined || open === undefined) return [];
+    if (store === undefined || open === undefined) return;
     this.#open = undefined;
-    const frames = plainFrames(store, open.database, open.key);
+    yield* plainFrames(store, open.database, open.key);
     if (store.counter("usedBytes") > FULL_BYTES) this.#store = undefined;
-    return frames;
   }
 
   #emptyStore(): EmbeddedStore {
@@ -85,9 +90,14 @@ export class PlainRecords {
 }
 
 /** Encodes what a client would see at a key of a ring. An empty collection becomes a tombstone. */
-function plainFrames(store: EmbeddedStore, database: number, key: Uint8Array): Uint8Array[] {
+function plainFrames(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+): Iterable<Uint8Array> {
   const held = recordStamp(store, database, key);
   if (held === undefined) return [];
+  if (isLargeFilter(store, database, key)) return filterFrames(store, database, key);
   const table = store.databases[database]!;
   const entry = table.peek(store.place(key));
   if (entry !== 0 && table.isObject(entry)) return [elementFrame(store, entry)];
@@ -116,15 +126,12 @@ export const plainSink = (
     if (!(await hasMergeStates(stream))) return sink.take(stream, from);
     const plain = new StagedBytes(parts.staging);
     try {
-      const records = new PlainRecords(parts);
       plain.add(BODY_HEAD);
-      for await (const frames of readFrames(stream)) {
-        for (const frame of frames)
-          for (const each of convert(records, frame)) plain.add(each.slice());
+      for await (const frames of inPlainBatches(readFrames(stream), parts, convert)) {
+        for (const frame of frames) plain.add(frame.slice());
         if (plain.isFull) await plain.settled();
         await nextTurn(parts.runtime);
       }
-      for (const each of records.end()) plain.add(each);
       await plain.settled();
       return await sink.take(plain, from);
     } finally {
@@ -133,9 +140,29 @@ export const plainSink = (
   },
 });
 
-function convert(records: PlainRecords, frame: Uint8Array): Uint8Array[] {
+/** Converts batches of a ring's frames. A large Bloom filter is divided among many batches. */
+export async function* inPlainBatches(
+  batches: AsyncIterable<readonly Uint8Array[]>,
+  parts: PlainRecordsParts,
+  push = (records: PlainRecords, frame: Uint8Array) => records.push(frame),
+): AsyncGenerator<Uint8Array[]> {
+  const records = new PlainRecords(parts);
+  const batch: Uint8Array[] = [];
+  for await (const frames of batches) {
+    for (const frame of frames) {
+      for (const plain of push(records, frame)) {
+        batch.push(plain);
+        if (continuesFilter(plain)) yield batch.splice(0);
+      }
+    }
+    yield batch.splice(0);
+  }
+  for (const plain of records.end()) yield [plain];
+}
+
+function* convert(records: PlainRecords, frame: Uint8Array): Generator<Uint8Array, void, void> {
   try {
-    return records.push(frame);
+    yield* records.push(frame);
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
     throw badRecord(error.message, error);

@@ -10,6 +10,7 @@ import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
+import { continuesFilter } from "../store/replication/filter-frames.ts";
 import { splitFrames } from "../store/replication/state-frames.ts";
 import { type PagePlace, TablePages } from "../store/replication/table-pages.ts";
 import { EntropyError } from "./entropy-error.ts";
@@ -108,7 +109,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
       // A floor is always a part of its own.
       if (this.#parts.isShard && frameHead(bytes).type === FRAME.floor) continue;
       const frames = start === BODY_HEAD ? [] : splitFrames(bytes);
-      yield { bytes, start, continues: isSameKey(last, frames[0]) };
+      yield { bytes, start, continues: continuesFilter(bytes) || isSameKey(last, frames[0]) };
       last = frames.at(-1);
     }
   }

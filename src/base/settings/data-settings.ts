@@ -153,7 +153,7 @@ export const DATA_SETTINGS = {
     flag: "rdb-target",
     atRunTime: true,
     description:
-      "Server that must be able to load the RDB files of SAVE, BGSAVE and redis-cli --rdb. It matters only for hashes with expiring fields, which the two servers encode differently. Ringlet loads both.",
+      "Server that must be able to load the RDB files of SAVE, BGSAVE and redis-cli --rdb. The two servers encode hashes with expiring fields differently, and Ringlet loads both. With valkey, a save fails if there are Bloom filters.",
   },
   diskReserveBytes: {
     type: "bytes",

@@ -107,8 +107,8 @@ async function* recordsOf(stream: StreamBytes): AsyncGenerator<Write[]> {
     const format = formatOfRecord(frame, plain !== undefined);
     return [{ database, key, format, to: (scale) => isFor(scale) && scale.apply(frame) }];
   };
-  const converted = (frames: readonly Uint8Array[]) =>
-    frames.flatMap((frame) => writes(frame, ({ isRing }) => !isRing));
+  const converted = (frames: Iterable<Uint8Array>) =>
+    [...frames].flatMap((frame) => writes(frame, ({ isRing }) => !isRing));
   for await (const frames of readFrames(stream)) {
     yield frames.flatMap((frame) => {
       if (plain === undefined) return writes(frame, () => true);

@@ -380,6 +380,9 @@ async function hasOnlyCommands(source: StreamSource): Promise<boolean> {
   return true;
 }
 
+/** The refusal of a backend without BF.LOADCHUNK, such as Valkey, which may still have BF.ADD. */
+const LACKS_CHUNKS = /bf\.loadchunk.*nothing of (it|the stream) was applied/is;
+
 /** Imports an append-only file over the entropy channel. */
 async function importAof(
   source: ImportSource,
@@ -388,26 +391,31 @@ async function importAof(
 ): Promise<string> {
   const { replayAsCommands } = await import("../../migration/aof/as-commands.ts");
   const { replayNotes } = await import("../../migration/rdb/import-rdb.ts");
+  const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
   const replayed = await replayAsCommands(source, parts.codec, parts.progress).catch(
     (error: unknown) => {
-      const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
       if (isPlain && error instanceof RdbError && error.code === "AOF_UNKNOWN_COMMAND")
         return undefined;
       throw error;
     },
   );
   // A backend may have commands that Ringlet does not. The node checks that before it runs any.
-  if (replayed === undefined) {
+  const sendUnchanged = async () => {
     const { requireSafeUnchanged } = await import("../../migration/aof/unchanged-file.ts");
     const { file } = source.parts[0]!;
     requireSafeUnchanged(file, Date.now());
     return send(oneStream(file), file.size, options, parts);
-  }
+  };
+  if (replayed === undefined) return sendUnchanged();
   try {
     const commands = oneStream(replayed.file);
     const { size } = replayed.file;
     await requireFit(commands, size, [options.to], parts);
     return (await send(commands, size, options, parts)) + replayNotes(replayed);
+  } catch (error) {
+    if (isPlain && error instanceof Error && LACKS_CHUNKS.test(error.message))
+      return sendUnchanged();
+    throw error;
   } finally {
     replayed.file.close();
   }

@@ -3,9 +3,10 @@
 
 import { randomUUID } from "node:crypto";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { VALKEY_FILTER_TYPE } from "../../rdb/bloom/format.ts";
 import { ARRAY_TYPE_NAME } from "../../rdb/read-file.ts";
 import { expiring, words } from "../../snapshot/commands/command-words.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
+import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { UnsupportedKeys } from "../rdb/unsupported-keys.ts";
 import type { StagingNode } from "./staging-node.ts";
@@ -14,7 +15,7 @@ import type { StagingNode } from "./staging-node.ts";
 const TYPES: readonly (readonly [commands: RegExp, typeName: string])[] = [
   [/^ar(set|mset|insert|ring|seek|del|delrange)$/, ARRAY_TYPE_NAME],
   [/^v(add|rem|setattr)$/, "vectorset"],
-  [/^bf\./, "MBbloom--"],
+  [/^bf\.(insert|load)$/, VALKEY_FILTER_TYPE],
   [/^cf\./, "MBbloomCF"],
   [/^cms\./, "CMSk-TYPE"],
   [/^topk\./, "TopK-TYPE"],
@@ -39,6 +40,15 @@ export class Placeholders {
   create(key: Uint8Array, typeName: string, expiry = 0n): Command[] {
     this.#keys.add(latin1(key));
     return [words(["SET", key, this.#prefix + typeName, "NX"]), ...expiring(key, expiry)];
+  }
+
+  /** Returns true if a command has failed because it adds to the placeholder of a Valkey filter. */
+  explains(command: Command, error: string): boolean {
+    return (
+      error.startsWith("WRONGTYPE") &&
+      nameOf(command).startsWith("bf.") &&
+      this.#keys.has(latin1(command[1]!))
+    );
   }
 
   /** Must be called for each replayed command. */

@@ -15,7 +15,6 @@ import { shownKey } from "../../rdb/shown-key.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
 import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import { CrossSlot } from "../cross-slot.ts";
 import { commandsOf, weightOf } from "../rdb/commands-of.ts";
@@ -27,6 +26,7 @@ import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
 import { sendRun } from "../rdb/send-run.ts";
 import { UnsupportedKeys, UnsupportedKeysError } from "../rdb/unsupported-keys.ts";
 import { TimeSlice } from "../time-slice.ts";
+import { createsValkeyFilter, replayErrorOf } from "./filter-commands.ts";
 import { type LoggedCommand, readLoggedCommands } from "./logged-commands.ts";
 import { Placeholders, unsupportedTypeOf } from "./placeholders.ts";
 import { rewrite } from "./rewrite.ts";
@@ -252,7 +252,8 @@ class Replayer {
       });
     }
     for (const command of rewrite(name, logged)) {
-      if (!this.#stagings[0]!.canReplay(command === logged ? name : nameOf(command))) {
+      const isKnown = this.#stagings[0]!.canReplay(command === logged ? name : nameOf(command));
+      if (!isKnown || createsValkeyFilter(name, command)) {
         for (const other of this.#insteadOf(name, logged, offset)) this.#send(other, offset);
       } else this.#send(command, offset);
     }
@@ -263,9 +264,12 @@ class Replayer {
   #insteadOf(name: string, command: Command, offset: number): Command[] {
     const typeName = command.length > 1 ? unsupportedTypeOf(name) : undefined;
     if (typeName && this.#placeholders) return this.#placeholders.create(command[1]!, typeName);
+    const problem = createsValkeyFilter(name, command)
+      ? "creates a Bloom filter of Valkey, which uses another hash than Ringlet. Delete the key"
+      : "is a command that Ringlet cannot replay. If the key has a type that Ringlet does not have, delete it";
     throw new (typeName ? UnsupportedKeysError : RdbError)(
       "AOF_UNKNOWN_COMMAND",
-      `${shown(command)} at byte ${offset} is a command that Ringlet cannot replay. If the key has a type that Ringlet does not have, delete it on the server. ${SAVE_INSTEAD}`,
+      `${shown(command)} at byte ${offset} ${problem} on the server. ${SAVE_INSTEAD}`,
     );
   }
 
@@ -281,12 +285,12 @@ class Replayer {
     this.#listener?.(nameOf(command), command);
     this.#unansweredBytes += weightOf(command);
     const failed = (reason: string | undefined) => {
-      if (reason === undefined) return;
+      if (reason === undefined || this.#placeholders?.explains(command, reason)) return;
       if (isOptional) this.skippedIndexChanges.push(`${shown(command)}: ${reason}`);
       else this.#failure ??= failure(command, offset, reason);
     };
     const over = (reply: RespValue) => {
-      failed(errorOf(reply));
+      failed(replayErrorOf(command, reply));
       answered?.(reply);
     };
     for (const { connection } of this.#nodesFor(command)) {

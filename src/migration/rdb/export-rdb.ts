@@ -11,11 +11,12 @@ import { FIRST_OF_VALKEY } from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import type { WritableFile } from "./files.ts";
-import { type ExportTarget, forServer } from "./for-server.ts";
+import { type ExportTarget, forServer, moduleOf } from "./for-server.ts";
 import type { NodeConnection, Shards } from "./node-connection.ts";
 import { readOwners } from "./owners.ts";
-import { RdbWriter } from "./rdb-writer.ts";
+import { RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
 import { readIndexes } from "./search-indexes.ts";
 import { StrayKeys } from "./stray-keys.ts";
 import { type DumpedKey, partsOf, ValueReader } from "./value-reader.ts";
@@ -66,10 +67,21 @@ export async function exportRdb(
   options: ExportOptions,
 ): Promise<string> {
   const nodes = node.shards?.nodes ?? [node];
-  const { keys, size, version, notes } = await saveKeys(nodes, file, target, "exporting", options);
+  const { keys, size, version, notes, hasFilters } = await saveKeys(
+    nodes,
+    file,
+    target,
+    "exporting",
+    options,
+  );
   const { path } = file;
   let line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${(node.shards ?? node).at} to ${path} (${size} bytes)${notes}`;
   if (!/\.rdb$/i.test(path)) line += "; it is an RDB file";
+  if (target === undefined && hasFilters) {
+    return version >= FIRST_OF_VALKEY
+      ? `${line}; only Ringlet loads it: for Redis 8, export with --target redis`
+      : `${line}; it has Bloom filters, which only Ringlet and Redis 8 load`;
+  }
   if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
   return version >= FIRST_OF_VALKEY
     ? `${line}; only Ringlet and Valkey 9 or later load it: for Redis, export with --target redis`
@@ -93,6 +105,8 @@ export async function saveKeys(
   readonly version: number;
   /** The part of a summary that says what the file lacks. */
   readonly notes: string;
+  /** True if any Bloom filter was read over a connection. */
+  readonly hasFilters: boolean;
 }> {
   try {
     const writer = new RdbWriter(file, options.module);
@@ -111,7 +125,13 @@ export async function saveKeys(
     await requireCompleteReplicas(first, startedAt);
     await running.check(first);
     writer.finish();
-    return { keys, size: writer.size, version: writer.version, notes: running.notes };
+    return {
+      keys,
+      size: writer.size,
+      version: writer.version,
+      notes: running.notes,
+      hasFilters: running.hasFilters,
+    };
   } finally {
     file.abandon();
   }
@@ -139,6 +159,7 @@ async function countShards(node: NodeConnection, expected?: number): Promise<num
 }
 
 class Export {
+  hasFilters = false;
   readonly #writer: RdbWriter;
   readonly #target: ExportTarget | undefined;
   readonly #options: ExportOptions;
@@ -219,7 +240,10 @@ class Export {
       next.catch(() => {});
       await laterTurn();
       const { database, values } = batch.value;
-      for (const value of values) this.#save(database, value);
+      for (const value of values) {
+        const saving = this.#save(database, value);
+        if (saving !== undefined) await saving;
+      }
       nodes[0]!.progress.count(step, this.#keys, this.#expectedKeys, "keys");
       batch = await next;
     }
@@ -262,14 +286,21 @@ class Export {
     return [...found].sort((one, other) => one - other);
   }
 
-  #save(database: number, value: DumpedKey): void {
+  /** Returns a promise if the value is written in several steps. */
+  #save(database: number, value: DumpedKey): Promise<void> | undefined {
     const { key } = value;
     const target = this.#target;
     this.#keys++;
-    if ("item" in value && this.#writer.dumped(database, key, value.item, !target)) return;
+    if ("item" in value && this.#writer.dumped(database, key, value.item, !target))
+      return undefined;
     const { expiry, payload } = partsOf(value);
-    const dumped = this.#open(payload);
-    this.#writer.key(database, key, expiry, target ? forServer(target, key, dumped) : dumped);
+    const dumped = "body" in payload ? payload : this.#open(payload);
+    const converted = target ? forServer(target, key, dumped) : dumped;
+    this.hasFilters ||= moduleOf(dumped.body) === FILTER_TYPE.name;
+    if (converted.body.length > WRITE_BYTES)
+      return this.#writer.largeKey(database, key, expiry, converted);
+    this.#writer.key(database, key, expiry, converted);
+    return undefined;
   }
 
   /** Unwraps a DUMP payload. Throws RdbError RDB_UNKNOWN if the format is not supported. */

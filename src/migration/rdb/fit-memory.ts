@@ -3,6 +3,7 @@
 
 import { stringOf } from "../../codec/resp-value.ts";
 import { readFile } from "../../rdb/read-file.ts";
+import { shownKey } from "../../rdb/shown-key.ts";
 import { sleep } from "../../runtime/web/turns.ts";
 import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import {
@@ -52,6 +53,7 @@ export async function requireMemory(
 ): Promise<void> {
   const { nodes } = placement;
   const memories = await Promise.all(nodes.map(memoryOf));
+  await requireFilterSpace(node, checked, memories[0]!);
   const leastFree = (memory: NodeMemory) =>
     Math.min(freeMemory(memory).bytes, memory.isolate?.freeBytes ?? Number.POSITIVE_INFINITY);
   const freeBytes = Math.min(...memories.map(leastFree));
@@ -75,6 +77,7 @@ export async function requireMemoryWhenEmpty(
 ): Promise<() => Promise<void>> {
   const placement = onOneNode(node);
   const current = await memoryOf(node);
+  await requireFilterSpace(node, checked, current);
   const empty = { ...current, usedBytes: Math.min(current.usedBytes, EMPTY_NODE_BYTES) };
   const freeBytes = freeMemory(empty).bytes;
   const growth =
@@ -82,6 +85,21 @@ export async function requireMemoryWhenEmpty(
     (await measureGrowth(placement, checked, loadKernel, true))[0]!;
   if (growth > freeBytes) throw await lackIn(placement, 0, growth, empty);
   return async () => void (await untilFree(node, await memoryOf(node), growth));
+}
+
+/** Except in strict databases, BF.LOADCHUNK refuses a filter above the memory limit, even an empty one. */
+async function requireFilterSpace(
+  node: NodeConnection,
+  { contents }: CheckedFile,
+  memory: NodeMemory,
+): Promise<void> {
+  const limits = [memory.maxMemoryBytes, memory.ceilingBytes, memory.isolate?.limitBytes ?? 0];
+  const limit = Math.min(...limits.filter((bytes) => bytes > 0));
+  for (const [database, { key, bytes }] of contents.largestFilters) {
+    if (bytes <= limit || (await strictDatabasesOf(node))(database)) continue;
+    const problem = `needs ${mebibytes(bytes)} when it is full, and the node's memory limit is ${mebibytes(limit)}: raise the limit`;
+    throw misfit(`the Bloom filter ${shownKey(key)} ${problem}`, `a Bloom filter ${problem}`);
+  }
 }
 
 /**

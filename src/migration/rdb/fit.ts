@@ -7,6 +7,7 @@ import { shownKey } from "../../rdb/shown-key.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { typeNamed } from "../../store/types/registry.ts";
 import { ImportError } from "./import-error.ts";
@@ -14,6 +15,7 @@ import type { RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 const PROBE_KEY = "ringlet:import:probe";
+const NO_SUCH_FILTER = "ERR not found";
 /** The size of a command without its key and its longest argument: see commands-of.ts. */
 const COMMAND_MARGIN_BYTES = 1024;
 
@@ -30,7 +32,7 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
     for (const [feature, key] of features) {
       const probe = probeOf(feature);
       const reason = probe && errorOf(await node.probe(...probe));
-      if (!reason) continue;
+      if (!reason || reason === NO_SUCH_FILTER) continue;
       throw misfit(
         `database ${database} cannot store the key ${shownKey(key)}: ${reason}`,
         `database ${database} does not support the feature "${feature}". Upgrade all members`,
@@ -51,6 +53,8 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
 /** Returns a read command that fails in a database that does not have a feature. */
 function probeOf(feature: string): readonly string[] | undefined {
   if (feature === "expiring field") return ["HTTL", PROBE_KEY, "FIELDS", "1", "field"];
+  // A Valkey backend can have Bloom filters, but not their chunks.
+  if (feature === FILTER_TYPE.name) return ["BF.SCANDUMP", PROBE_KEY, "0"];
   const name = typeNamed(feature)?.probe;
   return name === undefined ? undefined : [name, PROBE_KEY];
 }

@@ -2,6 +2,8 @@
 // up to RDB version 11. Since then each has added its own, which the other one refuses.
 
 import { MAX_EXPIRY_MS } from "../../commands/parse.ts";
+import { VALKEY_FILTER_TYPE } from "../../rdb/bloom/format.ts";
+import { moduleName } from "../../rdb/module-values.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
@@ -11,17 +13,31 @@ import { readElements } from "../../rdb/read-value.ts";
 import { shownKey } from "../../rdb/shown-key.ts";
 import { FIRST_OF_VALKEY, TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
 
 /** The server that will load an exported file. */
 export type ExportTarget = "redis" | "valkey";
 
+/** The type of the Bloom filters that each server cannot load. */
+const FOREIGN_FILTERS = { redis: VALKEY_FILTER_TYPE, valkey: FILTER_TYPE.name } as const;
+
+/** Returns the name of a value's module type, or undefined if it has another type. */
+export const moduleOf = (body: Uint8Array): string | undefined =>
+  body[0] === TYPE.module ? moduleName(RdbInput.of(body.subarray(1)).integer()) : undefined;
+
 /**
  * Returns a value in an encoding of `target`, with the lowest RDB version that has the encoding.
- * Throws RdbError RDB_DOES_NOT_FIT for a backend's value that only the other server has.
+ * Throws RdbError RDB_DOES_NOT_FIT for a value that only the other server has.
  */
 export function forServer(target: ExportTarget, key: Uint8Array, value: OpenPayload): OpenPayload {
   const { body, version } = value;
   const type = body[0]!;
+  if (moduleOf(body) === FOREIGN_FILTERS[target]) {
+    throw new RdbError(
+      "RDB_DOES_NOT_FIT",
+      `the key ${shownKey(key)} is a Bloom filter, which ${target} cannot load because its filters use another hash; nothing was written. Delete the keys of the type ${FOREIGN_FILTERS[target]}, or choose the other target`,
+    );
+  }
   if (type <= TYPE.stream3) return { body, version: versionOf(type) };
   const isOfValkey = version >= FIRST_OF_VALKEY;
   if (isOfValkey === (target === "valkey")) return value;

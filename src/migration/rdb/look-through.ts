@@ -1,5 +1,7 @@
 // Reads and checks a whole RDB file before anything is imported, and notes what the target needs.
 
+import { CHUNK_BYTES } from "../../rdb/bloom/commands.ts";
+import { filterBytesOf } from "../../rdb/module-values.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import { readStream } from "../../rdb/read-stream.ts";
 import { readElements } from "../../rdb/read-value.ts";
@@ -34,6 +36,8 @@ export interface RdbContents {
   readonly bounds: MemoryBounds;
   /** The longest argument of any command that imports a key. */
   longest: { readonly key: Uint8Array; readonly bytes: number };
+  /** The largest Bloom filter of each database, with the size that it has when it is full. */
+  readonly largestFilters: Map<number, { readonly key: Uint8Array; readonly bytes: number }>;
   /** Whether the server wrote the file as the preamble or the base of an append-only file. */
   isOfAof: boolean;
 }
@@ -72,6 +76,7 @@ export async function lookThrough(
     searchCommands: [],
     bounds: { ringBytes: 0, plainBytes: 0 },
     longest: { key: new Uint8Array(0), bytes: 0 },
+    largestFilters: new Map(),
     isOfAof: false,
   };
   const reader = new KeyReader(file, { module, now, onlyCounts: true });
@@ -115,6 +120,10 @@ function addKey(contents: RdbContents, part: KeyPart, size: ValueSize, now: numb
   noteKey(contents, database, key, feature, Math.max(size.longest, key.length));
   if (size.hasExpiringFields) noteKey(contents, database, key, "expiring field", 0);
   if (kind === "stream") contents.streamTypes.add(part.type);
+  const bytes = kind === "module" ? filterBytesOf(part.contents) : 0;
+  if (bytes > (contents.largestFilters.get(database)?.bytes ?? 0)) {
+    contents.largestFilters.set(database, { key: key.slice(), bytes });
+  }
   const collections = kind === "string" ? 0 : 1;
   addToBounds(contents.bounds, {
     collections,
@@ -162,6 +171,7 @@ async function sizeOfValue(
   };
   if (kind === "string") add(input.string());
   else if (kind === "module") {
+    size.longest = Math.min(filterBytesOf(part.contents), CHUNK_BYTES);
     for (const { name, value } of part.contents.elements) {
       add(name);
       add(value);

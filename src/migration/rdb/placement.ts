@@ -33,7 +33,7 @@ export async function placeKeys(
   for (const part of readFile(input)) {
     if (part.is !== "key") continue;
     keys.push(part.key.slice());
-    for (const _ of commandsOf(file, input, part, now));
+    if (part.kind !== "module") for (const _ of commandsOf(file, input, part, now));
     if (keys.length < LOCATE_KEYS) continue;
     owners.push(...(await ownersOf(shards, keys.splice(0))));
     node.progress.count("finding the shards of the keys", input.position, file.size, "bytes");

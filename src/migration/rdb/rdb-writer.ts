@@ -8,10 +8,11 @@ import { NEWEST_VERSION, type OpenPayload } from "../../rdb/payload.ts";
 import { type EncoderExports, newRdbInstance } from "../../rdb/rdb-instance.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { FIRST_OF_VALKEY, OLDEST_VERSION, TYPE, versionOf } from "../../rdb/value-types.ts";
+import { laterTurn } from "../../runtime/web/turns.ts";
 import type { WritableFile } from "./files.ts";
 
 /** Approximate bytes per write. */
-const WRITE_BYTES = 256 * 1024;
+export const WRITE_BYTES = 256 * 1024;
 
 /** Returns the file header, which has 9 bytes in every version. */
 function headOf(version: number): Uint8Array {
@@ -85,10 +86,24 @@ export class RdbWriter {
     this.parts(body.subarray(1), version);
   }
 
+  /** Like key(), but lets other work run after each piece of a large value. */
+  async largeKey(
+    database: number,
+    key: Uint8Array,
+    expiry: bigint,
+    { body, version }: OpenPayload,
+  ): Promise<void> {
+    this.key(database, key, expiry, { body: body.subarray(0, WRITE_BYTES), version });
+    for (let at = WRITE_BYTES; at < body.length; at += WRITE_BYTES) {
+      await laterTurn();
+      this.parts(body.subarray(at, at + WRITE_BYTES), version);
+    }
+  }
+
   /**
    * Appends a key from an item of MDUMP, if Redis and Valkey share its encoding. The file needs the
    * payload's version if `keepsVersion` is true, and otherwise the lowest that has the encoding.
-   * Returns false, and appends no key, for any other item, and for a long or invalid one.
+   * Returns false, and appends no key, for a module type or any other item, and for a long or invalid one.
    */
   dumped(database: number, key: Uint8Array, item: Uint8Array, keepsVersion: boolean): boolean {
     const footer = item.length - PAYLOAD_BYTES.footer;
@@ -96,7 +111,7 @@ export class RdbWriter {
     if (!fits || footer <= EXPIRY_BYTES) return false;
     const type = item[EXPIRY_BYTES]!;
     const version = item[footer]! | (item[footer + 1]! << 8);
-    if (type > TYPE.stream3 || version > NEWEST_VERSION) return false;
+    if (type > TYPE.stream3 || type === TYPE.module || version > NEWEST_VERSION) return false;
     this.select(database);
     this.#key.set(key);
     this.#input.set(item);

@@ -1,15 +1,19 @@
 // Reads the values and expiry times of keys for an export: many at a time with MDUMP, or with DUMP
-// and PEXPIRETIME for large collections and for servers without MDUMP.
+// and PEXPIRETIME for large collections and for servers without MDUMP. Large Bloom filters are read in chunks.
 
+import { stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
+import type { OpenPayload } from "../../rdb/payload.ts";
 import { integerOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import { scanFilter } from "./scan-filter.ts";
 
 interface DumpedParts {
   /** In ms since the epoch, or 0 for no expiry. */
   readonly expiry: bigint;
-  /** The reply of DUMP. */
-  readonly payload: Uint8Array;
+  /** The reply of DUMP, or a value that has been read in chunks. */
+  readonly payload: Uint8Array | OpenPayload;
 }
 
 /** A key with its item in the reply of MDUMP, or with the same information from other commands. */
@@ -52,8 +56,26 @@ export class ValueReader {
     while (unread.length > 0 && this.#hasMdump !== false) {
       yield await this.#mdump(unread.splice(0, this.#mdumpKeys), unread, single);
     }
-    const rest = single.concat(unread);
+    const rest = (this.#hasMdump ? yield* this.#filters(single) : single).concat(unread);
     while (rest.length > 0) yield await this.#dump(rest.splice(0, this.#pipelineKeys));
+  }
+
+  /** Yields the Bloom filters among some keys, and returns the keys that need DUMP. */
+  async *#filters(keys: readonly Uint8Array[]): AsyncGenerator<DumpedKey[], Uint8Array[]> {
+    const node = this.#node;
+    const types = await Promise.all(keys.map((key) => node.allowing(ANY_ERROR, "TYPE", key)));
+    const others: Uint8Array[] = [];
+    for (const [at, key] of keys.entries()) {
+      const payload =
+        stringOf(types[at]) === FILTER_TYPE.name ? await scanFilter(node, key) : undefined;
+      if (payload === undefined) {
+        others.push(key);
+        continue;
+      }
+      const expiry = integerOf(await node.require("PEXPIRETIME", key));
+      if (expiry !== GONE) yield [{ key, expiry: expiry < 0n ? 0n : expiry, payload }];
+    }
+    return others;
   }
 
   /** Adds the keys that the reply omits to `unread`, or to `single` if they need DUMP. */

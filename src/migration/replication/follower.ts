@@ -285,7 +285,7 @@ export class Follower {
       const commands = commandsOf(file, reader.input, part, NOW);
       if (own?.has(part.key) === false) {
         // The value must be read to get to the next key.
-        while (commands.next().done !== true);
+        while (part.kind !== "module" && commands.next().done !== true);
         continue;
       }
       select(part.database);

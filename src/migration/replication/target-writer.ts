@@ -6,8 +6,9 @@ import { replyError } from "../../client/plain-reply.ts";
 import { isPermanent } from "../../client/stream-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { nextTurn } from "../../runtime/node/real-time.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
+import { itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { createsValkeyFilter, replayErrorOf } from "../aof/filter-commands.ts";
 import { shown } from "../aof/replay.ts";
 import type { KeyRun } from "../rdb/key-reader.ts";
 import type { Client } from "../rdb/node-connection.ts";
@@ -67,7 +68,7 @@ export class TargetWriter {
     this.#client.send(["MULTI"], () => {}, lost);
     for (const [command, original] of commands) this.send(command, original);
     const executed = (reply: RespValue) => {
-      this.#check(reply, commands[0]![1]);
+      if (reply.type === "error") this.#check(reply, commands[0]![1]);
       for (const [at, item] of itemsOf(reply).entries()) this.#check(item, commands[at]![1]);
     };
     this.#client.send(["EXEC"], executed, lost);
@@ -85,18 +86,21 @@ export class TargetWriter {
   }
 
   #check(reply: RespValue, original: Command): void {
-    const text = errorOf(reply);
+    const text = replayErrorOf(original, reply);
     if (text !== undefined) this.#fail(replyError(text), original);
   }
 
   #fail(error: RingletError, original: Command): void {
     if (this.#failure !== undefined) return;
     const reason = shortClause(error.message.replace(/, with args beginning with.*/s, ""));
+    const cause = createsValkeyFilter(nameOf(original), original)
+      ? "Valkey's Bloom filters use another hash, and cannot be copied"
+      : reason;
     this.#failure = isTemporary(error)
       ? new UnknownOutcome(`the outcome of ${shown(original)} is unknown: ${reason}`)
       : new MigrationError(
           "MIGRATION_COMMAND_REFUSED",
-          `the target cannot apply ${shown(original)}: ${reason}`,
+          `the target cannot apply ${shown(original)}: ${cause}`,
         );
   }
 }

@@ -13,7 +13,7 @@ import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { type ExportTarget, forServer } from "../rdb/for-server.ts";
-import type { RdbWriter } from "../rdb/rdb-writer.ts";
+import { type RdbWriter, WRITE_BYTES } from "../rdb/rdb-writer.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { openNameless, runIn, Spool } from "./spool.ts";
 import { type Spools, TableCopy } from "./table-copy.ts";
@@ -33,8 +33,6 @@ export interface TableSource {
 }
 
 const SLICE_MS = 4;
-/** A larger value is written to the file in several turns of the event loop. */
-const PIECE_BYTES = 256 * 1024;
 
 /** Resolves to the number of keys. Rejects with RdbError or an error of the file system. */
 export async function writePointInTime(source: TableSource, writer: RdbWriter): Promise<number> {
@@ -103,13 +101,9 @@ async function writeNewest(
         hasChanges ||= spool === changed;
         const isNewest = spool === changed ? known.add(database, key) : !known.has(database, key);
         if (!isNewest || record.body.length === 0) continue;
-        const { body, version } = forServer(target, key, record);
-        const first = body.length > PIECE_BYTES ? body.subarray(0, PIECE_BYTES) : body;
-        writer.key(database, key, expiryTime(expiry), { body: first, version });
-        for (let at = PIECE_BYTES; at < body.length; at += PIECE_BYTES) {
-          await nextTurn();
-          writer.parts(body.subarray(at, at + PIECE_BYTES), version);
-        }
+        const value = forServer(target, key, record);
+        if (value.body.length <= WRITE_BYTES) writer.key(database, key, expiryTime(expiry), value);
+        else await writer.largeKey(database, key, expiryTime(expiry), value);
         keys++;
       }
     }

@@ -7,7 +7,7 @@ import { decodeHeader } from "../../store/bloom/header.ts";
 import type { ModuleElement } from "../../store/types/value-type.ts";
 import type { ModuleCommand } from "../module-items.ts";
 
-const CHUNK_BYTES = 64 * 1024;
+export const CHUNK_BYTES = 64 * 1024;
 
 /** The first element must be the header. */
 export function* chunkCommands(

@@ -11,6 +11,9 @@ import { chunkCommands } from "./commands.ts";
 import { FilterImage } from "./image.ts";
 import { readFilter, VERSION } from "./read.ts";
 
+/** The type of Valkey's filters. They use another hash, so they cannot be converted. */
+export const VALKEY_FILTER_TYPE = "bloomfltr";
+
 export const FILTER_FORMAT: ModuleFormat = {
   type: FILTER_TYPE,
   readVersions: Object.values(VERSION),

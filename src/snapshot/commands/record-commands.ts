@@ -2,23 +2,26 @@
 // for servers that have no stamps.
 
 import { fromLatin1 } from "../../base/latin1.ts";
+import { FILTER } from "../../base/layouts/filters.ts";
 import { TAG } from "../../base/layouts/records.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead, type WriteFrame } from "../../link/frame.ts";
 import { moduleFormatOf } from "../../rdb/module-values.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
+import { continuesFilter } from "../../store/replication/filter-frames.ts";
 import { decodeHashState } from "../../store/replication/hash-state.ts";
 import { isNewer, stampFrom } from "../../store/replication/stamp.ts";
 import { plainElements, readElements } from "../collection-elements.ts";
 import { expiring, word } from "./command-words.ts";
+import { FilterRecords } from "./filter-records.ts";
 import { Additions, expiringField, type IsFull, replacing } from "./key-commands.ts";
 import type { Command } from "./read-commands.ts";
 import { commandsOfStream } from "./stream-commands.ts";
 import { streamOfElements } from "./stream-elements.ts";
 import { commandsOfItems, commandsOfModule } from "./value-commands.ts";
 
-/** The commands for one record. */
+/** The commands for one record, or some of those for a Bloom filter. */
 export interface RecordCommands {
   readonly database: number;
   readonly commands: readonly Command[];
@@ -31,6 +34,7 @@ const isFull: IsFull = (wordCount, bytes) => wordCount >= 1024 || bytes >= 64 * 
 
 export class RecordTranslator {
   readonly #now: () => number;
+  readonly #filters = new FilterRecords();
   /** The key of the last hash record. A large hash spans several records. */
   #last: { readonly database: number; readonly key: Uint8Array } | undefined;
 
@@ -39,10 +43,39 @@ export class RecordTranslator {
     this.#now = now;
   }
 
-  /** Translates a frame. Returns undefined for a floor, a tombstone or an expired key. */
-  translate(frame: Uint8Array): RecordCommands | undefined {
-    if (frameHead(frame).type !== FRAME.write) return undefined;
+  /** Translates a frame. Yields nothing for a floor, a tombstone or an expired key. Throws like end(). */
+  *translate(frame: Uint8Array): Generator<RecordCommands, void, void> {
+    if (frameHead(frame).type !== FRAME.write) return;
     const write = decodeWrite(frame);
+    if (!continuesFilter(frame)) {
+      this.#filters.discard(write.key);
+      this.#filters.requireComplete();
+    }
+    if (hasElements(frame) && write.value[0] === FILTER.kind) yield* this.#filter(frame, write);
+    else {
+      const record = this.#record(frame, write);
+      if (record !== undefined) yield record;
+    }
+  }
+
+  /** Must follow the last frame. Throws EntropyError if a Bloom filter has no header. */
+  end(): void {
+    this.#filters.requireComplete();
+  }
+
+  *#filter(frame: Uint8Array, { database, key, expiry }: WriteFrame): Generator<RecordCommands> {
+    if (expiry !== 0n && Number(expiry) <= this.#now()) {
+      this.#filters.discard(key);
+      return;
+    }
+    let continues = false;
+    for (const commands of this.#filters.add(frame)) {
+      yield { database, commands, continues };
+      continues = true;
+    }
+  }
+
+  #record(frame: Uint8Array, write: WriteFrame): RecordCommands | undefined {
     if ((write.flags & FRAME_FLAG.tombstone) !== 0) return undefined;
     if (hasElements(frame)) return this.#collection(frame, write);
     return (write.flags & FRAME_FLAG.object) === 0 ? this.#string(write) : this.#hash(write);

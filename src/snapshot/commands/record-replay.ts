@@ -36,13 +36,14 @@ export class RecordReplay implements StreamSink {
     for await (const frames of readFrames(stream)) {
       for (const frame of frames) {
         checkRecord(frame);
-        const translated = translator.translate(frame);
+        const [translated] = translator.translate(frame);
         if (translated === undefined) continue;
         databases.add(translated.database);
         records++;
       }
       await nextTurn(runtime);
     }
+    translator.end();
     const runner = new CommandRunner(connect());
     try {
       await checkDatabases(runner, databases);
@@ -60,13 +61,15 @@ async function* translated(stream: StreamBytes, now: () => number): AsyncGenerat
     const all: Command[] = [];
     let records = 0;
     for (const frame of frames) {
-      const translated = translator.translate(frame);
-      if (translated === undefined) continue;
-      const { database, commands } = translated;
-      if (database !== selected) all.push(selecting(database));
-      selected = database;
-      all.push(...commands);
-      records++;
+      let isFirst = true;
+      for (const { database, commands } of translator.translate(frame)) {
+        if (database !== selected) all.push(selecting(database));
+        selected = database;
+        all.push(...commands);
+        if (isFirst) records++;
+        else yield { commands: all.splice(0), records: 0 };
+        isFirst = false;
+      }
     }
     yield { commands: all, records };
   }

@@ -3,11 +3,13 @@
 
 import { concat } from "../../codec/concat.ts";
 import { writeRequest } from "../../codec/request-writer.ts";
+import { continuesFilter } from "../../store/replication/filter-frames.ts";
 import { splitFrames } from "../../store/replication/state-frames.ts";
 import { inStreams, type Unit } from "../in-streams.ts";
-import { PlainRecords, type PlainRecordsParts } from "../plain-records.ts";
+import { inPlainBatches, type PlainRecordsParts } from "../plain-records.ts";
 import type { StreamBytes, StreamSource } from "../snapshot.ts";
 import { readTable, type TableSnapshotParts } from "../table-snapshot.ts";
+import { nextTurn } from "../turns.ts";
 import { selecting } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { RecordTranslator } from "./record-commands.ts";
@@ -26,20 +28,24 @@ export class TableCommands implements StreamSource {
   async *#units(maxBytes: number): AsyncGenerator<Unit> {
     const translator = new RecordTranslator(() => this.#parts.runtime.now());
     const units = new CommandUnits();
-    for await (const frames of this.#plainFrames(maxBytes)) {
+    const { runtime, store } = this.#parts;
+    const batches = this.#frames(maxBytes);
+    for await (const frames of store.hasRingKernel
+      ? inPlainBatches(batches, this.#parts)
+      : batches) {
       for (const frame of frames) {
-        const record = translator.translate(frame);
-        if (record !== undefined) yield* units.of(record.database, record);
+        if (continuesFilter(frame)) await nextTurn(runtime);
+        for (const record of translator.translate(frame)) {
+          yield* units.of(record.database, record);
+          if (record.continues) await nextTurn(runtime);
+        }
       }
     }
+    translator.end();
   }
 
-  async *#plainFrames(maxBytes: number): AsyncGenerator<readonly Uint8Array[]> {
-    const plain = this.#parts.store.hasRingKernel ? new PlainRecords(this.#parts) : undefined;
-    for await (const part of readTable(this.#parts, maxBytes)) {
-      yield splitFrames(part).flatMap((frame) => plain?.push(frame) ?? [frame]);
-    }
-    yield plain?.end() ?? [];
+  async *#frames(maxBytes: number): AsyncGenerator<readonly Uint8Array[]> {
+    for await (const part of readTable(this.#parts, maxBytes)) yield splitFrames(part);
   }
 }
 

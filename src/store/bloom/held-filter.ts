@@ -12,8 +12,7 @@ export const BATCH_BLOCKS = 250;
 const NO_NAME = { pointer: 8, length: 0 };
 
 /** Returns the header of an open filter, or undefined if only blocks have arrived. */
-export const headerIn = (open: OpenElements): Uint8Array | undefined =>
-  open.find(NO_NAME)?.value;
+export const headerIn = (open: OpenElements): Uint8Array | undefined => open.find(NO_NAME)?.value;
 
 export class HeldFilter {
   /** See headerIn(). */
@@ -31,7 +30,12 @@ export class HeldFilter {
     this.#copied = this.#held === undefined ? open.read(0, open.size) : [];
   }
 
-  /** Yields all elements once. Throws OutOfMemory if the kernel has had to free them. */
+  /** True if the kernel has had to free the elements. */
+  get isLost(): boolean {
+    return this.#held?.isLost === true;
+  }
+
+  /** Yields all elements once. Throws OutOfMemory if they are lost. */
   *batches(): Generator<readonly ModuleElement[], void, void> {
     const held = this.#held;
     if (held === undefined) {

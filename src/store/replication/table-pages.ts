@@ -1,11 +1,13 @@
 // Reads the records and tombstones of a store page by page, as WRITE and FLOOR frames, for range
-// copies, repairs, snapshots and the table file. A large collection of a ring spans several pages.
+// copies, repairs, snapshots and the table file. A large collection of a ring spans several pages,
+// and so does a large Bloom filter of any node.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_NODE, AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
+import { filterFrames, isLargeFilter } from "./filter-frames.ts";
 import { recordFrames } from "./record-frames.ts";
 import { FIRST_SLICE, scanState } from "./state-scan.ts";
 
@@ -17,7 +19,7 @@ export interface PagePlace {
   readonly database: number;
   readonly cursor: number;
   /**
-   * Set if the last page ended inside a collection of a ring. Without it, the place is still valid,
+   * Set if the last page ended inside a collection. Without it, the place is still valid,
    * but repeats that collection.
    */
   readonly within?: Unfinished | undefined;
@@ -30,9 +32,13 @@ interface Unfinished {
   readonly after: PagePlace;
 }
 
+type Frames = Generator<Uint8Array, void, void>;
+
 interface Scan {
   readonly key: Uint8Array;
   readonly slice: Uint8Array;
+  /** The remaining frames of a Bloom filter outside a ring. */
+  readonly frames?: Frames;
 }
 
 export interface PageOptions {
@@ -84,6 +90,8 @@ export const WHOLE_STATE_BYTES = 16 * 1024;
 export class TablePages {
   readonly #store: EmbeddedStore;
   readonly #brief = new GrowingBytes();
+  /** The filters that are being read, whose elements the kernel holds. */
+  readonly #filters = new Set<Frames>();
   /** The area into which the kernel encodes records. */
   #area: number;
   #areaBytes: number;
@@ -99,6 +107,7 @@ export class TablePages {
 
   /** Frees the kernel's memory. No page can be read afterwards. */
   release(): void {
+    for (const frames of this.#filters) frames.return();
     this.#store.kernel.freePages(this.#area, this.#areaBytes / PAGE_BYTES);
   }
 
@@ -160,12 +169,19 @@ export class TablePages {
   }
 
   #resume(database: number, within: Unfinished, page: Filling, options: PageOptions): Unfinished {
-    const scans = within.scans.flatMap((scan) => this.#readSlice(database, scan, page, options));
+    const [first, ...others] = within.scans;
+    const scans = [...this.#readSlice(database, first!, page, options), ...others];
     return { scans, after: within.after };
   }
 
   /** Adds a record, or a slice of a ring's collection. Returns the scan if it is not finished. */
-  #readSlice(database: number, { key, slice }: Scan, page: Filling, options: PageOptions): Scan[] {
+  #readSlice(
+    database: number,
+    { key, slice, frames }: Scan,
+    page: Filling,
+    options: PageOptions,
+  ): Scan[] {
+    if (frames !== undefined) return this.#readFilter(key, frames, page);
     const store = this.#store;
     const { until, onLarge, pageBytes } = options;
     const maxBytes = onLarge
@@ -180,6 +196,11 @@ export class TablePages {
       page.bytes += WHOLE_STATE_BYTES;
       return [];
     }
+    if (!store.hasRingKernel && isLargeFilter(store, database, key)) {
+      // Its frames must be consecutive, so they follow the other records of this step.
+      const name = key.slice();
+      return [{ key: name, slice, frames: filterFrames(store, database, name) }];
+    }
     if (read?.next === undefined) {
       for (const part of read ? [read.bytes] : recordFrames(store, database, key)) add(page, part);
       return [];
@@ -187,6 +208,17 @@ export class TablePages {
     add(page, read.bytes);
     page.steps += SLICE_STEPS;
     return [{ key: key.slice(), slice: read.next }];
+  }
+
+  #readFilter(key: Uint8Array, frames: Frames, page: Filling): Scan[] {
+    const next = frames.next();
+    if (next.done) {
+      this.#filters.delete(frames);
+      return [];
+    }
+    this.#filters.add(frames);
+    add(page, next.value);
+    return [{ key, slice: FIRST_SLICE, frames }];
   }
 
   /**

@@ -154,7 +154,7 @@ describe("nothing is imported", () => {
   const without = (name: string) =>
     Object.fromEntries(Object.entries(FOLDER).filter(([path]) => !path.endsWith(name)));
   it.each<[string, Files, string, RegExp]>([
-    ["a module's command", single(logOf("BF.ADD doc 1")), "a.aof", /BF.ADD "doc" at byte 27/],
+    ["a module's command", single(logOf("CF.ADD doc 1")), "a.aof", /CF.ADD "doc" at byte 27/],
     ["a command that fails", single(logOf("LPUSH a 1")), "a.aof", /AOF_UNSUPPORTED.*WRONGTYPE/],
     ["a blocking command", single(logOf("BLPOP q 0")), "a.aof", /AOF_UNKNOWN_COMMAND/],
     ["an administrative command", single(logOf("SHUTDOWN")), "a.aof", /AOF_UNKNOWN_COMMAND/],

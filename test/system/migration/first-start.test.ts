@@ -325,7 +325,7 @@ describe("a start stops with the cause, and the next one imports", () => {
 
   it("if the manifest is missing, or a command is unknown", async () => {
     const dir = await withDump(["SET stale 1"]);
-    addAppendOnly(dir, logOf("SET a 1", "BF.ADD b 1"));
+    addAppendOnly(dir, logOf("SET a 1", "CF.ADD b 1"));
     const manifest = join(dir, "appendonlydir", "appendonly.aof.manifest");
     const attempt = () => start(dir, { appendonly: true });
     renameSync(manifest, join(dir, "aside"));

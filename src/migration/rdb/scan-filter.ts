@@ -1,0 +1,93 @@
+// Reads a large Bloom filter for an export with BF.SCANDUMP. The reply of DUMP could exceed the limits
+// on replies and on the frames between members.
+
+import { writeImage } from "../../rdb/bloom/dump.ts";
+import { FilterImage } from "../../rdb/bloom/image.ts";
+import type { OpenPayload } from "../../rdb/payload.ts";
+import { RdbOutput } from "../../rdb/rdb-output.ts";
+import { OLDEST_VERSION } from "../../rdb/value-types.ts";
+import { bytesOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { decodeHeaderChunk, FIRST_ITERATOR } from "../../store/bloom/chunks.ts";
+import { type FilterRange, idOf, isZero } from "../../store/bloom/elements.ts";
+import {
+  encodeHeader,
+  type FilterHeader,
+  itemsOf as itemCountOf,
+  bytesOf as sizeOf,
+} from "../../store/bloom/header.ts";
+import { TimeSlice } from "../time-slice.ts";
+import type { NodeConnection } from "./node-connection.ts";
+
+const ATTEMPTS = 3;
+const ANY_ERROR = /^/;
+
+/**
+ * Resolves to a value with at least the items that the filter had at the start. Resolves to undefined
+ * if BF.SCANDUMP fails or the key keeps being replaced. The caller then uses DUMP, which is atomic.
+ */
+export async function scanFilter(
+  node: NodeConnection,
+  key: Uint8Array,
+): Promise<OpenPayload | undefined> {
+  const scan = new FilterScan(node, key);
+  for (let left = ATTEMPTS; left > 0; left--) {
+    const image = await scan.read();
+    if (image === undefined) continue;
+    const output = new RdbOutput();
+    for (const _ of writeImage(output, image)) if (scan.slice.isOver) await scan.slice.next();
+    return { body: output.done(), version: OLDEST_VERSION };
+  }
+  return undefined;
+}
+
+class FilterScan {
+  readonly slice = new TimeSlice();
+  readonly #node: NodeConnection;
+  readonly #key: Uint8Array;
+
+  constructor(node: NodeConnection, key: Uint8Array) {
+    this.#node = node;
+    this.#key = key;
+  }
+
+  /** Resolves to undefined after an error, or if the chunks belong to different filters. */
+  async read(): Promise<FilterImage | undefined> {
+    const header = await this.#header();
+    if (header === undefined) return undefined;
+    const image = new FilterImage(encodeHeader(header));
+    const size = sizeOf(header);
+    /** The first chunk that has any bit. */
+    let sample: FilterRange | undefined;
+    for (let offset = 0; offset < size; ) {
+      const bytes = await this.#chunk(FIRST_ITERATOR + offset);
+      if (bytes.length === 0) return undefined;
+      if (!isZero(bytes)) {
+        image.addChunk({ offset, bytes });
+        sample ??= { offset, bytes };
+      }
+      offset += bytes.length;
+      if (this.slice.isOver) await this.slice.next();
+    }
+    return (await this.#hasOnlyGrown(header, sample)) ? image : undefined;
+  }
+
+  /** A filter that has replaced the first one has other parameters, fewer items or other bits. */
+  async #hasOnlyGrown(first: FilterHeader, sample: FilterRange | undefined): Promise<boolean> {
+    const last = await this.#header();
+    if (last === undefined || idOf(encodeHeader(last)) !== idOf(encodeHeader(first))) return false;
+    if (itemCountOf(last) < itemCountOf(first)) return false;
+    if (sample === undefined) return true;
+    const bytes = await this.#chunk(FIRST_ITERATOR + sample.offset);
+    return sample.bytes.every((byte, at) => (byte & (bytes[at] ?? 0)) === byte);
+  }
+
+  async #header(): Promise<FilterHeader | undefined> {
+    return decodeHeaderChunk(await this.#chunk(0));
+  }
+
+  /** Resolves to no bytes after an error. */
+  async #chunk(iterator: number): Promise<Uint8Array> {
+    const reply = await this.#node.allowing(ANY_ERROR, "BF.SCANDUMP", this.#key, iterator);
+    return reply.type === "error" ? new Uint8Array(0) : bytesOf(itemsOf(reply)[1]!);
+  }
+}
