@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { adaptersBench } from "./adapters.ts";
 import { applicationBench } from "./application.ts";
 import { backupBench } from "./backup.ts";
+import { bloomBench } from "./bloom.ts";
 import { bucketBench } from "./bucket.ts";
 import { bulkBench } from "./bulk/section.ts";
 import { cacheBench } from "./cache.ts";
@@ -178,6 +179,8 @@ async function run(
       return ringBench(processes, options, say, 1);
     case "strict":
       return strictBench(processes, options, say);
+    case "bloom":
+      return bloomBench(processes, options, say);
     case "ring-removals":
       return ringRemovalsBench(processes, options, say);
     case "strict-pause":

@@ -27,6 +27,7 @@ export const SECTIONS = [
   "ring-version-1",
   "strict",
   "strict-pause",
+  "bloom",
   "ring-removals",
   "strict-away",
   "strict-failover",
