@@ -6,7 +6,7 @@ export const INITIAL_LOG: u32 = 1;
 export const COMPARING_LOG: u32 = 4;
 /** The last version in which `LIMIT offset -1` skips members of a range by rank. */
 export const RANK_OFFSET_LOG: u32 = 5;
-/** The first version that has Bloom filters. */
+/** The first version that has Bloom filters, and IFDEQ and IFDNE in SET. */
 export const FILTERS_LOG: u32 = 8;
 /** The table is not part of a strict database. It follows the latest rules. */
 export const NO_LOG: u32 = 0;

@@ -41,6 +41,7 @@ export { setPacked } from "./types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./run";
 export { handedCommand, runHanded, scannedArgc, scannedArgv, scannedEnd, scanOn, scanTransaction } from "./handed";
 export { randomBelow, randomSeed, randomState, replicatedRandomBelow } from "./random";
+export { xxh3 } from "./xxh3";
 export { awaitHash, readyKeys, takeReady } from "./table/awaited";
 export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";
 export { floorNodeOf, floorOf } from "./records/floors";

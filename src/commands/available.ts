@@ -5,6 +5,7 @@ import { Elements } from "../store/elements.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { AwaitedType } from "../store/waits/wait-request.ts";
 import { Group } from "./stream/groups.ts";
+import { idleEntries } from "./stream/idle-entries.ts";
 import { StreamValue } from "./stream/stream-value.ts";
 
 /** Late entries of a stream are counted one by one, and only up to this number. */
@@ -37,4 +38,17 @@ export function availableAt(
   const placed = store.place(key);
   const entry = table.peek(placed);
   return entry === 0 || table.type(entry) !== type ? 0 : new Elements(store, database, placed).size;
+}
+
+/**
+ * Returns the oldest delivery time of the entries that a group's consumers could claim, in ms since
+ * the epoch, or Infinity if there is no such entry.
+ */
+export function idleSince(
+  store: EmbeddedStore,
+  { database, key, group: name }: AwaitedData,
+): number {
+  const stream = StreamValue.peek(store, database, key);
+  const group = stream && name !== undefined ? Group.find(stream, name) : undefined;
+  return (group && idleEntries(stream!, group, Infinity, 1)[0]?.deliveredMs) ?? Infinity;
 }

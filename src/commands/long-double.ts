@@ -17,6 +17,8 @@ const MAX_MANTISSA = 0xffff_ffff_ffff_ffffn;
 const MIN_EXPONENT = -16445;
 /** Finite numbers are below 2^MAX_BITS. */
 const MAX_BITS = 16384;
+/** The largest finite number. */
+export const LARGEST: LongDouble = { mantissa: MAX_MANTISSA, exponent: MAX_BITS - MANTISSA_BITS };
 /** Powers of ten and of two that are out of range regardless of the digits before them. */
 const FAR_POWER_OF_TEN = 11_000;
 const FAR_POWER_OF_TWO = 60_000;
@@ -81,6 +83,19 @@ export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble {
   const sum = scaled(a, exponent) + scaled(b, exponent);
   const value = round(sum < 0n ? -sum : sum, 1n, exponent);
   return sum < 0n ? { mantissa: -value.mantissa, exponent: value.exponent } : value;
+}
+
+export const negate = ({ mantissa, exponent }: LongDouble): LongDouble => ({
+  mantissa: -mantissa,
+  exponent,
+});
+
+export function isBelow(a: LongDouble, b: LongDouble): boolean {
+  if (isInfinite(a) && isInfinite(b)) return a.mantissa < b.mantissa;
+  if (isInfinite(a)) return a.mantissa < 0n;
+  if (isInfinite(b)) return b.mantissa > 0n;
+  const exponent = Math.min(a.exponent, b.exponent);
+  return scaled(a, exponent) < scaled(b, exponent);
 }
 
 export function isInfinite(value: LongDouble): boolean {

@@ -54,11 +54,15 @@ export function readInteger(
 /** The maximum length of a valid float. */
 export const MAX_FLOAT_CHARACTERS = 5119;
 
-/** Parses an argument as an 80-bit float. Throws "value is not a valid float". */
-export function readFloat(args: Arguments, index: number): LongDouble {
+/** Parses an argument as an 80-bit float. Throws `error`, by default "value is not a valid float". */
+export function readFloat(
+  args: Arguments,
+  index: number,
+  error: () => CommandError = notAFloat,
+): LongDouble {
   const short = args.size(index) <= MAX_FLOAT_CHARACTERS;
   const value = short ? parseLongDouble(args.text(index)) : undefined;
-  if (value === undefined) throw notAFloat();
+  if (value === undefined) throw error();
   return value;
 }
 

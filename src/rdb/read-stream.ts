@@ -51,6 +51,12 @@ export interface StreamRest {
   readonly groups: readonly StreamGroup[];
 }
 
+/**
+ * Encodings before TYPE.stream5 have no released entries. They are written for a consumer with an empty
+ * name and with this delivery time, which distinguishes them from a ring's late entries with time 0.
+ */
+export const RELEASED_MS = 1;
+
 const ID_BYTES = 16;
 const FLAG = { deleted: 1, sameFields: 2 } as const;
 const UNKNOWN = 2n ** 64n - 1n;

@@ -3,6 +3,7 @@
 
 import { latin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
+import { hasVersion8 } from "../commands/since-version-8.ts";
 import { entriesUpTo, extentOf, Group, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { ZERO_ID } from "../commands/stream/ids.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
@@ -10,7 +11,7 @@ import type { Call } from "../store/command.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { NewCollection } from "./new-collection.ts";
 import { RdbInput } from "./rdb-input.ts";
-import { type PendingOfConsumer, readStream, type StreamRest } from "./read-stream.ts";
+import { type PendingOfConsumer, RELEASED_MS, readStream, type StreamRest } from "./read-stream.ts";
 import { restoreStaged, type Target } from "./staged-restore.ts";
 import { writeItems } from "./stream-items.ts";
 
@@ -29,9 +30,13 @@ export function restoreStream(call: Call, value: RestoredStream): () => void {
     const next = parts.next();
     if (next.done === true) rest = next.value;
   }
-  if (!call.store.hasRingKernel) return () => writeRest(writeEntries(call, value), rest);
+  const mayRelease = hasVersion8(call.store);
+  if (!call.store.hasRingKernel)
+    return () => writeRest(writeEntries(call, value), rest, mayRelease);
   return () =>
-    restoreStaged(call, value.expiry, (staged) => writeRest(stageEntries(staged, value), rest));
+    restoreStaged(call, value.expiry, (staged) =>
+      writeRest(stageEntries(staged, value), rest, mayRelease),
+    );
 }
 
 /** An entry with the ID 0-0 would replace the stream's metadata. */
@@ -72,7 +77,8 @@ function writeEntries(call: Call, { key, expiry, bytes, type }: RestoredStream):
   return StreamValue.at(call, 1)!;
 }
 
-function writeRest(stream: StreamValue, rest: StreamRest): void {
+/** Without `mayRelease`, released entries are stored as in releases that lack XNACK. */
+function writeRest(stream: StreamValue, rest: StreamRest, mayRelease: boolean): void {
   const { lastId, maxDeletedId, added, groups } = rest;
   stream.setFacts({
     lastId: latin1(lastId),
@@ -101,13 +107,22 @@ function writeRest(stream: StreamValue, rest: StreamRest): void {
       }
       return entries.length - (late.length - before);
     };
+    const release = (entries: readonly PendingOfConsumer[]) =>
+      group.release(entries.map(({ id, deliveries }) => ({ id: latin1(id), deliveries })));
     for (const { name: consumer, seenMs, activeMs, pending: entries } of consumers) {
       const text = latin1(consumer);
-      const pending = savePending(text, entries);
+      const isReleased = ({ deliveredMs }: PendingOfConsumer) =>
+        mayRelease && text === NO_CONSUMER && deliveredMs === RELEASED_MS;
+      release(entries.filter(isReleased));
+      const pending = savePending(
+        text,
+        entries.filter((entry) => !isReleased(entry)),
+      );
       const isPlaceholder = pending === 0 && entries.length > 0 && seenMs === 0;
       if (!isPlaceholder) group.saveConsumer({ name: text, seenMs, activeMs, pending });
     }
-    savePending(NO_CONSUMER, released);
+    if (mayRelease) release(released);
+    else savePending(NO_CONSUMER, released);
     group.restoreLate(late.sort());
   }
   stream.changed();

@@ -2,12 +2,18 @@
 
 import { areEqualBytes } from "../base/compare-bytes.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
-import { Group, NO_CONSUMER } from "../commands/stream/groups.ts";
+import { FATAL_DELIVERIES, Group, MAX_DELIVERIES, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { FIRST_ID, type StreamId, ZERO_ID } from "../commands/stream/ids.ts";
 import type { StreamValue } from "../commands/stream/stream-value.ts";
 import { ListpackWriter } from "./listpack-writer.ts";
 import type { RdbOutput } from "./rdb-output.ts";
-import type { EntryId, PendingOfConsumer, StreamGroup, StreamRest } from "./read-stream.ts";
+import {
+  type EntryId,
+  type PendingOfConsumer,
+  RELEASED_MS,
+  type StreamGroup,
+  type StreamRest,
+} from "./read-stream.ts";
 import { readItems } from "./stream-items.ts";
 import { TYPE } from "./value-types.ts";
 
@@ -109,16 +115,19 @@ function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
 function savedGroup(group: Group): StreamGroup {
   const { consumers } = group;
   const owned = new Map(consumers.map(({ name }) => [name, [] as PendingOfConsumer[]]));
-  const released: PendingOfConsumer[] = [];
-  for (const { id, deliveredMs, deliveries, consumer } of group.pendingFrom(ZERO_ID)) {
-    (owned.get(consumer) ?? released).push({ id: fromLatin1(id), deliveredMs, deliveries });
+  const released: (PendingOfConsumer & { release: number })[] = [];
+  const ownerless: PendingOfConsumer[] = [];
+  for (const { id, deliveredMs, deliveries, consumer, release } of group.pendingFrom(ZERO_ID)) {
+    const entry = { id: fromLatin1(id), deliveredMs, deliveries };
+    if (release === undefined) (owned.get(consumer) ?? ownerless).push(entry);
+    else released.push({ ...entry, release });
   }
   // The format cannot say that an entry below the last ID is undelivered, except like this.
   for (const id of group.lateIds(Number.POSITIVE_INFINITY)) {
     if (!group.findPending(id))
-      released.push({ id: fromLatin1(id), deliveredMs: 0, deliveries: 0 });
+      ownerless.push({ id: fromLatin1(id), deliveredMs: 0, deliveries: 0 });
   }
-  return {
+  const saved = {
     name: fromLatin1(group.name),
     lastId: fromLatin1(group.lastId),
     entriesRead: group.entriesRead,
@@ -128,20 +137,27 @@ function savedGroup(group: Group): StreamGroup {
       activeMs,
       pending: owned.get(name)!,
     })),
-    released,
+    released: released.sort((one, other) => one.release - other.release),
   };
+  return withUnnamedOwner(saved, ownerless);
 }
 
-/** Before Redis 8.8 every pending entry needs an owner: a consumer with an empty name. */
+/** Before Redis 8.8, every pending entry needs an owner. */
 function withoutReleased(group: StreamGroup): StreamGroup {
-  const { consumers, released } = group;
-  if (released.length === 0) return group;
+  const marked = group.released.map((entry) => ({ ...entry, deliveredMs: RELEASED_MS }));
+  return withUnnamedOwner({ ...group, released: [] }, marked);
+}
+
+/** Assigns entries to a consumer with an empty name. */
+function withUnnamedOwner(group: StreamGroup, entries: readonly PendingOfConsumer[]): StreamGroup {
+  const { consumers } = group;
+  if (entries.length === 0) return group;
   const name = fromLatin1(NO_CONSUMER);
   const existing = consumers.find((consumer) => areEqualBytes(consumer.name, name));
-  const pending = [...(existing?.pending ?? []), ...released];
+  const pending = [...(existing?.pending ?? []), ...entries];
   const owner = { name, seenMs: 0, activeMs: -1, ...existing, pending };
   const others = consumers.filter((consumer) => consumer !== existing);
-  return { ...group, consumers: [owner, ...others], released: [] };
+  return { ...group, consumers: [owner, ...others] };
 }
 
 function writeGroup(output: RdbOutput, type: number, group: StreamGroup): void {
@@ -158,7 +174,11 @@ function writeGroup(output: RdbOutput, type: number, group: StreamGroup): void {
     .sort((one, other) => (one.order < other.order ? -1 : 1));
   output.length(pending.length);
   for (const { entry } of pending) {
-    output.raw(entry.id).u64(BigInt(entry.deliveredMs)).length(entry.deliveries);
+    output.raw(entry.id).u64(BigInt(entry.deliveredMs));
+    // Older servers would overflow the count of XNACK FATAL with the next delivery.
+    if (type >= TYPE.stream5 && entry.deliveries >= MAX_DELIVERIES)
+      output.integer(FATAL_DELIVERIES);
+    else output.length(Math.min(entry.deliveries, MAX_DELIVERIES));
   }
   output.length(consumers.length);
   for (const consumer of consumers) {

@@ -59,7 +59,7 @@ const RATES: ReadonlyMap<string, Rate> = new Map(
 
 /** Returns true if the run time of a command may depend on the size of its keys. */
 export function mayBeSlow({ flags, group, name }: CommandFacts): boolean {
-  if (group === "bf") return true;
+  if (group === "bf" || name === "digest") return true;
   // Redis does not flag SET as fast, because it frees the old value.
   return !flags.includes("fast") && name !== "set";
 }
@@ -72,7 +72,8 @@ export function workOf(
   index: number,
 ): number {
   if (keyspace === undefined) return fullName === "info" ? INFO_WORK : COMMAND_WORK;
-  if (!mayBeSlow(facts)) return COMMAND_WORK;
+  const isScanning = hasScanningOption(fullName, args);
+  if (!mayBeSlow(facts) && !isScanning) return COMMAND_WORK;
   const name = fullName.split("|")[0]!;
   const database = store.databases[index]!;
   if (facts.group === "bf") return total(filterWork(database, args));
@@ -82,7 +83,7 @@ export function workOf(
   }
   const words = args.views();
   const rate = facts.group === "json" ? JSON_RATE : RATES.get(name);
-  const { perByte = 0, perElement = 0 } = rate ?? DEFAULT_RATE;
+  const { perByte = 0, perElement = 0 } = (isScanning ? undefined : rate) ?? DEFAULT_RATE;
   const sizes: number[] = [];
   let work = 0;
   for (const at of keyIndexes(keyspace, words)) {
@@ -102,6 +103,22 @@ export function workOf(
     work += sizes.length * REGISTERS_WORK;
   }
   return total(work);
+}
+
+/** The options with which an otherwise cheap command may read all of its key. */
+const SCANNING_OPTIONS: ReadonlyMap<string, readonly string[]> = new Map([
+  ["set", ["ifdeq", "ifdne"]],
+  ["delex", ["ifdeq", "ifdne"]],
+  ["xreadgroup", ["claim"]],
+]);
+
+function hasScanningOption(name: string, args: Arguments): boolean {
+  for (const option of SCANNING_OPTIONS.get(name) ?? []) {
+    for (let at = 2; at < args.length - 1; at++) {
+      if (args.size(at) === option.length && args.word(at) === option) return true;
+    }
+  }
+  return false;
 }
 
 const total = (work: number) => Math.min(SLOW_COMMAND_WORK + work, MAX_WORK);

@@ -1,8 +1,10 @@
 // Implements blocking commands such as BLPOP. A blocked command is run again whenever one of its
 // keys may have data.
 
-import type { Runtime } from "../base/runtime.ts";
+import { afterTimeout } from "../base/application-time.ts";
+import type { Runtime, Timer } from "../base/runtime.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
+import { idleSince } from "../commands/available.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import { encodeRequest, type LaterReply } from "../engine/kernel-driver.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -19,9 +21,13 @@ export interface BlockedCommandsParts {
   readonly store: EmbeddedStore;
   readonly clients: ClientRegistry;
   readonly runtime: Runtime;
+  readonly isPaused: () => boolean;
   readonly queued: QueuedCommands;
   readonly statistics: Statistics;
 }
+
+/** The delay before a claim that is due, but may not run now, is tried again. */
+const POSTPONE_MS = 10;
 
 /** Runs a blocked command again. Returns true if it is still blocked. Never throws. */
 export type RunAgain = (args: Arguments, reply: RespWriter) => boolean;
@@ -31,7 +37,7 @@ export type RunAgain = (args: Arguments, reply: RespWriter) => boolean;
  * caller has counted the call, and this function counts its failure.
  */
 export function block(
-  { store, clients, runtime, queued, statistics }: BlockedCommandsParts,
+  { store, clients, runtime, isPaused, queued, statistics }: BlockedCommandsParts,
   session: ClientState,
   row: CommandRow,
   args: Arguments,
@@ -51,7 +57,10 @@ export function block(
       waits = runAgain(again, writer);
       return undefined;
     });
-    if (waits) return false;
+    if (waits) {
+      awaitIdleEntry();
+      return false;
+    }
     // The kernel counts the calls and the errors of every command that it runs.
     if (isOnHost) statistics.countFailure(row, reply.view());
     else statistics.uncountKernelCall(row.fullName, reply.view());
@@ -77,13 +86,40 @@ export function block(
     retry,
     defer: probePeer && probeFirst,
   };
+  // For XREADGROUP … CLAIM, a pending entry becomes idle without any write.
+  let idleTimer: Timer | undefined;
+  const awaitIdleEntry = () => {
+    const { minIdleMs, type, group } = waitRequest;
+    if (minIdleMs === undefined) return;
+    idleTimer?.cancel();
+    const { database, keys } = wait;
+    let since = Infinity;
+    for (const key of keys)
+      since = Math.min(since, idleSince(store, { database, key, type, group }));
+    if (since === Infinity) return;
+    idleTimer = afterTimeout(runtime, Math.max(1, since + minIdleMs - store.now), claim);
+  };
+  const claim = (): void => {
+    // The data must not change during CLIENT PAUSE, nor the time during a script.
+    if (isPaused() || store.changes.isHeld) {
+      idleTimer = runtime.after(POSTPONE_MS, claim);
+      return;
+    }
+    store.setNow(runtime.now());
+    store.waits.wake(wait);
+  };
+  const unwatch = store.waits.begin(wait);
+  awaitIdleEntry();
   const waiting: WaitingClient = new WaitingClient({
     clients,
     runtime,
     id: session.facts.id,
     timeoutMs: waitRequest.timeoutMs,
     timedOut: (reply) => reply.nullArray(),
-    ended: store.waits.begin(wait),
+    ended() {
+      idleTimer?.cancel();
+      unwatch();
+    },
   });
   return waiting.reply.then((write) => (reply) => {
     const before = reply.length;

@@ -37,6 +37,7 @@ export interface LocalKeyspaceParts {
   readonly log: Logger;
   readonly clients: ClientRegistry;
   readonly slicer: Slicer;
+  readonly isPaused: () => boolean;
   readonly queued: QueuedCommands;
   readonly statistics: Statistics;
 }

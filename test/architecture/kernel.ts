@@ -19,6 +19,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "number.ts",
     "shortest-digits.ts",
     "decimal.ts",
+    "xxh3.ts",
     // Records, and their formats on links and on disk.
     "records",
     "ring/links/frames.ts",

@@ -136,4 +136,6 @@ export const WORD_EXAT: u64 = 0x74617865;
 export const WORD_PXAT: u64 = 0x74617870;
 export const WORD_IFEQ: u64 = 0x71656669;
 export const WORD_IFNE: u64 = 0x656e6669;
+export const WORD_IFDEQ: u64 = 0x7165646669;
+export const WORD_IFDNE: u64 = 0x656e646669;
 export const WORD_KEEPTTL: u64 = 0x6c74747065656b;

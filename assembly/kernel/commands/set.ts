@@ -1,11 +1,11 @@
 // SET, SETNX, SETEX, PSETEX, GETSET, MSET: writing string values. The host runs a SET with IFEQ or
-// IFNE.
+// another comparison.
 
 import { mintStamp, nodeIndex, now } from "../clock";
 import { recordStampWith } from "../table/digests";
 import { copyBytes } from "../memory/bytes";
 import { entryOverwrite, entryWrite } from "../table/entries";
-import { COMPARING_LOG, logVersion, NO_LOG } from "../log-version";
+import { COMPARING_LOG, FILTERS_LOG, logVersion, NO_LOG } from "../log-version";
 import { parsedInteger, parseInteger } from "../number";
 import { storedExpiry } from "../records/far-expiry";
 import { recordBytes, recordExpiry, recordKey, recordValue, recordValueLength } from "../records/record";
@@ -39,6 +39,8 @@ import {
   WORD_EX,
   WORD_EXAT,
   WORD_GET,
+  WORD_IFDEQ,
+  WORD_IFDNE,
   WORD_IFEQ,
   WORD_IFNE,
   WORD_KEEPTTL,
@@ -54,7 +56,7 @@ const OPTION_NX: u32 = 1;
 const OPTION_XX: u32 = 2;
 const OPTION_GET: u32 = 4;
 const OPTION_KEEPTTL: u32 = 8;
-/** IFEQ or IFNE. */
+/** IFEQ, IFNE, IFDEQ or IFDNE. */
 const OPTION_COMPARISON: u32 = 16;
 
 // The forms of an expiry.
@@ -146,7 +148,7 @@ export function commandSet(argv: u32, argc: u32, hash: u32): i32 {
 let optionsRead: u32 = 0;
 
 /**
- * Parses the options and expiry of SET. Returns false after writing an error reply. At IFEQ or IFNE,
+ * Parses the options and expiry of SET. Returns false after writing an error reply. At a comparison,
  * it stops and reports only OPTION_COMPARISON.
  */
 function readSetOptions(argv: u32, argc: u32): bool {
@@ -215,6 +217,8 @@ function wordIndex(option: u64): i32 {
   if (option == WORD_EXAT) return FORM_EXAT;
   if (option == WORD_PXAT) return FORM_PXAT;
   if (option == WORD_IFEQ || option == WORD_IFNE) return 4;
+  const hasDigests = logVersion == NO_LOG || logVersion >= FILTERS_LOG;
+  if (hasDigests && (option == WORD_IFDEQ || option == WORD_IFDNE)) return 4;
   return -1;
 }
 

@@ -1,7 +1,7 @@
 // Transfers pending entries to another consumer, for XCLAIM and XAUTOCLAIM.
 
 import type { Call } from "../../store/command.ts";
-import type { Consumer, Group, PendingEntry } from "./groups.ts";
+import { type Consumer, type Group, isIdleFor, type PendingEntry } from "./groups.ts";
 import { formatId, type StreamId } from "./ids.ts";
 import { replyEntry } from "./replies.ts";
 import type { StreamValue } from "./stream-value.ts";
@@ -37,8 +37,7 @@ export function claim(
     return "gone";
   }
   const { now, leastIdle, force } = options;
-  const isSkipped =
-    held === undefined ? !force : leastIdle !== 0 && now - held.deliveredMs < leastIdle;
+  const isSkipped = held === undefined ? !force : !isIdleFor(held, leastIdle, now);
   if (isSkipped) return "skipped";
   const before = held?.deliveries ?? 1;
   const deliveries = options.deliveries ?? (options.justId ? before : before + 1);

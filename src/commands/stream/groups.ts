@@ -10,8 +10,11 @@ import {
   GROUPS,
   groupName,
   groupNumberAt,
+  isReleasedTime,
   ownedName,
   PENDING,
+  RELEASED_TIME,
+  RELEASES,
   ranksOf,
   ranksOfGroups,
   removeOwned,
@@ -33,6 +36,11 @@ export interface PendingEntry {
   deliveredMs: number;
   deliveries: number;
   consumer: string;
+  /**
+   * Set if XNACK has released the entry: its position among the group's releases. Such an entry has
+   * the delivery time 0 and NO_CONSUMER.
+   */
+  readonly release?: number | undefined;
 }
 
 /** The number of pending entries that are read from the kernel at a time. */
@@ -43,13 +51,12 @@ const GROUP_BYTES = 28;
 /** The maximum size of a pending entry, without the name of its consumer. */
 export const PENDING_BYTES = 96;
 
-/**
- * The owner of a pending entry that was released with XNACK in Redis 8.8 and then imported. The
- * group needs no consumer of this name.
- */
+/** The consumer of a pending entry without an owner. The group needs no consumer of this name. */
 export const NO_CONSUMER = "";
-/** The highest delivery count that is stored. XNACK FATAL of Redis sets a higher one. */
+/** The highest delivery count that is stored. It stands for FATAL_DELIVERIES. */
 export const MAX_DELIVERIES = 2 ** 32 - 1;
+/** The delivery count after XNACK FATAL. */
+export const FATAL_DELIVERIES = 2n ** 63n - 1n;
 
 export class Group {
   readonly name: string;
@@ -249,7 +256,8 @@ export class Group {
     const stored = this.#stream.readAs(first, count, consumerAt);
     if (!this.#isShared) return stored;
     const all = new Map(stored.map((consumer) => [consumer.name, { ...consumer, pending: 0 }]));
-    for (const { consumer: name, deliveredMs } of this.pendingFrom(ZERO_ID)) {
+    for (const { consumer: name, deliveredMs, release } of this.pendingFrom(ZERO_ID)) {
+      if (release !== undefined) continue;
       // One member may have deleted the consumer while another delivered entries to it.
       if (!all.has(name) && name !== NO_CONSUMER) {
         all.set(name, { name, seenMs: deliveredMs, activeMs: deliveredMs, pending: 0 });
@@ -327,7 +335,7 @@ export class Group {
       const some = this.#stream.readAs(first, Math.min(AT_ONCE, end - first), pendingAt);
       for (const entry of some) {
         if (entry.id > to) return;
-        if (consumer !== undefined && entry.consumer !== consumer.name) continue;
+        if (consumer !== undefined && !isOwnedBy(entry, consumer)) continue;
         left--;
         yield entry;
       }
@@ -343,10 +351,26 @@ export class Group {
     );
   }
 
-  savePending({ id, deliveredMs, deliveries, consumer }: PendingEntry): void {
+  /** Makes entries pending without an owner. They are claimed after those released earlier. */
+  release(entries: readonly Pick<PendingEntry, "id" | "deliveries">[]): void {
+    if (entries.length === 0) return;
+    const stream = this.#stream;
+    const name = ownedName(RELEASES, this.number);
+    let count = stream.find(name, ({ data }, _, value) => data.getFloat64(value + 8, true)) ?? 0;
+    this.#progress?.join();
+    for (const { id, deliveries } of entries) {
+      this.savePending({ id, deliveredMs: 0, deliveries, consumer: NO_CONSUMER, release: count++ });
+    }
+    stream.write(name, 16, ({ data }, at) => {
+      data.setFloat64(at, stream.now, true);
+      data.setFloat64(at + 8, count, true);
+    });
+  }
+
+  savePending({ id, deliveredMs, deliveries, consumer, release }: PendingEntry): void {
     const wraps = this.#stream.logVersion < LOG_VERSION.deterministicScripts;
     this.#stream.write(this.#pendingName(id), 12 + consumer.length, ({ bytes, data }, at) => {
-      data.setFloat64(at, deliveredMs, true);
+      data.setFloat64(at, release === undefined ? deliveredMs : RELEASED_TIME + release, true);
       data.setUint32(at + 8, wraps ? deliveries : Math.min(deliveries, MAX_DELIVERIES), true);
       writeLatin1(bytes, at + 12, consumer);
     });
@@ -362,7 +386,8 @@ export class Group {
   }
 
   /** Subtracts entries from the pending counts of their consumers. */
-  countOut(entries: readonly PendingEntry[], known?: Consumer): void {
+  countOut(pending: readonly PendingEntry[], known?: Consumer): void {
+    const entries = pending.filter(({ release }) => release === undefined);
     if (entries.length === 0) return;
     const first = entries[0]!.consumer;
     if (entries.every(({ consumer }) => consumer === first)) {
@@ -408,12 +433,24 @@ const consumerAt: Decoder<Consumer> = ({ bytes, data }, name, value) => ({
   pending: data.getUint32(value + 16, true),
 });
 
-const pendingAt: Decoder<PendingEntry> = ({ bytes, data }, _, value, end) => ({
-  id: idAt(data, value - STREAM_BYTES.id),
-  deliveredMs: data.getFloat64(value, true),
-  deliveries: data.getUint32(value + 8, true),
-  consumer: textOf(bytes, value + 12, end),
-});
+const pendingAt: Decoder<PendingEntry> = ({ bytes, data }, _, value, end) => {
+  const time = data.getFloat64(value, true);
+  const isReleased = isReleasedTime(time);
+  return {
+    id: idAt(data, value - STREAM_BYTES.id),
+    deliveredMs: isReleased ? 0 : time,
+    deliveries: data.getUint32(value + 8, true),
+    consumer: textOf(bytes, value + 12, end),
+    release: isReleased ? time - RELEASED_TIME : undefined,
+  };
+};
+
+const isOwnedBy = ({ consumer, release }: PendingEntry, { name }: Consumer): boolean =>
+  consumer === name && release === undefined;
+
+/** Returns true if XCLAIM and XPENDING count an entry as idle for at least `leastMs`. */
+export const isIdleFor = (entry: PendingEntry, leastMs: number, now: number): boolean =>
+  leastMs === 0 || entry.release !== undefined || now - entry.deliveredMs >= leastMs;
 
 // The entries-read counter and the lag, computed as in Redis
 

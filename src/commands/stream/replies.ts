@@ -3,6 +3,8 @@
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { Call } from "../../store/command.ts";
 import type { Reply } from "../../store/reply.ts";
+import { hasVersion8 } from "../since-version-8.ts";
+import { FATAL_DELIVERIES, MAX_DELIVERIES, type PendingEntry } from "./groups.ts";
 import type { StreamId } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
 
@@ -43,6 +45,38 @@ export function replyEntry(
   stream.encodeEntries(reply, stream.rank(id), 1);
   return true;
 }
+
+/**
+ * Writes the entries of XREADGROUP … CLAIM, which must exist. Each has two more items: the time since
+ * its previous delivery, and the number of previous deliveries.
+ */
+export function replyWithDeliveries(
+  call: Call,
+  key: number,
+  entries: readonly Omit<PendingEntry, "consumer">[],
+  reply: Reply,
+): void {
+  const stream = openToRead(call, key);
+  let skipped = 0;
+  const withoutHeader = {
+    raw(bytes: Uint8Array) {
+      reply.raw(bytes.subarray(skipped));
+      skipped = Math.max(0, skipped - bytes.length);
+    },
+  };
+  reply.array(entries.length);
+  for (const { id, deliveredMs, deliveries } of entries) {
+    reply.array(4);
+    skipped = "*2\r\n".length;
+    stream.encodeEntries(withoutHeader, stream.rank(id), 1);
+    reply.integer(Math.max(0, stream.now - deliveredMs));
+    reply.integer(reportedDeliveries(call, deliveries));
+  }
+}
+
+/** Converts a stored delivery count for a reply. */
+export const reportedDeliveries = ({ store }: Call, stored: number): number | bigint =>
+  stored === MAX_DELIVERIES && hasVersion8(store) ? FATAL_DELIVERIES : stored;
 
 /** Writes the entry with a rank, which must exist. */
 export function replyEntryAt(call: Call, key: number, rank: number): void {

@@ -226,7 +226,7 @@ export class StreamValue {
   }
 
   /** Encodes `count` entries, which must exist, starting at a rank. */
-  encodeEntries(reply: Reply, rank: number, count: number): void {
+  encodeEntries(reply: Pick<Reply, "raw">, rank: number, count: number): void {
     const store = this.#store;
     const { memory, types } = store;
     const area = store.reserveScratch(SCRATCH_BYTES);

@@ -7,7 +7,7 @@ import { ranksOfGroups } from "./group-elements.ts";
 import { type Extent, extentOf, Group, type PendingEntry } from "./groups.ts";
 import { formatId, LAST_ID, ZERO_ID } from "./ids.ts";
 import { noGroupOf } from "./no-group.ts";
-import { replyEntriesAfter, replyEntryAt } from "./replies.ts";
+import { replyEntriesAfter, replyEntryAt, reportedDeliveries } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 const consumers: Subcommand = {
@@ -213,7 +213,7 @@ function tellGroup(
     reply.latin1(formatId(id));
     reply.latin1(consumer);
     reply.integer(deliveredMs);
-    reply.integer(deliveries);
+    reply.integer(reportedDeliveries(call, deliveries));
   }
   reply.latin1("consumers");
   reply.array(consumers.length);
@@ -229,7 +229,7 @@ function tellGroup(
       reply.array(3);
       reply.latin1(formatId(id));
       reply.integer(deliveredMs);
-      reply.integer(deliveries);
+      reply.integer(reportedDeliveries(call, deliveries));
     }
   }
 }

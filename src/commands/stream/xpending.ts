@@ -2,9 +2,10 @@
 
 import { type Call, type Command, ONE_KEY, syntaxError } from "../../store/command.ts";
 import { readInteger } from "../parse.ts";
-import { Group, type PendingEntry } from "./groups.ts";
+import { Group, isIdleFor, type PendingEntry } from "./groups.ts";
 import { formatId, readEnd, readStart } from "./ids.ts";
 import { noGroup } from "./no-group.ts";
+import { reportedDeliveries } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 export const xpending: Command = {
@@ -42,18 +43,18 @@ function pending(call: Call): void {
   const found: PendingEntry[] = [];
   if (count > 0 && (at + 3 === args.length || consumer !== undefined)) {
     for (const entry of group.pendingFrom(start, end, consumer)) {
-      if (leastIdle !== 0 && store.now - entry.deliveredMs < leastIdle) continue;
+      if (!isIdleFor(entry, leastIdle, store.now)) continue;
       found.push(entry);
       if (found.length === count) break;
     }
   }
   reply.array(found.length);
-  for (const { id, consumer: name, deliveredMs, deliveries } of found) {
+  for (const { id, consumer: name, deliveredMs, deliveries, release } of found) {
     reply.array(4);
     reply.latin1(formatId(id));
     reply.latin1(name);
-    reply.integer(Math.max(0, store.now - deliveredMs));
-    reply.integer(deliveries);
+    reply.integer(release !== undefined ? -1 : Math.max(0, store.now - deliveredMs));
+    reply.integer(reportedDeliveries(call, deliveries));
   }
 }
 

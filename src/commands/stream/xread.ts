@@ -39,7 +39,7 @@ export const xread: Command = {
 /** Runs XREAD. If `maySlice` is true, a long reply may be written in steps. */
 function read(call: Call, maySlice: boolean): void {
   const { args, reply } = call;
-  const { keys, count, timeoutMs } = readStreamOptions(args, "xread");
+  const { keys, count, timeoutMs } = readStreamOptions(args, "xread", call.store);
   const ids = keys.map((key) => lastSeen(call, key, key + keys.length));
   const found = keys
     .map((key, i) => {

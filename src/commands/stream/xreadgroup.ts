@@ -1,19 +1,20 @@
-// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key …] id
-// [id …]
+// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK]
+// STREAMS key [key …] id [id …]
 
 import { type Call, type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { type Consumer, Group, PENDING_BYTES, type PendingEntry } from "./groups.ts";
+import { idleEntries } from "./idle-entries.ts";
 import { after, formatId, LAST_ID, readId, type StreamId, signAt } from "./ids.ts";
 import { type ReadOptions, readStreamOptions } from "./read-options.ts";
-import { replyEntriesAfter, replyEntry, StreamsReply } from "./replies.ts";
+import { replyEntriesAfter, replyEntry, replyWithDeliveries, StreamsReply } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 export const xreadgroup: Command = {
   name: "xreadgroup",
   arity: -7,
   syntax:
-    "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
+    "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer] [NOACK] STREAMS key [key ...] id [id ...]",
   flags: ["write", "blocking", "movablekeys"],
   keys: NO_KEYS,
   keyFlags: [["RW", "access", "update"]],
@@ -21,17 +22,18 @@ export const xreadgroup: Command = {
   redisServer: { way: "read" },
   group: "stream",
   since: "5.0.0",
-  complexity: "O(log(N)) for each entry that is returned, N being the entries of its stream",
+  complexity:
+    "O(log(N)) for each entry that is returned, N being the entries of its stream. CLAIM adds O(P) for the P pending entries",
   summary:
-    "Reads new entries, or the consumer's pending entries, as a member of a consumer group. Can block until entries arrive.",
+    "Reads new entries, or the consumer's pending entries, as a member of a consumer group. Can claim idle entries, and block until entries arrive.",
   ring: { format: "allTypes", merge: "streams" },
   run: read,
 };
 
 function read(call: Call): void {
   const { args, reply } = call;
-  const options = readStreamOptions(args, "xreadgroup");
-  const { keys, timeoutMs } = options;
+  const options = readStreamOptions(args, "xreadgroup", call.store);
+  const { keys, timeoutMs, minIdleMs } = options;
   const group = options.group!.name;
   const ids = keys.map((key) => lastSeen(call, options, key, key + keys.length));
   const found = new StreamsReply(call);
@@ -42,7 +44,7 @@ function read(call: Call): void {
   }
   if (found.finish()) return;
   if (timeoutMs === undefined) reply.nullArray();
-  else call.waitFor({ type: "stream", keys, timeoutMs, mindsRemoval: true, group });
+  else call.waitFor({ type: "stream", keys, timeoutMs, mindsRemoval: true, group, minIdleMs });
 }
 
 /** Returns the ID in an argument, or undefined for `>`. Throws if the group does not exist. */
@@ -68,29 +70,40 @@ function lastSeen(
   return readId(call.args, index);
 }
 
-/** Delivers entries that are new to the group, and adds them to the reply if there are any. */
+/** Delivers idle entries with CLAIM, and then new entries. Adds them to the reply if there are any. */
 function deliver(
   call: Call,
-  { group: { name, consumer: asking } = NOBODY, count, noAck }: ReadOptions,
+  { group: { name, consumer: asking } = NOBODY, count, noAck, minIdleMs }: ReadOptions,
   key: number,
   found: StreamsReply,
 ): void {
   const { now } = call.store;
   const stream = StreamValue.at(call, key)!;
   const group = Group.find(stream, name)!;
-  const ids = group.unreadIds(count === 0 ? Number.POSITIVE_INFINITY : count);
+  const limit = count === 0 ? Number.POSITIVE_INFINITY : count;
+  // CLAIM 0 also takes the entries that a member with a faster clock has delivered.
+  const latestMs = minIdleMs ? now - minIdleMs : Number.POSITIVE_INFINITY;
+  const idle = minIdleMs === undefined ? [] : idleEntries(stream, group, latestMs, limit);
+  const ids = idle.length === limit ? [] : group.unreadIds(limit - idle.length);
+  const isEmpty = idle.length + ids.length === 0;
   const before = group.lastId;
-  if (!stream.makeRoom(MARGIN_BYTES + (noAck ? 0 : ids.length * (PENDING_BYTES + asking.length))))
-    return;
+  const written = idle.length + (noAck ? 0 : ids.length);
+  if (!stream.makeRoom(MARGIN_BYTES + written * (PENDING_BYTES + asking.length))) return;
   const consumer = group.consumerAt(asking, now);
+  if (idle.length > 0) takeOver(group, consumer, idle, now);
   if (ids.length > 0 && !noAck) addPending(group, consumer, ids, now);
   group.deliver(ids);
   // An empty read must not count as a change, or blocked readers would wake each other forever.
-  const isChange = ids.length > 0 || group.findConsumer(asking) === undefined;
+  const isChange = !isEmpty || group.findConsumer(asking) === undefined;
   group.saveConsumer(consumer);
   if (isChange) stream.changed();
-  if (ids.length === 0) return;
+  if (isEmpty) return;
   const reply = found.add(key);
+  if (minIdleMs !== undefined) {
+    const fresh = ids.map((id) => ({ id, deliveredMs: now, deliveries: 0 }));
+    replyWithDeliveries(call, key, [...idle, ...fresh], reply);
+    return;
+  }
   if (ids[0]! > before) {
     replyEntriesAfter(call, key, before, ids.length, reply);
     return;
@@ -103,6 +116,25 @@ function deliver(
 const NOBODY = { name: "", consumer: "" };
 /** The memory reserved for the group and the consumer, in addition to the pending entries. */
 const MARGIN_BYTES = 4096;
+
+function takeOver(
+  group: Group,
+  consumer: Consumer,
+  idle: readonly PendingEntry[],
+  now: number,
+): void {
+  for (const { id, deliveries } of idle) {
+    group.savePending({
+      id,
+      deliveredMs: now,
+      deliveries: deliveries + 1,
+      consumer: consumer.name,
+    });
+  }
+  group.countOut(idle, consumer);
+  consumer.pending += idle.length;
+  consumer.activeMs = now;
+}
 
 function addPending(group: Group, consumer: Consumer, ids: readonly StreamId[], now: number): void {
   // Entries can already be pending if XGROUP SETID has moved the group back.

@@ -1,23 +1,24 @@
-// DELEX key [IFEQ value | IFNE value]
+// DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]
 
 import { type Call, type Command, CommandError, ONE_KEY, wrongArity } from "../../store/command.ts";
 import { counterText } from "../counter-value.ts";
 import { SINCE_VERSION_4 } from "../since-version-4.ts";
-import { holds } from "./comparison.ts";
+import { requireVersion8 } from "../since-version-8.ts";
+import { comparesDigest, holds } from "./comparison.ts";
 
 export const delex: Command = {
   ...SINCE_VERSION_4,
   name: "delex",
   arity: -2,
-  syntax: "key [IFEQ ifeq-value | IFNE ifne-value]",
+  syntax: "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
   flags: ["write", "fast"],
   keys: ONE_KEY,
   // The reply reveals whether the key has a given value.
   keyFlags: [["RW", "access", "delete"]],
   group: "string",
   since: "8.4.0",
-  complexity: "O(1)",
-  summary: "Deletes a key, optionally only if its value equals or differs from a string.",
+  complexity: "O(1), or O(N) for the digest of N bytes",
+  summary: "Deletes a key, optionally only if its value or digest equals or differs from a string.",
   run(call) {
     const { args, database, reply } = call;
     if (args.length !== 2 && args.length !== 4) throw wrongArity("delex");
@@ -34,10 +35,12 @@ function meetsCondition(call: Call): boolean {
     throw new CommandError("ERR Key should be of string type if conditions are specified");
   }
   const word = call.args.word(2);
-  if (word === "ifeq" || word === "ifne") return holds(call, { word, index: 3 });
-  throw new CommandError(
-    word === "ifdeq" || word === "ifdne"
-      ? "ERR IFDEQ and IFDNE are not supported; nothing was deleted. Use IFEQ or IFNE"
-      : "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE",
-  );
+  if (comparesDigest(word)) requireVersion8(call.store, word, noDigests);
+  else if (word !== "ifeq" && word !== "ifne") {
+    throw new CommandError("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  }
+  return holds(call, { word, index: 3 });
 }
+
+const noDigests = () =>
+  new CommandError("ERR IFDEQ and IFDNE are not supported; nothing was deleted. Use IFEQ or IFNE");

@@ -9,7 +9,7 @@ import type { Comparison } from "./comparison.ts";
 export interface Options {
   /** Write only if the key does not exist (NX), or only if it exists (XX). */
   condition: "nx" | "xx" | undefined;
-  /** Write only if the value equals an argument (IFEQ), or only if it does not (IFNE). */
+  /** Write only if the value or its digest equals an argument, or only if it does not. */
   comparison: Comparison | undefined;
   /** The condition that corresponds to NX and XX for the fields of a hash (FNX, FXX). */
   fields: "fnx" | "fxx" | undefined;
@@ -20,7 +20,7 @@ export interface Options {
   expiry: { readonly word: string; readonly index: number; readonly form: ExpiryForm } | undefined;
 }
 
-const EXPIRY_FORMS: ReadonlyMap<string, ExpiryForm> = new Map([
+export const EXPIRY_FORMS: ReadonlyMap<string, ExpiryForm> = new Map([
   ["ex", { unitMs: 1000, absolute: false }],
   ["px", { unitMs: 1, absolute: false }],
   ["exat", { unitMs: 1000, absolute: true }],
@@ -29,7 +29,7 @@ const EXPIRY_FORMS: ReadonlyMap<string, ExpiryForm> = new Map([
 
 /**
  * Parses the options from argument `from` to before `end`. Throws a syntax error for an option that
- * is not in `allowed`, or that conflicts with another. NX, XX, IFEQ and IFNE exclude each other.
+ * is not in `allowed`, or that conflicts with another. NX, XX and comparisons exclude each other.
  * KEEPTTL and PERSIST conflict with an expiry. Different forms of expiry conflict with each other,
  * but the same form may be repeated.
  */
@@ -60,6 +60,8 @@ export function readOptions(
         break;
       case "ifeq":
       case "ifne":
+      case "ifdeq":
+      case "ifdne":
         if (options.condition !== undefined || ++i === end) throw syntaxError();
         if (options.comparison !== undefined && options.comparison.word !== word) {
           throw syntaxError();

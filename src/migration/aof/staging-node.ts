@@ -20,7 +20,6 @@ import type { Command } from "../../store/command.ts";
 import type { ValueFormat } from "../../store/value-format.ts";
 import type { Progress } from "../progress.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
-import { newerStreamCommands } from "./newer-stream-commands.ts";
 
 /** Commands without keys that servers write to an append-only file. */
 const LOGGED_SESSION_COMMANDS = ["select", "function", "script", "ping", "publish", "spublish"];
@@ -45,7 +44,7 @@ export class StagingNode {
     loaded?: LoadedData,
     now?: () => number,
   ) {
-    for (const command of [...nodeCommands.keyspace, ...newerStreamCommands]) {
+    for (const command of nodeCommands.keyspace) {
       this.#keyspace.set(command.name, command);
     }
     const node = new RingletNode({
@@ -69,7 +68,7 @@ export class StagingNode {
     const session = nodeCommands.session.filter(
       ({ name }) => LOGGED_SESSION_COMMANDS.includes(name) || GREETINGS.includes(name),
     );
-    const commands = { ...nodeCommands, keyspace: [...this.#keyspace.values()], session };
+    const commands = { ...nodeCommands, session };
     this.#served = new ServedNode({ node, facts: PROCESS_FACTS, commands });
     if (loaded) this.#served.dispatcher.scripts!.libraries.remember(functionsIn(loaded.values));
     const client = new ClientConnections(this.#served.clientParts(codec)).open({});

@@ -43,7 +43,7 @@ export async function runBlocking(
   call: BlockingCall,
 ): Promise<Uint8Array | undefined> {
   const { waiters, served, runtime } = parts;
-  const { name, database, type, group, count, keys, timeoutMs, run } = call;
+  const { name, database, type, group, count, keys, timeoutMs, minIdleMs, run } = call;
   const start = runtime.monotonic();
   const isReader = name === "xread";
   const args = isReader ? await withLastIds(call) : call.args;
@@ -57,7 +57,15 @@ export async function runBlocking(
 
   call.onBlocked?.({ type, keys, timeoutMs, args });
   const ids = isReader ? keys.map((key) => parseId(latin1(args[key + keys.length]!))!) : [];
-  const wanted = { database, type, group, count, keys: keys.map((key) => args[key]!), ids };
+  const wanted = {
+    database,
+    type,
+    group,
+    count,
+    keys: keys.map((key) => args[key]!),
+    ids,
+    minIdleMs,
+  };
   const wait = new BlockedWait(parts, call.clientId);
   const place = waiters.enter(wanted, () => wait.call());
   const attempt = async () => {

@@ -9,7 +9,7 @@ import { CommandError } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import type { Wanted } from "./messages.ts";
 
-export interface BlockingCommand extends Pick<Wanted, "type" | "group" | "count"> {
+export interface BlockingCommand extends Pick<Wanted, "type" | "group" | "count" | "minIdleMs"> {
   /** The indexes of the arguments that are awaited keys. */
   readonly keys: readonly number[];
   /** The timeout in ms. 0 waits forever. */
@@ -32,9 +32,16 @@ export function readBlocking(row: CommandRow, args: Arguments): BlockingCommand 
 }
 
 function readStreams(name: "xread" | "xreadgroup", args: Arguments): BlockingCommand | undefined {
-  const { keys, count, timeoutMs, group } = readStreamOptions(args, name);
+  const { keys, count, timeoutMs, group, minIdleMs } = readStreamOptions(args, name);
   if (timeoutMs === undefined) return undefined;
-  return { type: "stream", group: group?.name, count: count || ALL_ENTRIES, keys, timeoutMs };
+  return {
+    type: "stream",
+    group: group?.name,
+    count: count || ALL_ENTRIES,
+    keys,
+    timeoutMs,
+    minIdleMs,
+  };
 }
 
 /** The count of a stream reader without COUNT. It is finite, unlike the result for a lost group. */

@@ -3,9 +3,12 @@
  * holds any number of records. A client is identified by its link and a number.
  *
  *   u8 1 (wait)    u64 number   u32 ms waited   u8 database   u8 type   u32 count
- *                  u8 1 and the group, or u8 0   list of keys   list of stream IDs
+ *                  group   list of keys   list of stream IDs
  *   u8 2 (leave)   u64 number
  *   u8 3 (wake)    u64 number
+ *
+ * The group is u8 0 for none, or u8 1 and its name. From ring format 7 on, it can also be u8 2, its
+ * name, and the u64 minimum idle time of CLAIM.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, type FieldWriter } from "../../base/fields.ts";
@@ -20,6 +23,8 @@ export interface Wanted {
   readonly type: AwaitedType;
   /** The consumer group of XREADGROUP. */
   readonly group: string | undefined;
+  /** The minimum idle time of XREADGROUP … CLAIM. */
+  readonly minIdleMs?: number | undefined;
   /** The most elements that the client takes at once. */
   readonly count: number;
   readonly keys: readonly Uint8Array[];
@@ -47,11 +52,12 @@ const MAX_U32 = 2 ** 32 - 1;
 export function writeBlockedMessage(to: FieldWriter, message: BlockedMessage): void {
   to.u8(KINDS.indexOf(message.kind)).integer(message.number);
   if (message.kind !== "wait") return;
-  const { database, type, group, count, keys, ids } = message.wanted;
+  const { database, type, group, count, keys, ids, minIdleMs } = message.wanted;
   to.u32(Math.min(message.waitedMs, MAX_U32));
   to.u8(database).u8(TYPES.indexOf(type)).u32(Math.min(count, MAX_U32));
   if (group === undefined) to.u8(0);
-  else to.u8(1).bytes(fromLatin1(group));
+  else if (minIdleMs === undefined) to.u8(1).bytes(fromLatin1(group));
+  else to.u8(2).bytes(fromLatin1(group)).integer(minIdleMs);
   to.list(keys).list(ids.map(fromLatin1));
 }
 
@@ -73,12 +79,14 @@ function readWanted(reader: FieldReader): Wanted {
   const database = reader.u8();
   const type = TYPES[reader.u8()];
   const count = reader.u32();
-  const group = reader.u8() === 0 ? undefined : latin1(reader.bytes());
+  const form = reader.u8();
+  const group = form === 0 ? undefined : latin1(reader.bytes());
+  const minIdleMs = form === 2 ? reader.integer() : undefined;
   const keys = reader.list().map((key) => Uint8Array.from(key));
   const ids = reader.list().map((id) => latin1(id));
   const idCount = type === "stream" && group === undefined ? keys.length : 0;
   if (type === undefined || database >= DATABASES || ids.length !== idCount) throw malformed();
-  return { database, type, group, count, keys, ids };
+  return { database, type, group, count, keys, ids, minIdleMs };
 }
 
 const malformed = (): RingletError =>

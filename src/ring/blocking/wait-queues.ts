@@ -7,18 +7,20 @@
  * joins, leaves or reports an empty attempt. Data that arrived earlier is therefore never missed.
  * The exception is a replica that has no memory for the writes. It wakes its clients periodically.
  */
+
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
-import { type AwaitedData, availableAt } from "../../commands/available.ts";
+import { type AwaitedData, availableAt, idleSince } from "../../commands/available.ts";
 import type { StreamId } from "../../commands/stream/ids.ts";
 import { StreamValue } from "../../commands/stream/stream-value.ts";
+import { IdleClaimers } from "../../engine/idle-claimers.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { Wanted } from "./messages.ts";
 
 export interface WaitQueuesParts {
   readonly store: EmbeddedStore;
-  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly runtime: Pick<Runtime, "after" | "monotonic" | "now" | "application">;
   /** Asks the member with this index to run its client's command again. */
   readonly wake: (member: number, number: number) => void;
 }
@@ -59,6 +61,8 @@ interface Queue extends AwaitedData {
   readonly name: string;
   readonly unwatch: () => void;
   waiters: Set<Waiter>;
+  /** The clients that also wait for idle entries. */
+  claimers?: IdleClaimers<Waiter>;
   /** The latest `since` of any client that joined. */
   newest: number;
   /** False after a client joined that has waited longer than others, at another replica. */
@@ -112,7 +116,7 @@ export class WaitQueues {
   }
 
   #add(origin: Origin, number: number, wanted: Wanted, waitedMs: number): Waiter {
-    const { count, keys, ids } = wanted;
+    const { count, keys, ids, minIdleMs } = wanted;
     const since = this.#parts.runtime.monotonic() - waitedMs;
     const waiter: Waiter = { origin, number, since, count, queues: new Map(), isWoken: false };
     origin.waiters.set(number, waiter);
@@ -122,10 +126,25 @@ export class WaitQueues {
       const other = waiter.queues.get(queue);
       waiter.queues.set(queue, other !== undefined && other < ids[i]! ? other : ids[i]);
       queue.waiters.add(waiter);
+      if (minIdleMs !== undefined) this.#claimersAt(queue).add(waiter, minIdleMs);
       if (since < queue.newest) queue.isSorted = false;
       else queue.newest = since;
     }
     return waiter;
+  }
+
+  #claimersAt(queue: Queue): IdleClaimers<Waiter> {
+    const { runtime, store } = this.#parts;
+    queue.claimers ??= new IdleClaimers({
+      runtime,
+      longestIdleMs: () => runtime.now() - idleSince(store, queue),
+      wake: (waiter) => {
+        if (waiter.origin.isStalled) return false;
+        this.#wake(waiter);
+        return true;
+      },
+    });
+    return queue.claimers;
   }
 
   #queueAt(key: Uint8Array, { database, type, group }: Wanted): Queue {
@@ -180,6 +199,7 @@ export class WaitQueues {
     if (origin.waiters.size === 0) this.#origins.delete(origin.member);
     for (const queue of waiter.queues.keys()) {
       queue.waiters.delete(waiter);
+      queue.claimers?.delete(waiter);
       if (queue.waiters.size !== 0) continue;
       queue.unwatch();
       this.#queues.delete(queue.name);
@@ -224,6 +244,7 @@ export class WaitQueues {
     for (const queue of due) {
       if (queue.type === "stream" && queue.group === undefined) this.#wakeReaders(queue);
       else this.#wakeConsumers(queue);
+      queue.claimers?.check();
     }
   }
 

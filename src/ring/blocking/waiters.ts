@@ -25,7 +25,7 @@ import { TURN_MS, WaitQueues } from "./wait-queues.ts";
 export interface WaitersParts {
   readonly ring: Pick<RingLinks, "topology" | "onRequest" | "onMembers" | "tell">;
   readonly store: EmbeddedStore;
-  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly runtime: Pick<Runtime, "after" | "monotonic" | "now" | "application">;
   /** Returns the executor of a key, or undefined if no replica is available. */
   readonly executorOf: (key: Uint8Array) => Member | undefined;
 }

@@ -5,12 +5,14 @@
 
 /**
  * Returns a command's events for the key at `position` among its keys. `words` holds the command
- * with its options in lower case. `now` is in ms since the epoch.
+ * with its options in lower case. `now` is in ms since the epoch. `hadExpiry` is set only for
+ * INCREX, if its key had an expiry before the command.
  */
 export type EventsOf = (
   words: readonly string[],
   position: number,
   now: number,
+  hadExpiry?: boolean,
 ) => readonly string[];
 
 /**
@@ -24,6 +26,7 @@ export const ONLY_GONE: ReadonlySet<string> = new Set([
   "georadius",
   "georadiusbymember",
   "getex",
+  "increx",
   "pexpire",
   "pexpireat",
   "restore",
@@ -202,21 +205,32 @@ const HSETEX = {
   over: ["hhset", "hhexpire", "hhexpired"],
 };
 
+const COMPARISONS = ["ifeq", "ifne", "ifdeq", "ifdne"];
+
 /** Returns the events of SET or MSETEX, whose options start at index `from`. */
 function setEvents(words: readonly string[], from: number): string[] {
   for (let at = from; at < words.length; at++) {
     if (EXPIRES.includes(words[at]!)) return ["$set", "gexpire"];
     // The value of a comparison may look like an option.
-    if (words[at] === "ifeq" || words[at] === "ifne") at++;
+    if (COMPARISONS.includes(words[at]!)) at++;
   }
   return ["$set"];
 }
+
+const increx: EventsOf = (words, _position, _now, hadExpiry) => {
+  const has = (option: string) => words.includes(option, 2);
+  const events = [has("byfloat") ? "$incrbyfloat" : "$incrby"];
+  if (hadExpiry && has("persist")) events.push("gpersist");
+  if (hasExpiry(words) && !(hadExpiry && has("enx"))) events.push("gexpire");
+  return events;
+};
 
 /** Commands whose events depend on their options. */
 const BY_OPTIONS: Readonly<Record<string, EventsOf>> = {
   set: (words) => setEvents(words, 3),
   msetex: (words) => setEvents(words, 2 + 2 * Number(words[1])),
   getex: (words) => [hasExpiry(words) ? "gexpire" : "gpersist"],
+  increx,
   zadd: (words) => [words.slice(2).includes("incr") ? "zzincr" : "zzadd"],
   hexpire: hexpire("ex"),
   hexpireat: hexpire("exat"),

@@ -67,6 +67,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     // Looking at the keys has removed their expired fields, and those events come first.
     store.fieldEvents.deliver();
     const lengthBefore = name === "xadd" ? seen[0]!.streamLength : undefined;
+    const hadExpiry = name === "increx" && seen[0]!.hasExpiry;
     const result = run();
     if (events === undefined) {
       for (const one of seen) if (!one.existed) this.#publish("mkeymiss", one);
@@ -74,7 +75,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     }
     if (seen.length === 1 && rest?.work === undefined) {
       const one = seen[0]!;
-      const names = events(words, 0, store.now);
+      const names = events(words, 0, store.now, hadExpiry);
       if (names.length === 0 || !one.hasChanged) return result;
       this.#publishChange(name, one, names);
       if (lengthBefore !== undefined && one.streamLength <= lengthBefore) {

@@ -21,7 +21,7 @@ export function hasConsumer(
 ): boolean {
   const { name, consumer } =
     args.word(0) === "xreadgroup"
-      ? readStreamOptions(args, "xreadgroup").group!
+      ? readStreamOptions(args, "xreadgroup", store).group!
       : { name: args.text(2), consumer: args.text(3) };
   const stream = StreamValue.peek(store, database, key);
   return stream !== undefined && groupHasConsumer(stream, name, consumer);

@@ -96,6 +96,11 @@ export class ObservedKey implements KeyChange {
     return this.#entry() !== 0;
   }
 
+  get hasExpiry(): boolean {
+    const entry = this.#entry();
+    return entry !== 0 && this.#watched.store.databases[this.database]!.expiry(entry) !== 0;
+  }
+
   get hasChanged(): boolean {
     if (this.#state() !== this.#before) return true;
     const { store } = this.#watched;

@@ -1,6 +1,7 @@
 // Converts a Redis stream and its consumer groups into the commands that recreate them.
 
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import { MAX_DELIVERIES } from "../../commands/stream/groups.ts";
 import { words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { bytesOf, itemsOf, numberOf } from "./reply-values.ts";
@@ -66,7 +67,7 @@ function commandsOfGroup(key: Uint8Array, group: GroupData): Command[] {
         "TIME",
         String(deliveredMs),
         "RETRYCOUNT",
-        String(deliveries),
+        String(Math.min(deliveries, MAX_DELIVERIES)),
         "JUSTID",
         "FORCE",
       ]),

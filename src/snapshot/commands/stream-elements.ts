@@ -5,7 +5,13 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { STREAM_BYTES } from "../../base/layouts/collections.ts";
 import { findRange } from "../../commands/stream/delivered.ts";
-import { CONSUMERS, GROUPS, PENDING, PROGRESS } from "../../commands/stream/group-elements.ts";
+import {
+  CONSUMERS,
+  GROUPS,
+  isReleasedTime,
+  PENDING,
+  PROGRESS,
+} from "../../commands/stream/group-elements.ts";
 import { NO_CONSUMER } from "../../commands/stream/groups.ts";
 import { formatId, laterOf, numbered, ZERO_ID } from "../../commands/stream/ids.ts";
 import { FIRST_EPOCH, progressOf, unionOf } from "../../commands/stream/progress.ts";
@@ -85,10 +91,11 @@ function groupOf(
 }
 
 function pendingOf({ name, value }: Element): PendingOfGroup {
+  const time = view(value).getFloat64(0, true);
   return {
     id: formatId(name.slice(PREFIX_BYTES)),
     consumer: value.subarray(12),
-    deliveredMs: view(value).getFloat64(0, true),
+    deliveredMs: isReleasedTime(time) ? 0 : time,
     deliveries: view(value).getUint32(8, true),
   };
 }

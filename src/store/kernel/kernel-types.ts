@@ -272,6 +272,8 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   recordDigest(entry: number): bigint;
   /** Returns the digest of the keys and values in a slice. */
   contentDigest(database: number, first: bigint, last: bigint, since: bigint, area: number): bigint;
+  /** Returns the 64-bit XXH3 hash of a string, as a signed number. */
+  xxh3(input: number, length: number): bigint;
   /** Returns the hash of a key, for awaitHash(). */
   hashOfKey(key: number, length: number): number;
   /**

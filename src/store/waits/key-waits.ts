@@ -90,6 +90,12 @@ export class KeyWaits {
     this.serve();
   }
 
+  /** Retries all clients at the keys of a wait that has not ended, as if the keys had been written. */
+  wake({ database, keys }: KeyWait): void {
+    for (const key of keys) this.#ready.add(this.#placeOf(database, key));
+    this.serve();
+  }
+
   /** Runs `task` atomically: no client is served until it has finished. */
   asOne<Result>(task: () => Result): Result {
     const before = this.#isHeld;

@@ -14,6 +14,8 @@ export interface WaitRequest {
   readonly mindsRemoval?: boolean;
   /** The consumer group of XREADGROUP. */
   readonly group?: string;
+  /** The minimum idle time of XREADGROUP … CLAIM. */
+  readonly minIdleMs?: number | undefined;
   /** The arguments for retries, if they differ from the original ones. */
   readonly args?: readonly Uint8Array[];
   /**

@@ -525,6 +525,7 @@ export class ProposalRunner {
       keys,
       type: waitRequest.type,
       group: waitRequest.group,
+      minIdleMs: waitRequest.minIdleMs,
     };
     this.#missing = { waitRequest, wanted };
     replyNothing(reply, waitRequest);

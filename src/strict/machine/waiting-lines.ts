@@ -8,9 +8,12 @@
  * never what it does there. No element is therefore popped for a client whose member has died: the
  * other members wait briefly for that client and then skip it.
  */
+
+import { applicationMs } from "../../base/application-time.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
-import { availableAt } from "../../commands/available.ts";
+import { availableAt, idleSince } from "../../commands/available.ts";
+import { IdleClaimers } from "../../engine/idle-claimers.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { AwaitedCounts } from "../../store/waits/key-waits.ts";
 import type { AwaitedType } from "../../store/waits/wait-request.ts";
@@ -31,6 +34,8 @@ export interface Wanted {
   readonly type: AwaitedType;
   /** See WaitRequest.group. */
   readonly group: string | undefined;
+  /** The minimum idle time of XREADGROUP … CLAIM. */
+  readonly minIdleMs?: number | undefined;
 }
 
 /** Observes blocked clients while entries are applied. */
@@ -55,7 +60,7 @@ export interface Waiting {
 export interface LinesParts {
   /** A name that is unique across all members and restarts. */
   readonly self: string;
-  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly runtime: Pick<Runtime, "after" | "monotonic" | "application">;
   /** On the leader, announces the applied entries to the other members without delay. */
   hurry(): void;
 }
@@ -89,11 +94,13 @@ interface Writer {
   readonly reply: () => void;
 }
 
-/** The clients that compete for the data at one key. If one of them finds nothing, so would all. */
-interface Line extends Omit<Wanted, "keys"> {
+/** The clients that compete for the data at one key. If one finds no new data, neither would the others. */
+interface Line extends Omit<Wanted, "keys" | "minIdleMs"> {
   readonly name: string;
   readonly key: Uint8Array;
   readonly waiters: Set<Waiter>;
+  /** The local clients that also wait for idle entries. Members do not take turns for those. */
+  claimers?: IdleClaimers<Waiter>;
   readonly unwatch: () => void;
   /** Whether the key has been written since the last attempt that found nothing. */
   hasNews: boolean;
@@ -128,6 +135,8 @@ export class WaitingLines implements Waiting {
   readonly #causes: Writer[] = [];
   #lastNumber = 0;
   #lastArrival = 0;
+  /** The log's time minus applicationMs(), at the last attempt that found nothing to claim. */
+  #clockOffsetMs = 0;
 
   constructor({ self, runtime, hurry }: LinesParts) {
     this.#self = self;
@@ -201,6 +210,9 @@ export class WaitingLines implements Waiting {
       return;
     }
     if (isOwn ? !this.#calls.has(id.number) : !isShared(wanted)) return;
+    if (wanted.minIdleMs !== undefined) {
+      this.#clockOffsetMs = this.#store!.now - applicationMs(this.#runtime);
+    }
     const waiter = known ?? this.#lineUp(id, wanted);
     const now = this.#runtime.monotonic();
     if (isOwn) this.#rest(waiter);
@@ -287,7 +299,26 @@ export class WaitingLines implements Waiting {
     const ofMember = this.#waiters.get(id.member) ?? new Map<number, Waiter>();
     this.#waiters.set(id.member, ofMember.set(id.number, waiter));
     for (const { waiters } of lines) waiters.add(waiter);
+    if (wanted.minIdleMs !== undefined && id.member === this.#self) {
+      for (const line of lines) this.#claimersAt(line).add(waiter, wanted.minIdleMs);
+    }
     return waiter;
+  }
+
+  #claimersAt(line: Line): IdleClaimers<Waiter> {
+    line.claimers ??= new IdleClaimers({
+      runtime: this.#runtime,
+      longestIdleMs: () => {
+        // The store's time stands still between log entries.
+        const now = Math.max(this.#store!.now, applicationMs(this.#runtime) + this.#clockOffsetMs);
+        return now - idleSince(this.#store!, line);
+      },
+      wake: (waiter) => {
+        this.#call(waiter);
+        return true;
+      },
+    });
+    return line.claimers;
   }
 
   #lineAt(key: Uint8Array, wanted: Wanted, id: WaiterId): Line {
@@ -328,6 +359,7 @@ export class WaitingLines implements Waiting {
   /** Makes the local clients at the front of a line retry, as many as there is data for. */
   #look(line: Line): void {
     let left = this.#servedAt(line);
+    if (left === 0) line.claimers?.check();
     this.#releaseWriters(line, left === 0);
     const [first] = line.waiters;
     this.#giveTurn(line, left === 0 || first!.member === this.#self ? undefined : first);
@@ -384,7 +416,10 @@ export class WaitingLines implements Waiting {
       ofMember.delete(waiter.number);
       if (ofMember.size === 0) this.#waiters.delete(waiter.member);
       this.#resting.delete(waiter);
-      for (const line of waiter.lines) line.waiters.delete(waiter);
+      for (const line of waiter.lines) {
+        line.waiters.delete(waiter);
+        line.claimers?.delete(waiter);
+      }
     }
     for (const line of new Set(waiters.flatMap(({ lines }) => lines))) {
       if (line.waiters.size === 0) this.#close(line);
@@ -394,6 +429,7 @@ export class WaitingLines implements Waiting {
 
   #close(line: Line): void {
     line.turn?.timer.cancel();
+    line.claimers?.stop();
     line.unwatch();
     this.#releaseWriters(line, true);
     this.#written.delete(line);

@@ -23,6 +23,7 @@ const OTHERWISE: ReadonlySet<string> = new Set([
     "pfmerge",
     "set",
     "xadd",
+    "xreadgroup",
     "xtrim",
     "zinter",
     "zinterstore",

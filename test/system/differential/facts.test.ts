@@ -52,7 +52,7 @@ const SINCE_7_2: Readonly<Record<string, object>> = {
 const LATER: ReadonlySet<string> = new Set([
   ...["hexpire", "hexpireat", "hexpiretime", "hpersist", "hpexpire", "hpexpireat", "hpexpiretime"],
   ...["hgetdel", "hgetex", "hpttl", "hsetex", "httl"],
-  ...["delex", "delifeq", "msetex", "xackdel", "xdelex"],
+  ...["delex", "delifeq", "msetex", "xackdel", "xdelex", "digest", "increx", "xnack"],
   // Only Ringlet has this command.
   "mdump",
 ]);

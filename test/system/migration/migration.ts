@@ -64,7 +64,7 @@ export const startSource = (context: TestContext, name: ServerName, ...flags: st
   startServer(context, name, temporaryFolder(), "--repl-diskless-sync-delay", "0", ...flags);
 
 /** Commands of Redis 8 and Valkey 9 that stop a migration, because nodes do not have them. */
-const UNSUPPORTED = /XNACK|BYPOLYGON/;
+const UNSUPPORTED = /BYPOLYGON/;
 
 /**
  * Redis 8.8 does not replicate this command if it only removes the references to a deleted entry.

@@ -100,7 +100,8 @@ describe.for([
 ] as const)("an export with --target %s", ([target, name, other]) => {
   it("is loaded by that server, and not by the other one", async (context) => {
     const node = await startStandalone();
-    await new Workload(7).run(node.client, breadth(800, 1500));
+    // An export gives released entries an owner, which a test below checks.
+    await new Workload(7, (line) => !line.startsWith("XNACK")).run(node.client, breadth(800, 1500));
     const end = Date.now();
     await runLines(node, "SELECT 0", ...EXPIRING_FIELDS);
     await node.client.call("FUNCTION", "LOAD", LIBRARY);
@@ -135,8 +136,15 @@ it("entries that XNACK has released can be restored, claimed and exported", asyn
   await node.client.restore("stream", 0, await redis.client.dumpBuffer("stream"));
   expect(await contentsOf(node)).toEqual(await contentsOf(redis));
 
+  const path = join(temporaryFolder(), "dump.rdb");
+  const again = await startStandalone();
+  await exportFrom(node, path);
+  await importInto(again, path);
+  expect(await contentsOf(again)).toEqual(await contentsOf(redis));
+
   const valkey = await loadExport(context, node, "valkey-9.1");
-  for (const { client } of [redis, node, valkey]) {
+  const newest = await loadExport(context, node, "redis-8.8", "redis");
+  for (const { client } of [redis, node, valkey, newest]) {
     const claimed = await client.xautoclaim("stream", "g", "you", 3_600_000, "0", "JUSTID");
     expect(claimed).toEqual(["0-0", ["1-1", "3-1"], []]);
     expect((await client.xpending("stream", "g"))[3]).toEqual([

@@ -17,6 +17,19 @@ it.each([
   ["SET a 2 IFEQ 2", ""],
   ["SET a 2 IFNE ex", "a:set"],
   ["SET a 2 IFNE ifeq EX 9", "a:set a:expire"],
+  ["SET a 2 IFDNE 0123456789abcdef", "a:set"],
+  ["SET b 2 IFDNE ex", "b:set"],
+  ["DELEX a IFDNE 0123456789abcdef", "a:del"],
+  ["INCREX a PERSIST", "a:incrby"],
+  ["INCREX a BYFLOAT 1 EX 9 ENX", "a:incrbyfloat a:expire"],
+  ["INCREX a UBOUND 1 EX 9", ""],
+  ["INCREX a UBOUND 1 SATURATE", "a:incrby"],
+  ["INCREX a PXAT 1", "a:del"],
+  ["INCREX b PXAT 1", ""],
+  ["INCREX t EX 5 ENX", "t:incrby"],
+  ["INCREX t PERSIST", "t:incrby t:persist"],
+  ["XNACK s g FAIL IDS 1 1-1", ""],
+  ["XREADGROUP GROUP g d CLAIM 0 STREAMS s >", "s:xgroup-createconsumer"],
   ["DELIFEQ a 1", "a:del"],
   ["DELEX a IFNE 1", ""],
   ["DELEX a", "a:del"],
@@ -29,7 +42,7 @@ it.each([
 ])("%s sends the keyspace notifications '%s'", async (line, expected) => {
   const node = new TestNode({ keyspaceEvents: "KA" });
   const [run, listener] = [runner(node.connect()), node.connect()];
-  for (const before of ["SET a 1", ...STREAM]) run(before);
+  for (const before of ["SET a 1", "SET t 1 EX 9", ...STREAM]) run(before);
   listener.run("PSUBSCRIBE", "__keyspace@*");
   run(line);
   await node.runtime.advance(0);
@@ -42,6 +55,13 @@ it.each([
   ["SET write:a 2", true],
   ["SET write:a 2 IFEQ 1", false],
   ["SET write:a 2 ifne 1", false],
+  ["SET write:a 2 IFDEQ 0123456789abcdef", false],
+  ["DIGEST write:a", false],
+  ["DIGEST both:a", true],
+  ["INCREX write:a", false],
+  ["INCREX both:a", true],
+  ["XNACK other g FAIL IDS 1 1-1", false],
+  ["XREADGROUP GROUP g c CLAIM 0 STREAMS write:s >", false],
   ["DELIFEQ write:a 1", false],
   ["DELEX write:a IFEQ 1", false],
   ["DELEX both:a IFEQ 1", true],
@@ -75,7 +95,7 @@ it("a command that changes nothing does not abort a transaction that watches its
 it("at the memory limit, MSETEX writes nothing and the deletions work", () => {
   const run = runner(new TestNode().connect());
   for (const before of ["SET a 1", "SET b 1", ...STREAM, "CONFIG SET maxmemory 1"]) run(before);
-  for (const line of ["MSETEX 2 a 2 c 2", "SET a 2 IFEQ 1"]) {
+  for (const line of ["MSETEX 2 a 2 c 2", "SET a 2 IFEQ 1", "INCREX a"]) {
     expect(run(line)).toEqual({ error: expect.stringMatching(/^OOM/) });
   }
   const deletions = [
@@ -87,14 +107,44 @@ it("at the memory limit, MSETEX writes nothing and the deletions work", () => {
   expect(deletions.map(run)).toEqual([1, 1, [1], [1]]);
 });
 
-it("the digest conditions are refused", () => {
-  const run = runner(new TestNode().connect());
-  run("SET a 1");
-  expect(run("SET a 2 IFDNE 0123456789abcdef")).toEqual({ error: "ERR syntax error" });
-  expect(run("DELEX a IFDNE 0123456789abcdef")).toEqual({
-    error: expect.stringContaining("not supported"),
+describe("XREADGROUP with CLAIM", () => {
+  const entry = (id: string, idle: number, count: number) => [id, ["f", "v"], idle, count];
+
+  it("takes the entries that have been idle longest, and then new ones", async () => {
+    const node = new TestNode();
+    const run = runner(node.connect());
+    run("XGROUP CREATE s g 0 MKSTREAM");
+    for (let id = 1; id <= 601; id++) run(`XADD s ${id} f v`);
+    run("XREADGROUP GROUP g c COUNT 600 STREAMS s >");
+    for (const id of [7, 8, 300, 400, 599, 600]) run(`XCLAIM s g c 0 ${id} IDLE ${id}`);
+    run("XDEL s 599");
+    const claim = () => run("XREADGROUP GROUP g d COUNT 2 CLAIM 8 STREAMS s >");
+    expect(claim()).toEqual([["s", [entry("600-0", 600, 2), entry("400-0", 400, 2)]]]);
+    expect(claim()).toEqual([["s", [entry("300-0", 300, 2), entry("8-0", 8, 2)]]]);
+    await node.runtime.advance(1);
+    expect(claim()).toEqual([["s", [entry("7-0", 8, 2), entry("601-0", 0, 0)]]]);
+    expect(claim()).toBeNull();
   });
-  expect(run("GET a")).toBe("1");
+
+  it("serves blocked clients in order when entries become idle, but not during a pause", async () => {
+    const node = new TestNode();
+    const run = runner(node.connect());
+    for (const line of STREAM) run(line);
+    const readers = [9000, 100, 100].map((idle) => {
+      const client = node.connect();
+      client.raw(...`XREADGROUP GROUP g d BLOCK 0 CLAIM ${idle} STREAMS s >`.split(" "));
+      return client;
+    });
+    const servedAfter = async (ms: number) => {
+      await node.runtime.advance(ms);
+      return readers.map((client) => client.take().includes("2-1"));
+    };
+    expect(await servedAfter(99)).toEqual([false, false, false]);
+    expect(await servedAfter(1)).toEqual([false, true, false]);
+    run("CLIENT PAUSE 500 WRITE");
+    expect(await servedAfter(499)).toEqual([false, false, false]);
+    expect(await servedAfter(20)).toEqual([false, false, true]);
+  });
 });
 
 describe("GEOSEARCH BYPOLYGON", () => {
