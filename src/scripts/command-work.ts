@@ -59,7 +59,7 @@ const RATES: ReadonlyMap<string, Rate> = new Map(
 
 /** Returns true if the run time of a command may depend on the size of its keys. */
 export function mayBeSlow({ flags, group, name }: CommandFacts): boolean {
-  if (group === "bf" || name === "digest") return true;
+  if (group === "bf" || name === "digest" || name === "xnack") return true;
   // Redis does not flag SET as fast, because it frees the old value.
   return !flags.includes("fast") && name !== "set";
 }

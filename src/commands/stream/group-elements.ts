@@ -8,7 +8,6 @@
 //   pending entry  3, u32 number, ID     0 f64 time of the last delivery   8 u32 delivery count
 //                                        12 name of the consumer
 //   progress       4, u32 number, u32 writer   see progress.ts
-//   releases       5, u32 number         0 f64 time of the last XNACK   8 f64 entries released so far
 //
 // A pending entry that XNACK has released has no consumer. In place of a time, it has RELEASED_TIME
 // plus its position among the releases, so that the order of the times is the order of claiming.
@@ -23,9 +22,8 @@ export const GROUPS = `${ZERO_ID}\x01`;
 export const CONSUMERS = `${ZERO_ID}\x02`;
 export const PENDING = `${ZERO_ID}\x03`;
 export const PROGRESS = `${ZERO_ID}\x04`;
-export const RELEASES = `${ZERO_ID}\x05`;
 /** The types of the elements that belong to a group, and have its number in their names. */
-export const OWNED = [RELEASES, PROGRESS, PENDING, CONSUMERS] as const;
+export const OWNED = [PROGRESS, PENDING, CONSUMERS] as const;
 
 export const RELEASED_TIME = -(2 ** 52);
 

@@ -14,7 +14,6 @@ import {
   ownedName,
   PENDING,
   RELEASED_TIME,
-  RELEASES,
   ranksOf,
   ranksOfGroups,
   removeOwned,
@@ -354,17 +353,25 @@ export class Group {
   /** Makes entries pending without an owner. They are claimed after those released earlier. */
   release(entries: readonly Pick<PendingEntry, "id" | "deliveries">[]): void {
     if (entries.length === 0) return;
-    const stream = this.#stream;
-    const name = ownedName(RELEASES, this.number);
-    let count = stream.find(name, ({ data }, _, value) => data.getFloat64(value + 8, true)) ?? 0;
+    let count = this.#nextRelease();
     this.#progress?.join();
     for (const { id, deliveries } of entries) {
       this.savePending({ id, deliveredMs: 0, deliveries, consumer: NO_CONSUMER, release: count++ });
     }
-    stream.write(name, 16, ({ data }, at) => {
-      data.setFloat64(at, stream.now, true);
-      data.setFloat64(at + 8, count, true);
-    });
+  }
+
+  /** Returns the position after that of the last released entry. */
+  #nextRelease(): number {
+    const { first, count } = this.#range(PENDING);
+    let next = 0;
+    const note: Decoder<void> = ({ data }, _, value) => {
+      const time = data.getFloat64(value, true);
+      if (isReleasedTime(time)) next = Math.max(next, time - RELEASED_TIME + 1);
+    };
+    for (let done = 0; done < count; done += AT_ONCE) {
+      this.#stream.readAs(first + done, Math.min(AT_ONCE, count - done), note);
+    }
+    return next;
   }
 
   savePending({ id, deliveredMs, deliveries, consumer, release }: PendingEntry): void {

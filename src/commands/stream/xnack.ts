@@ -19,7 +19,7 @@ export const xnack: Command = {
   keys: ONE_KEY,
   group: "stream",
   since: "8.8.0",
-  complexity: "O(log(N)) for each entry, N being those that are pending",
+  complexity: "O(N), N being the pending entries of the group",
   summary:
     "Releases pending entries from their consumers, so that any consumer can claim them at once.",
   run: release,

@@ -50,7 +50,7 @@ const INCREMENTS = [
   `INCREX $key (|UBOUND $float) BYFLOAT $float (|LBOUND $float) (|saturate) (|PERSIST|PXAT ${FAR})`,
   "INCREX $key $option $option (|$option)",
   "SET $key ($integer|$integer|$float|$value)",
-  "SET $key $value (IFDEQ|ifdne) $digest (||GET|KEEPTTL|NX|EX 0|IFEQ 1|IFDEQ $digest)",
+  "SET $key $value (IFDEQ|ifdne|NX IFDNE) $digest (||GET|KEEPTTL|EX 0|IFEQ 1|IFDEQ $digest)",
   "(SET $key 1|DELEX $key) (IFDEQ|IFDNE) ($digest|$digest|short|)",
   "(GET|DIGEST|PEXPIRETIME|PEXPIRETIME|DEL) $key",
   "(HSET {t}c field value|SET $key 10)",
@@ -113,7 +113,7 @@ function commandsOf(templates: readonly string[], random: RandomSource, count: n
 }
 
 /** Hides the idle times that precede delivery counts, except the -1 of a released entry. */
-const withoutIdleTimes = (reply: string) => reply.replace(/:\d+(\r\n:\d+\r\n)/g, ":idle$1");
+const withoutIdleTimes = (reply: string) => reply.replace(/:\d+(\r\n:-?\d+\r\n)/g, ":idle$1");
 
 async function startGroup(members: number, options = {}): Promise<readonly Node[]> {
   const nodes = await startNodes(members, options);

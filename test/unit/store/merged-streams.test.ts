@@ -459,6 +459,19 @@ it("refuses or survives frames with damaged stream elements", () => {
   }
 });
 
+it("entries that both sides have released are claimed once after the merge", () => {
+  const sides = withGroup();
+  const [a, b] = sides.add(0, "a", "b", "c");
+  sides.read(0);
+  sides.heal();
+  expect(sides.run(0, ["xnack", "k", "g", "fail", "ids", 1, a!])).toBe(1);
+  expect(sides.run(1, ["xnack", "k", "g", "fail", "ids", 2, a!, b!])).toBe(2);
+  sides.heal();
+  expect(sides.read(0, "claim", 3_600_000)).toEqual(["a", "b"]);
+  sides.heal();
+  expect(sides.read(1, "claim", 3_600_000)).toEqual([]);
+});
+
 describe("XDELEX and XACKDEL", () => {
   it("ACKED preserves an entry that a merge has put below the group's last delivered ID", () => {
     const sides = withGroup();
