@@ -321,6 +321,7 @@ export const SABOTAGES = {
   "late add wins against DEL": mergeRule("floors", stampOnArrival),
   "late add wins against another type": mergeRule("types", stampOnArrival),
   "older document wins": mergeRule("documents", stampOnArrival),
+  "newer Bloom filter replaces the older": mergeRule("filters", replaceWholeValues),
   "older string kept": mergeRule("strings", keepFirstStrings),
   "expiry of a key not replicated": mergeRule("expiry", dropKeyExpiry),
   "expiry of a field not replicated": mergeRule("fields", dropFieldExpiry),

@@ -51,10 +51,16 @@ export const INDIRECT_SITUATIONS = {
   watch: "a transaction after WATCH aborted",
 } as const;
 
+export const FILTER_SITUATIONS = {
+  created: "both sides of a partition created the same Bloom filter",
+  grown: "both sides of a partition made the same Bloom filter grow",
+} as const;
+
 /** The situations that runs of the workload on all types must reach. */
 export const TYPED_SITUATIONS: readonly string[] = [
   ...Object.keys(ROLES).map(conflictOf),
   ...Object.values(INDIRECT_SITUATIONS),
+  ...Object.values(FILTER_SITUATIONS),
   "an executor crashed",
   "a node was started again and copied its ranges",
   "a node ended just before a change of its disk",

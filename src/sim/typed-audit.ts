@@ -8,6 +8,7 @@ import {
 } from "./checkers/types/contents.ts";
 import type { Drained } from "./checkers/types/sequences.ts";
 import type { Reply } from "./client/replies.ts";
+import { FILTER_ITEMS, FILTER_TYPE } from "./workload/filter-commands.ts";
 import { readAll } from "./workload/typed-commands.ts";
 import { GROUP } from "./workload/typed-keys.ts";
 
@@ -31,6 +32,7 @@ async function readKey(ask: Ask, key: string): Promise<KeyContents> {
   if (typeof typeReply !== "string") return { type: "unknown", expiresAt, value: typeReply };
   const type = typeReply;
   if (type === "none") return { type, expiresAt, value: null };
+  if (type === FILTER_TYPE) return { type, expiresAt, ...(await readFilter(ask, key)) };
   const one = async (...command: string[]) => (await ask([command]))[0]!;
   const value = await one(...readAll(type, key));
   if (typeof value === "string" && value.startsWith("HYLL"))
@@ -43,6 +45,15 @@ async function readKey(ask: Ask, key: string): Promise<KeyContents> {
   const fields = pairs.map(([field]) => field);
   const fieldExpiries = await one("HPEXPIRETIME", key, "FIELDS", `${fields.length}`, ...fields);
   return { type, expiresAt, value: pairs.flat(), fieldExpiries };
+}
+
+async function readFilter(ask: Ask, key: string): Promise<{ value: Reply; layers: Reply }> {
+  const [found = null, layers = null] = await ask([
+    ["BF.MEXISTS", key, ...FILTER_ITEMS],
+    ["BF.DEBUG", key],
+  ]);
+  const value = Array.isArray(found) ? FILTER_ITEMS.filter((_, at) => found[at] === 1) : found;
+  return { value, layers };
 }
 
 async function readGroups(ask: Ask, key: string): Promise<Reply> {

@@ -2,6 +2,7 @@
  * Generates short runs of the workload on all types. A run has a small cluster, a few keys and about
  * a hundred commands, so that conflicts are frequent and thousands of runs take only minutes.
  */
+import { LATEST_RING_FORMAT, RING_FORMAT } from "../base/ring-format.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
 import { type NodePlace, places } from "./cluster.ts";
@@ -99,7 +100,7 @@ export function drawTypedPlan(seed: string, focus: Focus, hasScripts = false): R
     paths: { near, far: { ...near, latencyMs: 10 }, client: CALM_PATH },
     clients,
     workload: {
-      keys: focus.keys ?? drawKeys(random.fork("keys"), focus.roles),
+      keys: focus.keys ?? drawKeys(random.fork("keys"), focus),
       bulk: random.chance(0.1) ? 150 : 0,
       indirect: drawIndirect(random.fork("indirect"), hasScripts),
     },
@@ -120,8 +121,10 @@ function drawIndirect(random: Random, hasScripts: boolean): IndirectShares {
   return { blocking, scripts: hasScripts ? random.pick([0, 0, 0.3]) : 0 };
 }
 
-function drawKeys(random: Random, only: readonly Role[] = []): string[] {
-  const roles = only.length > 0 ? only : (Object.keys(ROLES) as Role[]);
+function drawKeys(random: Random, focus: Focus): string[] {
+  const { roles: only = [], ringFormat = LATEST_RING_FORMAT } = focus;
+  const isAvailable = (role: Role) => role !== "filters" || ringFormat >= RING_FORMAT.bloomFilters;
+  const roles = only.length > 0 ? only : (Object.keys(ROLES) as Role[]).filter(isAvailable);
   return Array.from({ length: 2 + random.below(3) }, () => {
     const role = random.pick(roles);
     return `{${random.below(1000)}}${role}:${random.pick<string>(ROLES[role])}`;

@@ -3,6 +3,7 @@ import type { Transport } from "../transport/transport.ts";
 import { askNode } from "./audit.ts";
 import type { Problem } from "./checkers/problem.ts";
 import { type Contents, checkContents } from "./checkers/types/contents.ts";
+import { answersOf } from "./checkers/types/filters.ts";
 import type { Drained } from "./checkers/types/sequences.ts";
 import type { Step } from "./checkers/types/steps.ts";
 import { checkTypes } from "./checkers/types/types.ts";
@@ -11,9 +12,10 @@ import type { Reply } from "./client/replies.ts";
 import type { SimCluster } from "./cluster.ts";
 import type { Fault } from "./faults/fault.ts";
 import type { Operation } from "./history.ts";
-import { conflictOf, INDIRECT_SITUATIONS } from "./situations.ts";
+import { conflictOf, FILTER_SITUATIONS, INDIRECT_SITUATIONS } from "./situations.ts";
 import type { Sometimes } from "./sometimes.ts";
 import { type Ask, drainGroup, readContents } from "./typed-audit.ts";
+import { FILTER_VARIANTS } from "./workload/filter-commands.ts";
 import { keysOf, parseKey } from "./workload/typed-keys.ts";
 
 const AUDIT_MS = 10_000;
@@ -91,8 +93,31 @@ export function countConflicts(
     for (const [key, nodes] of users) {
       if (fault.blocked.some(([from, to]) => nodes.has(from) && nodes.has(to)))
         sometimes.hit(conflictOf(parseKey(key).role));
+      const { role, variant } = parseKey(key);
+      if (role !== "filters") continue;
+      const added = addedOnBothSides(key, steps, fault, fromMs);
+      if (added > 0) sometimes.hit(FILTER_SITUATIONS.created);
+      if (added > FILTER_VARIANTS[variant]!.capacity) sometimes.hit(FILTER_SITUATIONS.grown);
     }
   }
+}
+
+/** Returns how many items two separated members have each added to a filter that was missing before. */
+function addedOnBothSides(
+  key: string,
+  steps: readonly Step[],
+  { blocked, forMs }: Extract<Fault, { kind: "partition" }>,
+  fromMs: number,
+): number {
+  const own = steps.filter(({ command }) => command[1] === key);
+  if (own.some(({ invokedMs }) => invokedMs < fromMs)) return 0;
+  const addedAt = (host: string) =>
+    own
+      .filter(({ node, write }) => node === host && write === "DC_ONE")
+      .filter(({ endedMs }) => endedMs! <= fromMs + forMs)
+      .flatMap(answersOf)
+      .filter(({ isAdd, wasMissing }) => isAdd && wasMissing).length;
+  return Math.max(0, ...blocked.map(([from, to]) => Math.min(addedAt(from), addedAt(to))));
 }
 
 /** Counts the scripts, blocking commands and transactions after WATCH that met a fault or a rival. */
@@ -102,7 +127,7 @@ export function countIndirect(operations: readonly Operation[], sometimes: Somet
     if (name === "EXEC" && reply === null) sometimes.hit(INDIRECT_SITUATIONS.watch);
     if (outcome !== "unknown") continue;
     if (name === "EVAL") sometimes.hit(INDIRECT_SITUATIONS.script);
-    if (name.startsWith("B") || command.includes("BLOCK"))
+    if (/^B[LRZ]/.test(name) || command.includes("BLOCK"))
       sometimes.hit(INDIRECT_SITUATIONS.blocking);
   }
 }

@@ -14,7 +14,7 @@ export interface Side {
   /** Two keys of one replica set, in the order in which this client names them. */
   readonly keys: readonly [string, string];
   readonly random: Random;
-  /** Values that a node has returned: a script's digest as `sha1`, a DUMP as `serialized-value`. */
+  /** Values that a node has returned, such as digests and dumps, by the name of their argument. */
   readonly known: Readonly<Record<string, string>>;
 }
 
@@ -51,6 +51,8 @@ const CONTENTS: Readonly<Record<string, (key: string, random: Random) => Words[]
     ["XGROUP", "CREATE", key, "g1", "0"],
     ["XREADGROUP", "GROUP", "g1", "1", "COUNT", "1", "STREAMS", key, ">"],
   ],
+  // With a capacity of 1, the next item makes the filter grow.
+  bf: (key, random) => [["BF.INSERT", key, "CAPACITY", random.pick(["1", "100"]), "ITEMS", "1"]],
 };
 
 /** The groups of commands that work on one type. The other commands work on any type. */
@@ -91,6 +93,9 @@ const VALUES: Readonly<Record<string, Words>> = {
   path: ["$", "$.*", "$.*"],
   "JSON.STRAPPEND value": ['"b"', '"c"'],
   "search string": ["s1", "s2"],
+  "bf error": ["0.001"],
+  "bf error_rate": ["0.01", "0.001"],
+  "bf iterator": ["1"],
   group: ["g1"],
   groupname: ["g1", "g1", "g2"],
   id: ["1-1", "2-1"],

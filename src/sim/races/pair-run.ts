@@ -5,10 +5,11 @@
  * datacenters, the outcome may also follow from the merge rules (merge-rules.ts).
  */
 
+import { LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
 import { commands } from "../../commands/commands.ts";
 import type { Command } from "../../store/command.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
-import type { KeyContents } from "../checkers/types/contents.ts";
+import { itemsOf, type KeyContents } from "../checkers/types/contents.ts";
 import { isError, type Reply } from "../client/replies.ts";
 import { START_MS } from "../process.ts";
 import type { Random } from "../random.ts";
@@ -107,6 +108,8 @@ class PairRun {
     const { main } = this.#standalone[0]!;
     await main.ask("SET", "dumped", "80");
     this.#known["serialized-value"] = String(await main.ask("DUMP", "dumped"));
+    await main.ask("BF.ADD", "filter", "1");
+    this.#known.data = String(itemsOf(await main.ask("BF.SCANDUMP", "filter", "0"))[1]);
   }
 
   async #raceAll(): Promise<number> {
@@ -149,7 +152,15 @@ class PairRun {
   }
 
   #groupFor({ group }: Racer): string {
-    return typeOf(TYPED_GROUPS.includes(group) ? group : this.#random.pick(TYPED_GROUPS));
+    const hasFilters = (this.#options.ringFormat ?? LATEST_RING_FORMAT) >= RING_FORMAT.bloomFilters;
+    const groups = TYPED_GROUPS.filter((name) => hasFilters || name !== "bf");
+    return typeOf(groups.includes(group) ? group : this.#random.pick(groups));
+  }
+
+  /** Returns true if a ring that is held in an older format has refused a newer command. */
+  #needsNewerFormat(replies: readonly Reply[]): boolean {
+    const isRefusal = (reply: Reply) => isError(reply) && reply.error.includes("to ring format");
+    return this.#options.ringFormat !== undefined && replies.some(isRefusal);
   }
 
   #draw(group: string, racers: readonly Racer[]): Race {
@@ -187,6 +198,7 @@ class PairRun {
     const { beginMs, endMs } = results[1 - late]!;
     this.#lastMs = Math.min(endMs - beginMs, 6 * ring.hopMs);
     const replies = results.map(({ reply }) => reply);
+    if (this.#needsNewerFormat(replies)) return;
     const found = outcomeOf(replies, await contentsOf(random.pick(clients), race));
     const overlap = endMs >= results[late]!.beginMs;
     if (overlap) ring.world.sometimes.hit("two writes overlapped");
@@ -233,6 +245,7 @@ class PairRun {
       sends.map((send) => ring.sleep(random.between(0, FAR_MS / 2)).then(send)),
     );
     await ring.sleep(REPLICATED_MS);
+    if (this.#needsNewerFormat(replies)) return;
     const [here, there] = await Promise.all(clients.map((client) => contentsOf(client, race)));
     const [found, other] = [outcomeOf(replies, here!), outcomeOf(replies, there!)];
     const rule =

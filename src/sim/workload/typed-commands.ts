@@ -7,6 +7,7 @@
 import type { Reply } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
 import type { Random } from "../random.ts";
+import { filterCommand } from "./filter-commands.ts";
 import { type IndirectShares, indirectly } from "./indirect-commands.ts";
 import { GROUP, LONGEST_TTL_MS, parseKey, type Role } from "./typed-keys.ts";
 
@@ -157,6 +158,7 @@ export class TypedCommands {
         [variant === "deleted" ? 1 : 0, () => [["DEL", key]]],
       ]);
     },
+    filters: (base, variant) => [filterCommand(base, variant, this.#count(base), this.#random)],
     strings: (key) =>
       this.#choose([
         [6, () => [["APPEND", key, `,${this.#value()}`]]],

@@ -21,6 +21,8 @@ export const ROLES = {
   /** Increments against SET, DEL and expiry. */
   resets: ["integer", "float", "hash", "zset"],
   hyperloglogs: ["merged", "deleted"],
+  /** Bloom filters. filter-commands.ts has the parameters of each variant. */
+  filters: ["default", "growing", "sparse", "deleted"],
   strings: ["appended"],
   /** Writes to a whole JSON document and to a part of it. */
   documents: ["json"],

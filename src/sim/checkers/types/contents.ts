@@ -16,6 +16,8 @@ export interface KeyContents {
   readonly fieldExpiries?: Reply;
   /** A stream's last ID, and its groups with their last IDs and pending entries. */
   readonly groups?: Reply;
+  /** The parameters and counts of a Bloom filter, whose `value` lists the items that it reports. */
+  readonly layers?: Reply;
 }
 
 /** The contents of each key on one member. */

@@ -8,6 +8,7 @@ import { checkMoves, checkPipelineOrder, checkTransactions } from "./across-keys
 import type { Contents, KeyContents } from "./contents.ts";
 import { CounterHistory, checkCount } from "./counters.ts";
 import { ElementHistory } from "./elements.ts";
+import { checkFilter } from "./filters.ts";
 import { KeyWrites, type Violation } from "./last-write.ts";
 import { checkDelivery, checkListOrder, type Drained } from "./sequences.ts";
 import { type Step, Timing, type TimingFacts } from "./steps.ts";
@@ -72,6 +73,7 @@ function checkElements(
   timing: Timing,
 ): Violation | undefined {
   const { role, variant } = parseKey(key);
+  if (role === "filters") return checkFilter(steps, final, timing);
   const isCounted = role === "hyperloglogs" || variant === "sequence";
   const history =
     isCounted || role === "counters" || role === "resets"
