@@ -74,6 +74,7 @@ export function startHeader(
     late: last?.late,
     properties: own.properties,
     mark: own.mark,
+    format: last?.format,
   };
 }
 

@@ -20,6 +20,8 @@ export interface ArchivedTable {
    * snapshot can close the gap.
    */
   readonly hasGap: boolean;
+  /** The bucket format that the changes and pages so far need, unless that is the initial format. */
+  readonly format?: number | undefined;
   /** Calls `listener` when the first change after a cut is pending, and when a gap opens. */
   onChange(listener: () => void): void;
   /**

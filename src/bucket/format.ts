@@ -8,7 +8,9 @@
 import { RingletError } from "../base/errors.ts";
 import { view } from "../link/frame.ts";
 
-export const BUCKET_FORMAT = 1;
+/** A writer uses the lowest format that describes its data, so that older releases can read it. */
+export const BUCKET_FORMAT = { initial: 1, bloomFilters: 2 } as const;
+const LATEST_FORMAT = BUCKET_FORMAT.bloomFilters;
 
 /** "restore" is the output of a restore, which any empty node may adopt. */
 export type BucketRole = "home" | "backup" | "restore";
@@ -71,6 +73,8 @@ export interface RecordHeader {
   /** Both are missing in the terms of release 0.5.0. */
   readonly properties?: Properties | undefined;
   readonly mark?: Mark | undefined;
+  /** The format that the log needs up to this record. It is missing in the initial format. */
+  readonly format?: number | undefined;
 }
 
 /** Begins the dataset id of a home that has imported Redis's files. */
@@ -110,6 +114,8 @@ export interface Manifest extends SnapshotParts {
   readonly time: number;
   /** True if the snapshot replaces damaged objects, so that no earlier snapshot leads to it. */
   readonly isRepair?: boolean;
+  /** The format of the record `until`. */
+  readonly format?: number | undefined;
 }
 
 /** A request to the writer to prove that it is alive. */
@@ -161,7 +167,10 @@ export const frameBytes = (frames: readonly Uint8Array[]): number =>
 /** Returns the pieces of a record. A reader ignores any bytes after them. */
 export function encodeRecord({ header, changes, manifest }: LogRecord): Uint8Array[] {
   const sizes = changes.map(({ time, frames }) => [time, frameBytes(frames)]);
-  return [encodeFields({ header, sizes, manifest }), ...changes.flatMap(({ frames }) => frames)];
+  return [
+    encodeFields({ header, sizes, manifest }, header.format),
+    ...changes.flatMap(({ frames }) => frames),
+  ];
 }
 
 export function encodeStart(header: RecordHeader): Uint8Array {
@@ -192,11 +201,11 @@ export function decodeRecord(contents: Uint8Array): LogRecord {
   return { header, changes, manifest };
 }
 
-export function encodeFields(fields: object): Uint8Array {
+export function encodeFields(fields: object, format: number = BUCKET_FORMAT.initial): Uint8Array {
   const json = new TextEncoder().encode(JSON.stringify(fields));
   const contents = new Uint8Array(PREAMBLE_BYTES + json.length);
   const data = view(contents);
-  data.setUint16(0, BUCKET_FORMAT, true);
+  data.setUint16(0, format, true);
   data.setUint32(2, json.length, true);
   contents.set(json, PREAMBLE_BYTES);
   return contents;
@@ -206,10 +215,10 @@ export function encodeFields(fields: object): Uint8Array {
 export function decodeFields<Fields>(contents: Uint8Array): Fields {
   if (contents.length < PREAMBLE_BYTES) throw unreadable();
   const version = view(contents).getUint16(0, true);
-  if (version > BUCKET_FORMAT) {
+  if (version > LATEST_FORMAT) {
     throw new RingletError(
       "BUCKET_NEWER",
-      `A later release of Ringlet has written the bucket, in format ${version}. This release reads format ${BUCKET_FORMAT}. Nothing was changed. Use the later release.`,
+      `A later release of Ringlet has written the bucket, in format ${version}. This release reads formats up to ${LATEST_FORMAT}. Nothing was changed. Use the later release.`,
     );
   }
   const json = contents.subarray(PREAMBLE_BYTES, endOfFields(contents));

@@ -198,6 +198,8 @@ export interface RestoreOptions extends Pick<RecordHeader, "properties"> {
   readonly signal?: AbortSignal | undefined;
   /** True for a starting home's import, which replaces only an unfinished import. */
   readonly isImport?: boolean | undefined;
+  /** Returns ArchivedTable.format. It is called after the last page has been read. */
+  readonly format?: (() => number | undefined) | undefined;
 }
 
 /**
@@ -221,7 +223,14 @@ export function writeRestored(
       throw overtakenRestore(store.url);
     };
     const follow = (last: RecordHeader, kind: "changes" | "release", snapshot: number) =>
-      append(nextHeader(session, last, { kind, time: last.time + 1, snapshot }));
+      append(
+        nextHeader(session, last, {
+          kind,
+          time: last.time + 1,
+          snapshot,
+          format: options.format?.() ?? last.format,
+        }),
+      );
 
     const unfinished = await findUnfinished(session);
     if (options.isImport && unfinished !== undefined && !isImport(unfinished)) {

@@ -78,12 +78,14 @@ export const manifestOf = (
   previous: from.id,
   until: until.slot,
   time: until.time,
+  format: until.format,
 });
 
 /** The log must already hold the record `manifest.until`. */
 export async function storeManifest(session: Session, manifest: Manifest): Promise<void> {
   const name = manifestName(manifest.until);
-  await session.create(name, await session.bucket.sealer.seal(name, [encodeFields(manifest)]));
+  const fields = encodeFields(manifest, manifest.format);
+  await session.create(name, await session.bucket.sealer.seal(name, [fields]));
   session.bucket.counters.snapshots++;
 }
 

@@ -50,8 +50,9 @@ export async function importIntoHome(link: BucketLink, parts: HomeImport): Promi
   const served = new ServedNode({ node, facts: PROCESS_FACTS, commands: nodeCommands });
   try {
     await loadFiles(served, found, undefined);
-    const pages = archiveOf(served.dispatcher).pages();
-    await writeRestored(bucket, pages, { writer, signal, isImport: true });
+    const archive = archiveOf(served.dispatcher);
+    const format = () => archive.format;
+    await writeRestored(bucket, archive.pages(), { writer, signal, format, isImport: true });
   } finally {
     await served.close();
   }

@@ -171,13 +171,16 @@ async function upload<Result extends { readonly data: LoadedData }>(
 ): Promise<Result> {
   await checkEarly(target, job);
   let result!: Result;
+  let format: number | undefined;
   async function* pages() {
     result = await read().catch((error) => {
       job.progress.note(`no empty node starts with ${target.location.url} until it is restored`);
       throw error;
     });
     let bytes = 0;
-    for await (const page of archiveOfLoaded(result.data, nodeRuntime).pages()) {
+    const archive = archiveOfLoaded(result.data, nodeRuntime);
+    format = archive.format;
+    for await (const page of archive.pages()) {
       bytes += page.length;
       job.progress.count("uploading", bytes, undefined, "bytes");
       yield page;
@@ -185,7 +188,12 @@ async function upload<Result extends { readonly data: LoadedData }>(
   }
   const writer = { description: `${hostname()} (pid ${process.pid})` };
   await withBucket(target, "is created", job, (bucket) =>
-    writeRestored(bucket, pages(), { writer, properties, signal: job.signal }),
+    writeRestored(bucket, pages(), {
+      writer,
+      properties,
+      signal: job.signal,
+      format: () => format,
+    }),
   );
   return result;
 }

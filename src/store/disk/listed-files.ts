@@ -3,7 +3,7 @@ import type { EmbeddedStore } from "../embedded-store.ts";
 import type { ChangesFile } from "./changes-file.ts";
 import type { Disk } from "./disk.ts";
 import { type PersistedFile, persistedFiles } from "./files.ts";
-import { hasModules, Manifest } from "./manifest.ts";
+import { featuresUsedBy, Manifest, type TableFeatures, versionFor } from "./manifest.ts";
 
 export class ListedFiles {
   readonly #disk: Disk;
@@ -12,7 +12,7 @@ export class ListedFiles {
   /** The files that are no longer written to, with their durable lengths. */
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
-  #hasModules = false;
+  #features: TableFeatures = {};
   /** The ring format for the next save(). If undefined, the manifest retains its value. */
   ringFormat: number | undefined;
 
@@ -48,13 +48,13 @@ export class ListedFiles {
       [...this.#done.values()].map(({ name, bytes }) => [name, bytes]),
     );
     this.#notedBytes = changes.synced;
-    this.#hasModules = hasModules(this.#store);
+    this.#features = featuresUsedBy(this.#store);
     const table = {
       files: { ...files, [changes.name]: changes.synced },
       power: this.#disk.power,
       ...(!this.#store.hasRingKernel && { hasElements: true }),
       ...(this.#store.devices?.isUsed === true && { hasDevices: true }),
-      ...(this.#hasModules && { hasModules: true }),
+      ...this.#features,
     };
     const { ringFormat } = this;
     await this.#manifest.save({ table, ...(ringFormat !== undefined && { ringFormat }) });
@@ -65,7 +65,7 @@ export class ListedFiles {
     const { name, written, synced } = changes;
     if (written === this.#notedBytes) return;
     this.#notedBytes = written;
-    const hasNewVersion = hasModules(this.#store) !== this.#hasModules;
+    const hasNewVersion = versionFor(featuresUsedBy(this.#store)) !== versionFor(this.#features);
     // A failed save is harmless, because the previous manifest is still correct.
     if (this.#manifest.isLong || hasNewVersion) this.save(changes).catch(() => {});
     else this.#manifest.note({ name, written, synced });

@@ -21,10 +21,12 @@ import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * The newest directory version, which has module types or search indexes. Version 1 has no
- * manifest. A release refuses to open a directory with a version that it does not know.
+ * The newest directory version, which has Bloom filters. Version 1 has no manifest. A release
+ * refuses to open a directory with a version that it does not know.
  */
-const FOLDER_VERSION = 6;
+const FOLDER_VERSION = 7;
+/** The version of a directory that has other module types, or search indexes. */
+const MODULES_VERSION = 6;
 /** The version of a directory that has a single file or the records of offline devices. */
 const SINGLE_FILE_VERSION = 5;
 /** The version of a directory whose member has switched to a newer ring format. */
@@ -43,7 +45,7 @@ export interface Contents {
   readonly ringFormat?: number;
 }
 
-export interface TableContents {
+export interface TableContents extends TableFeatures {
   /** The durable length of each file, in bytes. */
   readonly files: Readonly<Record<string, number>>;
   /** The value of Disk.power when the manifest was written. */
@@ -54,13 +56,27 @@ export interface TableContents {
   readonly isSingle?: boolean | undefined;
   /** True if the files may contain the records of offline devices. */
   readonly hasDevices?: boolean | undefined;
-  /** True if the files may contain values of module types, or definitions of search indexes. */
-  readonly hasModules?: boolean | undefined;
 }
 
-/** Returns the value of TableContents.hasModules for a store. */
-export const hasModules = (store: EmbeddedStore): boolean =>
-  store.types.hasUsedModules() !== 0 || store.indexCatalog?.isUsed === true;
+/** The features that raise the version of a directory when its table first uses them. */
+export interface TableFeatures {
+  /** True if the files may contain values of module types, or definitions of search indexes. */
+  readonly hasModules?: boolean | undefined;
+  /** True if the files may contain Bloom filters. */
+  readonly hasFilters?: boolean | undefined;
+}
+
+/** Returns the features that a store has used or loaded. */
+export function featuresUsedBy({ types, indexCatalog }: EmbeddedStore): TableFeatures {
+  if (types.hasUsedFilters() !== 0) return { hasModules: true, hasFilters: true };
+  return types.hasUsedModules() !== 0 || indexCatalog?.isUsed === true ? { hasModules: true } : {};
+}
+
+/** Returns the lowest directory version that allows the features. */
+export function versionFor({ hasModules, hasFilters }: TableFeatures = {}): number {
+  if (hasFilters === true) return FOLDER_VERSION;
+  return hasModules === true ? MODULES_VERSION : PLAIN_VERSION;
+}
 
 export interface RecordsContents {
   /** The ID of the last durable transaction. */
@@ -235,7 +251,7 @@ const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
 function versionOf({ ringFormat, table }: Contents): number {
-  if (table?.hasModules === true) return FOLDER_VERSION;
+  if (table?.hasModules === true) return versionFor(table);
   if (table?.isSingle === true || table?.hasDevices === true) return SINGLE_FILE_VERSION;
   if (ringFormat !== undefined) return RING_FORMAT_VERSION;
   return table?.hasElements === true ? ELEMENTS_VERSION : PLAIN_VERSION;

@@ -23,6 +23,7 @@ import { EntryRoom } from "./entries.ts";
 import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
 import { earlierFrames, putValuesIn } from "./host-values.ts";
+import type { Contents } from "./manifest.ts";
 import { RemovalLog } from "./removal-log.ts";
 import { Reserve } from "./reserve.ts";
 import type { Restored } from "./restore.ts";
@@ -66,6 +67,8 @@ const RETRY_MS = 10_000;
 /** The pause after each page of a table that is written in the background, in ms. */
 const PAGE_PAUSE_MS = 1;
 
+type NewFormat = Pick<Contents, "ringFormat">;
+
 export class PersistedTable implements Settling {
   readonly #parts: PersistedTableParts;
   readonly #files: TableFiles | SingleFile;
@@ -84,10 +87,12 @@ export class PersistedTable implements Settling {
   /** "open": the files lack a change. "closing": a table file has it, and is being synced. */
   #gap: "none" | "open" | "closing" = "none";
   /**
-   * A ring format that the manifest does not record yet. Changes stay in memory until it does, so
-   * that an older release never finds frames that it would misread.
+   * Set while the manifest lacks a new ring format or directory version. Changes stay in memory
+   * meanwhile, so that an older release never finds frames that it would misread.
    */
-  #unstoredFormat: number | undefined;
+  #unstoredFormat: NewFormat | undefined;
+  /** True if the first Bloom filter must wait for a new directory version. */
+  #watchesForFilters: boolean;
   #storingFormat: Promise<void> | undefined;
   #isRecovering = false;
   #writingTable: Promise<void> | undefined;
@@ -142,6 +147,9 @@ export class PersistedTable implements Settling {
     this.#files =
       parts.singleFile?.(parts, restored, member) ?? new TableFiles(own, restored, member);
     if (this.#files.isSingle && this.#files.needsSnapshot) this.#gap = "open";
+    // A single file updates its manifest synchronously, and a ring format covers a member's filters.
+    this.#watchesForFilters =
+      !this.#files.isSingle && !store.hasRingKernel && store.types.hasUsedFilters() === 0;
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
     store.removalLog = new RemovalLog(store, (frame) => {
@@ -244,12 +252,12 @@ export class PersistedTable implements Settling {
 
   /**
    * Writes the pending changes. Returns false if the write fails, or must wait for a gap to close,
-   * for the ring format to be stored, or for the end of a script.
+   * for the manifest to be stored, or for the end of a script.
    */
   flush(): boolean {
     const { store } = this.#parts;
     const { kernel, changes } = store;
-    const awaitsFormat = this.#unstoredFormat !== undefined;
+    const awaitsFormat = this.#awaitsFormat();
     const mayAppend = this.#gap === "none" && !awaitsFormat;
     if (!this.#hasUnwritten) return mayAppend;
     if (changes.isHeld) return mayAppend && this.#flushBeforeScript();
@@ -330,6 +338,7 @@ export class PersistedTable implements Settling {
       // Use the reserved space for the changes that were already made. New writes are now refused.
       if (!this.#reserve.release()) return false;
       try {
+        if (this.#files.isSingle) this.#files.updateVersion();
         this.#files.changes.append(entry);
       } catch {
         return false;
@@ -347,7 +356,7 @@ export class PersistedTable implements Settling {
   }
 
   async #syncAll(): Promise<boolean> {
-    if (this.#storingFormat !== undefined) await this.#storingFormat;
+    if (this.#awaitsFormat()) await this.#storingFormat;
     if (this.flush()) return (await this.#sync()) && !this.#isDoubtful;
     if (this.#gap === "none") return false;
     return this.writeTable().then(
@@ -589,7 +598,11 @@ export class PersistedTable implements Settling {
     const before = this.#changedBytes;
     const wasDoubtful = this.#isDoubtful;
     await files.turnOver({
-      flush: () => this.flush() || this.#gap === "open" || store.changes.isHeld,
+      flush: () =>
+        this.flush() ||
+        this.#gap === "open" ||
+        store.changes.isHeld ||
+        this.#storingFormat !== undefined,
       sync: () => this.#syncForTable(),
       isDoubtful: () => this.#isDoubtful,
     });
@@ -647,7 +660,7 @@ export class PersistedTable implements Settling {
 
   /** True if the table may contain data that must not reach the disk yet. */
   get #mustHoldPages(): boolean {
-    return this.#parts.store.changes.isHeld || this.#unstoredFormat !== undefined;
+    return this.#parts.store.changes.isHeld || this.#awaitsFormat();
   }
 
   async #pause(): Promise<void> {
@@ -669,11 +682,20 @@ export class PersistedTable implements Settling {
    * the manifest is synced. If the disk fails, the node refuses writes and retries.
    */
   storeRingFormat(format: number): void {
-    this.#unstoredFormat = format;
-    void this.#storeFormat(format);
+    void this.#storeFormat({ ringFormat: format });
   }
 
-  #storeFormat(format: number): Promise<void> {
+  /** Returns true while changes must wait for the manifest. Starts its update at the first filter. */
+  #awaitsFormat(): boolean {
+    if (this.#watchesForFilters && this.#parts.store.types.hasUsedFilters() !== 0) {
+      this.#watchesForFilters = false;
+      void this.#storeFormat({});
+    }
+    return this.#unstoredFormat !== undefined;
+  }
+
+  #storeFormat(format: NewFormat): Promise<void> {
+    this.#unstoredFormat = format;
     const finish = (error?: unknown) => {
       this.#storingFormat = undefined;
       if (error !== undefined) {
@@ -685,7 +707,9 @@ export class PersistedTable implements Settling {
       despiteTrap(() => this.#settle());
       return undefined;
     };
-    this.#storingFormat ??= this.#files.storeRingFormat(format).then(() => finish(), finish);
+    this.#storingFormat ??= this.#files
+      .storeManifest(format.ringFormat)
+      .then(() => finish(), finish);
     return this.#storingFormat;
   }
 

@@ -12,7 +12,7 @@ import { withoutCeiling } from "./ceiling.ts";
 import type { Disk } from "./disk.ts";
 import { EntryRoom } from "./entries.ts";
 import { type Facts, factsFrame, fileName, HEAD, type Owner } from "./files.ts";
-import { hasModules, MANIFEST, manifestLine, readManifest } from "./manifest.ts";
+import { featuresUsedBy, MANIFEST, manifestLine, readManifest, versionFor } from "./manifest.ts";
 import type { Restored } from "./restore.ts";
 import type { MemberFacts } from "./table-files.ts";
 import { PAGE_BYTES, tablePages } from "./table-writer.ts";
@@ -71,8 +71,8 @@ export class SingleFile {
   readonly #hasNewFacts: boolean;
   #facts: Facts;
   #ringFormat: number | undefined;
-  /** The value of `hasModules` in the stored manifest. */
-  #hasModules: boolean;
+  /** The directory version that the features in the stored manifest need. */
+  #storedVersion: number;
   /** The newest stamp that the file is known to cover. */
   #storedStamp: bigint;
   /** The appends since the metadata was last stored. Undefined if an earlier run has stored it. */
@@ -98,7 +98,11 @@ export class SingleFile {
     this.#storedStamp = store.newestStamp;
     const manifest = readManifest(disk);
     this.#ringFormat = manifest.state === "whole" ? manifest.contents.ringFormat : undefined;
-    this.#hasModules = manifest.state === "whole" && manifest.contents.table?.hasModules === true;
+    this.#storedVersion = versionFor(manifest.state === "whole" ? manifest.contents.table : {});
+  }
+
+  get #neededVersion(): number {
+    return versionFor(featuresUsedBy(this.#parts.store));
   }
 
   /** True if there is no intact single file yet, so that nothing may be appended. */
@@ -137,8 +141,8 @@ export class SingleFile {
     this.#sinceFacts.bytes += entry.length;
   }
 
-  /** Writes the ring format to the manifest. Rejects with RingletError DISK_FULL or DISK_FAILED. */
-  async storeRingFormat(format: number): Promise<void> {
+  /** Rewrites the manifest, with any new ring format. Rejects with DISK_FULL or DISK_FAILED. */
+  async storeManifest(format = this.#ringFormat): Promise<void> {
     this.#ringFormat = format;
     // Otherwise the first snapshot writes the manifest.
     if (!this.needsSnapshot) this.#writeManifest();
@@ -169,7 +173,7 @@ export class SingleFile {
    * DISK_FAILED.
    */
   updateVersion(): void {
-    if (!this.#hasModules && hasModules(this.#parts.store)) this.#writeManifest();
+    if (this.#neededVersion > this.#storedVersion) this.#writeManifest();
   }
 
   /** Records that the file has all changes so far. */
@@ -197,7 +201,7 @@ export class SingleFile {
       snapshot.bytes += write([start]);
       for (const frames of batched(tablePages(store, "in slices"))) snapshot.bytes += write(frames);
       write([factsFrame({ ...this.#facts, snapshot })]);
-      if (this.needsSnapshot || hasModules(store) !== this.#hasModules) this.#writeManifest();
+      if (this.needsSnapshot || this.#neededVersion !== this.#storedVersion) this.#writeManifest();
     };
     try {
       withoutCeiling(store.kernel, () => disk.replaceSingleFile(replace, isOptional));
@@ -215,14 +219,14 @@ export class SingleFile {
       files: { [SINGLE_FILE]: HEAD.length },
       power: disk.power,
       isSingle: true,
-      ...(hasModules(store) && { hasModules: true }),
+      ...featuresUsedBy(store),
     };
     const ringFormat = this.#ringFormat;
     disk.replace(
       MANIFEST,
       manifestLine({ table, ...(ringFormat !== undefined && { ringFormat }) }),
     );
-    this.#hasModules = hasModules(store);
+    this.#storedVersion = versionFor(table);
   }
 
   async close(): Promise<void> {}

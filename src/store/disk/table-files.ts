@@ -108,8 +108,8 @@ export class TableFiles {
     this.tellFacts();
   }
 
-  /** Writes the ring format to the manifest. Rejects with RingletError DISK_FULL or DISK_FAILED. */
-  storeRingFormat(format: number): Promise<void> {
+  /** Rewrites the manifest, with any new ring format. Rejects with DISK_FULL or DISK_FAILED. */
+  storeManifest(format = this.#listed.ringFormat): Promise<void> {
     this.#listed.ringFormat = format;
     return this.#listed.save(this.#changes);
   }

@@ -326,7 +326,7 @@ it("gives one message for a wrong source or target, and writes nothing", async (
   await (await homeIn(await bucketAt(url("a"), KEY))).home.release();
   const { store, sealer } = await bucketAt(url("newer"));
   const first = recordName(1);
-  await store.create(first, await sealer.seal(first, [encodeFields({}).with(0, 2)]));
+  await store.create(first, await sealer.seal(first, [encodeFields({}, 99)]));
   for (const name of ["empty", "foreign"]) fs.mkdirSync(path(name));
   fs.writeFileSync(path("foreign", "notes.txt"), "");
   fs.symlinkSync(path("a"), path("link"), "junction");
@@ -338,7 +338,7 @@ it("gives one message for a wrong source or target, and writes nothing", async (
   await expectError(["status", url("a")], 1, /BUCKET_KEY.*another key/, {
     RINGLET_BUCKET_KEY: OTHER_KEY,
   });
-  await expectError(restore("newer", "b"), 1, /BUCKET_NEWER.*format 2/);
+  await expectError(restore("newer", "b"), 1, /BUCKET_NEWER.*format 99/);
   await expectError(restore("absent", "b"), 1, /BUCKET_MISSING.*does not exist/);
   await expectError(restore("a", "foreign"), 1, /BUCKET_FOREIGN.*notes.txt/, env);
   await expectError(restore("a", "link/b"), 2, "overlaps the source", env);

@@ -295,8 +295,8 @@ describe("the format", () => {
   it("is refused if it is newer", async () => {
     const site = new Site();
     const name = "log/0000000000000001";
-    site.objects.set(name, await new PlainSealer().seal(name, [encodeFields({}).with(0, 2)]));
-    await expect(site.home()).rejects.toMatchObject(failure("BUCKET_NEWER", "format 2"));
+    site.objects.set(name, await new PlainSealer().seal(name, [encodeFields({}, 99)]));
+    await expect(site.home()).rejects.toMatchObject(failure("BUCKET_NEWER", "format 99"));
     expect(site.names("")).toEqual([name]);
   });
 
