@@ -6,12 +6,14 @@
  * for a client's command. It then dials them and keeps them awake. Work that makes no progress is
  * left to the alarm. A region that only serves reads never works.
  */
+import { RING_FORMAT } from "../base/ring-format.ts";
 import { sleep } from "../base/sleep.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { RegionsDescription } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { ClientHandle } from "../server/clients.ts";
+import { runsScripts } from "../store/command.ts";
 import { Delivery } from "./delivery.ts";
 import type { Ledger } from "./ledger.ts";
 import { memberIn, othersIn, regionOf } from "./members.ts";
@@ -39,6 +41,8 @@ const KEEP_AWAKE_MS = 500;
 const LINKED_MS = 1500;
 /** The longest time that a command waits for the other regions, in ms. */
 const MAX_HOLD_MS = 8000;
+/** The same limit for a command that probably does not need them. */
+const SHORT_HOLD_MS = 2000;
 const POLL_MS = 20;
 
 /** The commands that need only the regions with subscribers. */
@@ -275,12 +279,27 @@ export class AwakeRegion {
     if (NEED_SUBSCRIBERS.test(command)) return this.#untilSubscribersLinked();
     const needsState = NEED_STATE.test(command);
     const listens = SUBSCRIBES.test(command) && this.#hasRemotePublishers;
-    if (!needsState && !listens && !NEED_LINKS.test(command)) return undefined;
+    if (!needsState && !listens && !NEED_LINKS.test(command)) return this.#untilSwitched(command);
     return this.#holdFor((member) =>
       this.#ring.isUp(member)
         ? (needsState || listens) && !this.delivery.isCurrent(member) && !this.#isFull(member)
         : !this.#unreachable.has(regionOf(member)),
     );
+  }
+
+  /** After an upgrade, the ring format switches only when this region has seen all the others. */
+  #untilSwitched(command: string): Promise<void> | undefined {
+    const { format } = this.#ring;
+    if (format?.awaitsUnseen !== true) return undefined;
+    const row = this.#parts.served.dispatcher.table.get(command);
+    if (row === undefined) return undefined;
+    const isDialling = (failed: ReadonlySet<RegionName>) => (member: Member) =>
+      !this.#ring.isUp(member) && !failed.has(regionOf(member));
+    if (RING_FORMAT[row.keyspace?.ring?.format ?? "initial"] > format.current)
+      return this.#holdFor(isDialling(this.#unreachable));
+    // A script, or an option of an older command, can need the new format too.
+    if (!row.write && !runsScripts(row.facts)) return undefined;
+    return this.#holdFor(isDialling(this.#failing), SHORT_HOLD_MS);
   }
 
   /** A region with subscribers dials the others itself, so a failing region is awaited only once. */
@@ -295,9 +314,9 @@ export class AwakeRegion {
   }
 
   /** Opens the links. Returns a short pause while a command should wait for some member. */
-  #holdFor(isAwaited: (member: Member) => boolean): Promise<void> | undefined {
+  #holdFor(isAwaited: (member: Member) => boolean, maxMs = MAX_HOLD_MS): Promise<void> | undefined {
     this.openLinks();
-    const mayWait = this.#now - this.#workingSince! < MAX_HOLD_MS;
+    const mayWait = this.#now - this.#workingSince! < maxMs;
     if (!mayWait || !othersIn(this.#ring).some(isAwaited)) return undefined;
     return sleep(this.#parts.served.node.runtime, POLL_MS);
   }
