@@ -42,7 +42,9 @@ export const LATEST_RING_FORMAT: number = RING_FORMAT.bloomFilters;
 export function featuresOf(format: number): string {
   if (format === RING_FORMAT.initial) return "strings and hashes only";
   if (format === RING_FORMAT.allTypes) return "the core data types, without JSON and search";
-  return format === RING_FORMAT.jsonAndSearch
-    ? "all data types and search, without ordered quorum writes"
+  if (format === RING_FORMAT.jsonAndSearch)
+    return "the core data types, JSON and search, without ordered quorum writes";
+  return format < RING_FORMAT.bloomFilters
+    ? "the core data types, JSON and search, without Bloom filters"
     : "all data types and search";
 }
