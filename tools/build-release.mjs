@@ -26,6 +26,7 @@ const BUILD_SCRIPTS = {
   d12fcb36: "tools/build.mjs",
   "14b285cd": "tools/build.mjs",
   fb668d00: "tools/build.mjs",
+  "9d506c69": "tools/build.mjs",
 };
 
 for (const commit of process.argv.slice(2)) {

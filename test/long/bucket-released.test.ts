@@ -1,10 +1,11 @@
-// Buckets that release 0.5.0 has written, through an upgrade, a rollback and another upgrade.
+// Buckets that earlier releases have written, through an upgrade, a rollback and another upgrade.
 import { existsSync, readdirSync } from "node:fs";
 import { expect, it } from "vitest";
+import { breadth } from "../breadth.ts";
 import { healthOf, KEY, Site, TEXT } from "../system/bucket/nodes.ts";
 import { runRinglet } from "../system/harness.ts";
 import { until } from "../system/until.ts";
-import { releasedMain } from "./package/released.ts";
+import { PREVIOUS, type Release, releasedMain } from "./package/released.ts";
 
 const HOUR_MS = 3_600_000;
 const LIBRARY = "#!lua name=library\nredis.register_function('answer', function() return 42 end)";
@@ -46,10 +47,14 @@ async function expectContents(call: (command: string[]) => Promise<unknown>, pus
   expect(await call(["LRANGE", "list", "0", "-1"])).toEqual(list);
 }
 
-it.concurrent.for(["home", "backup"])(
-  "a %s of 0.5.0 opens whole, and can be rolled back",
-  async (role, context) => {
-    const released = releasedMain(context, "fb668d00");
+const CASES = breadth<Release[]>([PREVIOUS.release], [PREVIOUS.release, "fb668d00"]).flatMap(
+  (release) => ["home", "backup"].map((role) => ({ release, role })),
+);
+
+it.concurrent.for(CASES)(
+  "a $role of $release opens whole, and can be rolled back",
+  async ({ release, role }, context) => {
+    const released = releasedMain(context, release);
     const site = new Site(context);
     const data = role === "backup" ? site.path("data") : undefined;
     const bucketKey = role === "home" ? KEY : undefined;

@@ -35,9 +35,11 @@ it.for([0, 1])(
 
 it("the previous release opens the files of a long removal", async (context) => {
   const released = releasedMain(context, PREVIOUS.release);
-  const ring = await startUpgradedRing(CURRENT, []);
-  const [first] = ring.members;
+  const ring = await startUpgradedRing(released, []);
+  const [first, second] = ring.members;
   for (const member of ring.members) await member.logs(`uses ring format ${PREVIOUS.ringFormat}`);
+  // The last member prevents the format switch.
+  for (const member of [first, second]) await ring.restart(member, CURRENT);
   await ask(first, "RPUSH", "list", ...ITEMS);
   expect(await ask(first, "LTRIM", "list", "-1", "-1")).toBe("OK");
   await ring.cluster.equal();

@@ -16,6 +16,8 @@ import {
 } from "./package/released-data.ts";
 import { storeAs } from "./package/stored-fixtures.ts";
 
+const ADD = ["BF.ADD", "filter", "a"];
+
 it.for(RELEASES)(
   "objects of %s open with all their data, and accept writes",
   async (release, context) => {
@@ -42,6 +44,7 @@ it.for(RELEASES)(
     await worker.start(context);
     for (const name of names) {
       const object = worker.object(name, OPTIONS);
+      if (name === "member") expect(await object.send([ADD])).toEqual(["true"]);
       expect(await object.send([["SET", "new", "value"]])).toEqual(["OK"]);
       const { replies } = await object.run({ crash: true, commands: [...READS, ["GET", "new"]] });
       expect(replies).toEqual([...EXPECTED, "value"]);
@@ -50,10 +53,15 @@ it.for(RELEASES)(
     }
 
     if (release === PREVIOUS.release && PREVIOUS.ringFormat < LATEST_RING_FORMAT) {
+      const filtered = worker.object("filtered", OPTIONS);
+      await filtered.run({ commands: [["JSON.SET", "json", "$", "1"], ADD] });
       // The member has stored the new ring format, so it cannot be rolled back.
       await worker.start(context, release);
       const [reply] = await worker.object("member", OPTIONS).send([["GET", "new"]]);
       expect(reply).toMatch(REFUSES_DIRECTORY);
+      // A standalone object can be rolled back unless it has a Bloom filter.
+      expect(await worker.object("standalone", OPTIONS).send([["GET", "new"]])).toEqual(["value"]);
+      expect((await filtered.send([["DBSIZE"]]))[0]).toMatch(REFUSES_DIRECTORY);
     }
   },
 );

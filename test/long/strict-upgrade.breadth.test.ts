@@ -1,6 +1,7 @@
 // Upgrades strict databases from older releases. Runs alone, because it chooses the leader.
 import { testStrictUpgrade } from "./package/strict-upgrade.ts";
 
+testStrictUpgrade("fb668d00");
 testStrictUpgrade("14b285cd");
 testStrictUpgrade("d12fcb36");
 testStrictUpgrade("b8d9a48f");

@@ -94,6 +94,15 @@ export function testMixedRing(release: Release): void {
         );
       }
     }
+    for (const member of members) {
+      const [added, scripted, exists] = await member.send(
+        ["BF.ADD", "filter", "a"],
+        ["EVAL", "return redis.call('BF.ADD', KEYS[1], 'a')", "1", "filter"],
+        ["EXISTS", "filter"],
+      );
+      expect(added).toContain(member === last ? "unknown command" : "no Bloom filters until");
+      expect([scripted![0], exists]).toEqual(["-", ":0\r\n"]);
+    }
     const [german] = await first.send(["FT.SEARCH", "index", "haus", "LANGUAGE", "german"]);
     expect(german).toContain(
       hasLanguages ? "*1\r\n:0\r\n" : "no LANGUAGE option until it has switched",
@@ -101,6 +110,8 @@ export function testMixedRing(release: Release): void {
 
     await ring.restart(last, CURRENT);
     await switchedTo(LATEST_RING_FORMAT, members);
+    expect(await ask(first, "BF.ADD", "filter", "a")).toBe(1);
+    expect(await ask(last, "BF.EXISTS", "filter", "a")).toBe(1);
     await load.continues();
     await load.stop();
     await cluster.equal();

@@ -1,7 +1,7 @@
 // Runs test/smoke/worker-log in workerd, with this build or an earlier release.
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 import type { Command, Send } from "../../fill.ts";
@@ -112,13 +112,16 @@ export class ProbedWorker {
   }
 }
 
-/** Returns a copy of the Worker in which `ringlet` resolves to a release. */
-function projectOf(context: TestContext, release: Release): string {
+/** Returns a copy of a Worker in which `ringlet` resolves to a release. */
+export function projectOf(context: TestContext, release: Release, worker = WORKER): string {
   const root = join(releasedMain(context, release), "../../..");
   // Test files that run in parallel have a copy each.
-  const project = join(process.env.RINGLET_TEST_RUN_FOLDER!, `probed-${release}-${process.pid}`);
+  const project = join(
+    process.env.RINGLET_TEST_RUN_FOLDER!,
+    `${basename(worker)}-${release}-${process.pid}`,
+  );
   if (existsSync(project)) return project;
-  cpSync(WORKER, project, { recursive: true });
+  cpSync(worker, project, { recursive: true });
   mkdirSync(join(project, "node_modules"));
   symlinkSync(root, join(project, "node_modules/ringlet"));
   return project;

@@ -19,12 +19,13 @@ export const FORMATS = {
   d12fcb36: { ringFormat: 4, logVersion: 5 },
   "14b285cd": { ringFormat: 5, logVersion: 5 },
   fb668d00: { ringFormat: 6, logVersion: 6 },
+  "9d506c69": { ringFormat: 6, logVersion: 7 },
 } as const;
 
 export type Release = keyof typeof FORMATS;
 
-/** The release before this build (0.5.0). Only breadth tests may run an older release. */
-export const PREVIOUS = { release: "fb668d00", ...FORMATS.fb668d00 } as const;
+/** The release before this build (0.6.0). Only breadth tests may run an older release. */
+export const PREVIOUS = { release: "9d506c69", ...FORMATS["9d506c69"] } as const;
 
 export const RELEASES = Object.keys(FORMATS) as Release[];
 

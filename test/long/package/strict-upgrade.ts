@@ -96,6 +96,13 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
       await member.ready();
       for (const leader of [member, last]) {
         await lead(leader);
+        const [added, scripted, exists] = await member.send(
+          ["BF.ADD", "filter", "a"],
+          ["EVAL", "return redis.call('BF.ADD', 'filter', 'a')", "0"],
+          ["EXISTS", "filter"],
+        );
+        expect(added).toContain("log version");
+        expect([scripted![0], exists]).toEqual(["-", ":0\r\n"]);
         await load.goesOn();
       }
     }
@@ -120,6 +127,7 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
       }
     }
     if (switches) for (const member of members) await member.logs(SWITCHED);
+    expect(await first.send(["BF.ADD", "filter", "a"])).toEqual([":1\r\n"]);
     await load.goesOn();
     await load.stop();
     expect(await status()).toContain(`Log version ${LATEST_LOG_VERSION}.`);

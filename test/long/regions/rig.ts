@@ -1,11 +1,13 @@
 // Runs test/smoke/worker-regions in workerd: regions with delay, cuts, kills and counters.
 import { mkdtempSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 import { freePorts } from "../../system/cluster-harness.ts";
 import type { RingletProcess } from "../../system/harness.ts";
 import { until } from "../../system/until.ts";
+import { projectOf } from "../package/probed.ts";
+import type { Release } from "../package/released.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "../package/workerd.ts";
 
 export const PASSWORD = "sesame";
@@ -67,12 +69,20 @@ export async function stopRegions(): Promise<void> {
 
 export type Rig = Awaited<ReturnType<typeof startRegions>>;
 
-export async function startRegions(context: TestContext, initial: Partial<Conditions> = {}) {
+/** With `release`, the regions run that release until upgrade() is called. */
+export async function startRegions(
+  context: TestContext,
+  initial: Partial<Conditions> = {},
+  release?: Release,
+) {
   const [port] = (await freePorts(1)) as [number];
   const conditions = { ...initial };
   const env = { STATE: "" };
   const options = { script: SCRIPT, port, folder: mkdtempSync(join(folder, "worker-")) };
-  const launch = await workerStarter(context, options, env);
+  const script = release
+    ? join(projectOf(context, release, dirname(SCRIPT)), "worker.mjs")
+    : SCRIPT;
+  let launch = await workerStarter(context, { ...options, script }, env);
 
   /** Returns the store's URL for a client in a place. */
   const url = (place: string) => `http://127.0.0.1:${port}/${place}`;
@@ -134,6 +144,12 @@ export async function startRegions(context: TestContext, initial: Partial<Condit
     alarmOf: (region: string) => control<number | null>("alarm", region),
     /** Kills the object of one region. */
     reset: (region: string) => control("reset", region),
+    /** Kills workerd, and starts this build on the same storage. */
+    async upgrade() {
+      await stop(worker);
+      launch = await workerStarter(context, options, env);
+      worker = await start();
+    },
     /** Kills workerd, and starts it again on the same storage. */
     async restart(change: Partial<Conditions> = {}) {
       await stop(worker);

@@ -1,4 +1,4 @@
-// Restores an old directory in a ring with members of the previous release, which have no marks.
+// Restores an old directory in a ring with members of release 0.5.0, which have no marks.
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { testDirectory } from "../system/certificates.ts";

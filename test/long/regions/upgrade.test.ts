@@ -1,0 +1,32 @@
+// Regions that were asleep when this build replaced the previous release.
+import { afterAll, expect, it } from "vitest";
+import { breadth } from "../../breadth.ts";
+import { PREVIOUS } from "../package/released.ts";
+import { asleep } from "./life.ts";
+import { startRegions, stopRegions } from "./rig.ts";
+
+afterAll(stopRegions);
+
+const SCRIPT = "return redis.call('BF.ADD', KEYS[1], 'a')";
+const CASES = [
+  { writes: "primary", command: ["BF.ADD", "filter", "a"] },
+  { writes: "nearest", command: ["EVAL", SCRIPT, 1, "filter"] },
+];
+
+it.for(breadth(CASES.slice(0, 1), CASES))(
+  "switch the ring format for a first $command.0, with writes at the $writes region",
+  async ({ writes, command }, context) => {
+    const regions = ["enam", "weur"];
+    const options = { regions, writes, idleMs: 500 };
+    const rig = await startRegions(context, { options }, PREVIOUS.release);
+    await rig.formed(regions);
+    await rig.at("enam", "SET", "key", "old");
+    await asleep(rig, regions);
+    await rig.upgrade();
+    expect(await rig.at("weur", ...command)).toBe(1);
+    for (const region of regions) {
+      await expect.poll(() => rig.at(region, "BF.EXISTS", "filter", "a")).toBe(1);
+      expect(await rig.at(region, "GET", "key")).toBe("old");
+    }
+  },
+);
