@@ -110,6 +110,9 @@ class PairRun {
     this.#known["serialized-value"] = String(await main.ask("DUMP", "dumped"));
     await main.ask("BF.ADD", "filter", "1");
     this.#known.data = String(itemsOf(await main.ask("BF.SCANDUMP", "filter", "0"))[1]);
+    await main.ask("SET", "digested", "1");
+    const digest = String(await main.ask("DIGEST", "digested"));
+    Object.assign(this.#known, { "ifdeq-digest": digest, "ifdne-digest": digest });
   }
 
   async #raceAll(): Promise<number> {

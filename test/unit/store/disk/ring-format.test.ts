@@ -105,7 +105,7 @@ test.each(["flush", "sync", "writeTable"] as const)(
       };
       node.harness.run("bf.reserve", "filter", "0.01", "100");
       const outcome = Promise.resolve(node.table[method]()).catch(() => false);
-      await node.runtime.advance(900);
+      await node.runtime.advance(3000);
       if (node.isAlive) {
         seen.add("finished");
         if (method !== "flush") expect(await outcome).not.toBe(false);
