@@ -54,6 +54,9 @@ const SHOWN_CHARACTERS = 128;
 /** The number of slots in the cache of command names. Must be a power of two. */
 const RECENT = 2048;
 
+/** Returns the text that follows the error of an unsupported command, if there is one. */
+type Hints = (fullName: string) => string | undefined;
+
 export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> {
   /**
    * Row factories by command name. Rows are created lazily, because a node needs few at startup.
@@ -73,9 +76,17 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
     RECENT,
   ).fill(undefined);
   readonly #advice: Advice | undefined;
+  readonly #hints: Hints | undefined;
 
-  constructor(keyspace: readonly Command[], session: readonly Session[], advice?: Advice) {
+  /** The tables that apply a Raft log take no hints, so that all releases return the same errors. */
+  constructor(
+    keyspace: readonly Command[],
+    session: readonly Session[],
+    advice?: Advice,
+    hints?: Hints,
+  ) {
     this.#advice = advice;
+    this.#hints = hints;
     this.take(keyspace, session);
   }
 
@@ -122,11 +133,20 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
   /** Returns the command or subcommand that `args` names. Throws CommandError if it is unknown. */
   find(args: Arguments): CommandRow<Session> {
     const row = this.#named(args, 0);
-    if (row === undefined) throw this.refusal ?? unknownCommand(args, this.#advice);
+    if (row === undefined) {
+      const name = shown(args, 0, SHOWN_CHARACTERS);
+      throw this.refusal ?? this.#withHint(unknownCommand(args, this.#advice), name);
+    }
     if (row.subcommands === undefined || args.length === 1) return row;
     const sub = this.#named(args, 1, row);
-    if (sub === undefined) throw unknownSubcommand(row.fullName, shown(args, 1, SHOWN_CHARACTERS));
-    return sub;
+    if (sub !== undefined) return sub;
+    const name = shown(args, 1, SHOWN_CHARACTERS);
+    throw this.#withHint(unknownSubcommand(row.fullName, name), `${row.fullName}|${name}`);
+  }
+
+  #withHint(error: CommandError, fullName: string): CommandError {
+    const hint = this.#hints?.(fullName.toLowerCase());
+    return hint === undefined ? error : new CommandError(`${error.message.trimEnd()} (${hint})`);
   }
 
   findFrom(args: Arguments, start: number): CommandRow<Session> | undefined {

@@ -63,6 +63,7 @@ import { silently } from "./silent-replies.ts";
 import { Statistics } from "./statistics.ts";
 import { Tracking } from "./tracking/tracking.ts";
 import { rejectRequireHashTags } from "./unchecked-hash-tags.ts";
+import { hintForAbsent } from "./users/absent-commands.ts";
 import type { WholeServer } from "./whole-server/whole-server.ts";
 import { WriteSeriesTable } from "./write-series.ts";
 
@@ -129,7 +130,7 @@ export class Dispatcher implements CommandHost {
     this.log = parts.log;
     const { keyspace, session, late, scripts, search, users } = parts.commands;
     this.hasSearch = search !== undefined || late !== undefined;
-    this.table = new CommandTable(keyspace, session, parts.runtime.advice);
+    this.table = new CommandTable(keyspace, session, parts.runtime.advice, hintForAbsent);
     this.#late = late?.(this);
     this.#changeStrictIndex = parts.commands.changeStrictIndex;
     this.facts = parts.facts;

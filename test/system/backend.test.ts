@@ -37,6 +37,10 @@ it("serves ioredis as the backend itself would", async (context) => {
   expect(await client.call("NO.SUCH", "x").catch((error: Error) => error.message)).toMatch(
     "unknown command 'NO.SUCH'",
   );
+  // The backend has no modules, so its own error shows that it has received the command.
+  for (const name of ["BF.ADD", "TS.ADD"]) {
+    await expect(client.call(name, "k", "x")).rejects.toThrow(/^ERR unknown command .* 'x' $/);
+  }
   const pipeline = client.pipeline();
   for (let i = 0; i < 5000; i++) pipeline.set(`k${i % 100}`, `${i}`).get(`k${i % 100}`);
   const results = (await pipeline.exec())!;

@@ -58,7 +58,7 @@ it.for(SERVERS)("the users in a redis.conf that %s has rewritten load", async (n
 
 it("accepts rules for the commands of modules, and refuses misspelled names", async () => {
   const { send } = connect(await startOne());
-  expect(await send("ACL SETUSER u +BF.ADD -ts.range +@timeseries +failover|abort")).toBe("OK");
+  expect(await send("ACL SETUSER u +CF.ADD -ts.range +@timeseries +failover|abort")).toBe("OK");
   for (const rule of ["+replconff", "-cluster|rest", "+@blom", "+bf.ad", "-ft.config|st", "+v"]) {
     expect(await send(`ACL SETUSER u ${rule}`)).toMatch(/Unknown command or category/);
   }
