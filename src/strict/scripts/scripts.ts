@@ -295,8 +295,7 @@ class LogCommands implements ScriptHost {
 
   find(args: Arguments): CommandRow | undefined {
     const row = this.#table.findFrom(args, 0);
-    const waits = row?.fullName === WAIT.name || row?.fullName === WAITAOF.name;
-    return waits && this.#store.logVersion < LOG_VERSION.waitInScripts ? undefined : row;
+    return row !== undefined && this.#store.logVersion >= knownSince(row) ? row : undefined;
   }
 
   refusal(client: unknown, row: CommandRow, args: Arguments, database: number): string | undefined {
@@ -387,4 +386,15 @@ class LogCommands implements ScriptHost {
     } else if (fullName === "ping" && args.length === 1) reply.simple("PONG");
     else reply.bulk(args.view(1));
   }
+}
+
+/**
+ * Returns the first log version in which scripts know a command. Until then, a script must get the
+ * same error as on a member of an older release, because it can store the text. The commands of
+ * versions before 8 keep the error of requireLogVersion(), which released members return.
+ */
+function knownSince({ fullName, facts }: CommandRow): number {
+  if (fullName === WAIT.name || fullName === WAITAOF.name) return LOG_VERSION.waitInScripts;
+  const { logVersion = LOG_VERSION.initial } = facts;
+  return logVersion >= LOG_VERSION.bloomFilters ? logVersion : LOG_VERSION.initial;
 }
