@@ -1,5 +1,5 @@
 // The Redis modules whose commands a node has built in. Packages look for these names before they
-// use JSON or search.
+// use JSON, search or Bloom filters.
 
 import type { Reply } from "../store/reply.ts";
 import type { CommandHost } from "./session-command.ts";
@@ -9,7 +9,7 @@ export const MODULE_VERSION = 80000;
 
 export function moduleNames({ backend, hasSearch }: CommandHost): string[] {
   if (backend !== undefined) return [];
-  return hasSearch ? ["ReJSON", "search"] : ["ReJSON"];
+  return hasSearch ? ["ReJSON", "search", "bf"] : ["ReJSON", "bf"];
 }
 
 /** Writes the list of MODULE LIST and HELLO. */

@@ -94,6 +94,14 @@ it("the console asks for the password, shows every type, and shows hostile names
     [["HSET", "__proto__", markup, "\xff"], "__proto__", [markup, '"\\xff"']],
     [["SET", "bin\xff\0", "\x80\n"], '"bin\\xff\\x00"', ['"\\x80\\n"']],
     [
+      ["BF.ADD", "filter", "a"],
+      "filter",
+      [
+        ...["Capacity", "100", "Size", "240", "Number of filters", "1"],
+        ...["Number of items inserted", "1", "Expansion rate", "2"],
+      ],
+    ],
+    [
       ["JSON.SET", "json", "$", '{"n":9007199254740993}'],
       "json",
       ['{\n  "n": 9007199254740993\n}'],

@@ -48,6 +48,20 @@ describe("billed rows", () => {
     expect(await object.run({ crash: true, commands })).toMatchObject({ rows: 1, replies: ["2"] });
   });
 
+  it("number one per item of a large Bloom filter, which survives a crash", async () => {
+    const object = objectOf("filter");
+    const items = Array.from({ length: 100 }, (_, i) => `item${i}`);
+    await object.send([["BF.INSERT", "seen", "CAPACITY", 100_000, "ITEMS", ...items]]);
+    const added = await object.run({ crash: true, commands: [["BF.ADD", "seen", "last"]] });
+    expect(added).toMatchObject({ rows: 1, replies: ["true"] });
+    const commands = ["item7", "last", "other"].map((item) => ["BF.EXISTS", "seen", item]);
+    expect((await object.run({ crash: true, commands })).replies).toEqual([
+      "true",
+      "true",
+      "false",
+    ]);
+  });
+
   it("number zero for the removal of an expired key", async () => {
     const object = objectOf("expiring");
     await object.send([["SET", "key", "value"]]);

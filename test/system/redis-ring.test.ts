@@ -75,6 +75,7 @@ it("refuses unsupported commands without any effect", async (context) => {
     ["PING"],
     ["GET", "key"],
     ["DYNO_CONFIG:CONN_CONSISTENCY", "DC_ONE"],
+    ["BF.ADD", "filter", "a"],
   );
   expect(replies[0]).toBe("+OK\r\n");
   expect(replies[1]).toBe("+OK\r\n");
@@ -92,6 +93,7 @@ it("refuses unsupported commands without any effect", async (context) => {
   expect(replies[13]).toBe("+PONG\r\n");
   expect(replies[14]).toBe("$1\r\n1\r\n");
   expect(replies[15]).toBe("+OK\r\n");
+  expect(replies[16]).toMatch(/^-ERR 'BF.ADD' was not run, .* cannot merge Bloom filters/);
   await becomeEqual(servers);
   expect(await clientOf(servers[0]!).get("key")).toBe("1");
 });

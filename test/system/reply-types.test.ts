@@ -12,11 +12,13 @@ const fromRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import
 
 const SETUP = `
 SET string 12|RPUSH list a b a|HSET hash a 1 b 2|SADD set a b|ZADD zset 1.5 a inf b
-XADD stream 1-1 f v|XGROUP CREATE stream group 0|PFADD sketch a|JSON.SET json $ {"a":1}`;
+XADD stream 1-1 f v|XGROUP CREATE stream group 0|PFADD sketch a|JSON.SET json $ {"a":1}
+BF.ADD filter a`;
 
 /** The commands for each key. They run with that key as `K`, and again with a missing key. */
 const SAMPLES = {
   string: `
+DIGEST K|SET K x IFDEQ 0123456789abcdef|SET K x IFDNE 0123456789abcdef
 APPEND K x|DECR K|DECRBY K 2|INCR K|INCRBY K 2|INCRBYFLOAT K 0.5|STRLEN K|SETRANGE K 0 x|GETRANGE K 0 9
 GET K|GETDEL K|GETEX K EX 9|GETSET K x|MGET K other|MSET K x|MSETNX K x|SETNX K x|SETEX K 9 x|PSETEX K 9 x
 SET K x|SET K get|SET K x NX|SET K x XX EX 9|SET K x GET|set K x nx get|SET K x IFEQ 12|SET K x IFNE get
@@ -48,6 +50,8 @@ ZREMRANGEBYLEX K - +|ZREMRANGEBYRANK K 0 0|ZREMRANGEBYSCORE K 0 9|ZINTERSTORE ot
 XADD K * f v|XADD K NOMKSTREAM * f v|XLEN K|XDEL K 1-1|XACK K group 1-1|XTRIM K MAXLEN 0|XRANGE K - +
 XRANGE K - + COUNT 1|XRANGE K - + COUNT 0|XREVRANGE K + -|XREVRANGE K + - COUNT 1|XREVRANGE K + - COUNT 0`,
   sketch: "PFADD K b|PFCOUNT K",
+  filter:
+    "BF.ADD K b|BF.EXISTS K a|BF.MEXISTS K a b|BF.CARD K|BF.RESERVE other 0.1 9|BF.LOADCHUNK filter 2 x",
   json: "JSON.GET K|JSON.GET K $.a|JSON.SET K $ 1|JSON.SET K $ 1 NX|JSON.DEL K",
 };
 

@@ -10,6 +10,7 @@ export const bfCard: Command<"integer"> = {
   arity: 2,
   syntax: "key",
   flags: ["readonly", "fast"],
+  since: "2.4.4",
   complexity: "O(1)",
   summary: "Returns the number of items that were added to a Bloom filter as new.",
   run(call) {

@@ -18,7 +18,7 @@ export const bfReserve: Command<"OK"> = {
   name: "bf.reserve",
   arity: -4,
   syntax: "key error_rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]",
-  flags: ["write", "denyoom"],
+  flags: ["write", "denyoom", "fast"],
   complexity: "O(1)",
   summary: "Creates an empty Bloom filter with an error rate and a capacity.",
   run(call) {

@@ -11,10 +11,16 @@ import type { FilterParameters } from "./parameters.ts";
 /** The metadata that the rows of all BF.* commands share. */
 export const FILTER_FACTS = {
   group: "bf",
-  since: "8.0.0",
+  since: "1.0.0",
   keys: ONE_KEY,
   logVersion: LOG_VERSION.bloomFilters,
   ring: { format: "bloomFilters" },
+  redisServer: {
+    notInRing: {
+      because:
+        "a ring in proxy mode cannot merge Bloom filters. Let the nodes store the data (data_store: embedded)",
+    },
+  },
 } as const;
 
 /** Opens the filter in the kernel, and returns its header, or undefined if the key is missing. */

@@ -2,13 +2,14 @@
 
 import { nearest } from "../../base/nearest.ts";
 
-/** The file names of modules. Ringlet has search and JSON built in, and lacks the others. */
+/** The file names of modules. Ringlet has search, JSON and Bloom filters built in. */
 const FILES = {
   search: /^(lib)?(redi|redis|valkey)?[-_]?search|^module-oss/i,
   json: /^(lib)?(re|redis|valkey)?[-_]?json/i,
+  bloom: /^(lib)?(re|redis|valkey)[-_]?bloom/i,
   // Redis Stack loads this module only to add its version to INFO.
   compatibility: /^(lib)?rediscompat/i,
-  absent: /^(lib)?(re|redis|valkey)[-_]?(bloom|timeseries|graph|gears)/i,
+  absent: /^(lib)?(re|redis|valkey)[-_]?(timeseries|graph|gears)/i,
 } as const;
 
 /** Returns the kind of the module at a path, or undefined if the module is unknown. */

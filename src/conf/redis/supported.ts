@@ -23,6 +23,7 @@ import {
   splitBind,
 } from "../client-listeners.ts";
 import { moduleAt, SEARCH_ARGUMENTS } from "./modules.ts";
+import { FIXED_FILTER_DEFAULTS } from "./unsupported.ts";
 import { splitLine } from "./words.ts";
 
 /** The values of the directives that are not settings. */
@@ -183,12 +184,20 @@ const loadModule: DirectiveRule = (values, remarks) => {
   const kind = moduleAt(path);
   if (kind === undefined) {
     throw new BadValue(
-      "is not supported: Ringlet has search and JSON built in, and cannot load other modules. If your application uses the module's commands or data types, keep that data in Redis. To start anyway, remove loadmodule",
+      "is not supported: Ringlet has search, JSON and Bloom filters built in, and cannot load other modules. If your application uses the module's commands or data types, keep that data in Redis. To start anyway, remove loadmodule",
     );
   }
   if (kind === "absent") {
     remarks.warn(
       `has no effect: Ringlet does not have the commands and data types of ${shown(path.replace(/^.*\//s, ""))}. If your application uses them, keep that data in Redis`,
+    );
+    return {};
+  }
+  if (kind === "bloom") {
+    const ofOptions =
+      options.length > 0 ? `. Its arguments have no effect: ${FIXED_FILTER_DEFAULTS}` : "";
+    remarks.warn(
+      `is not needed for Bloom filters, which are built in. Ringlet has no CF, CMS, TOPK or TDIGEST commands${ofOptions}`,
     );
     return {};
   }

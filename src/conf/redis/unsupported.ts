@@ -40,6 +40,15 @@ const PEER_TLS: Unsupported = {
   advice: "to use TLS between the members of a cluster, set --peer-tls-cert-file",
 };
 
+export const FIXED_FILTER_DEFAULTS =
+  "the defaults of Bloom filters cannot be changed. Pass the parameters to BF.RESERVE or BF.INSERT";
+
+const filterDefault = (harmless: RegExp): Unsupported => ({
+  severity: "warning",
+  harmless,
+  advice: FIXED_FILTER_DEFAULTS,
+});
+
 export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
   replicaof: REPLICA,
   slaveof: REPLICA,
@@ -108,6 +117,9 @@ export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
     advice: "DEBUG is always available, and has no subcommands that crash or stop the node",
   },
   databases: { severity: "warning", harmless: /^16$/, advice: "there are always 16 databases" },
+  "bf-error-rate": filterDefault(/^0?\.010*$/),
+  "bf-initial-size": filterDefault(/^100$/),
+  "bf-expansion-factor": filterDefault(/^2$/),
 };
 
 /**

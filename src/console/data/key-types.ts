@@ -68,6 +68,15 @@ export const KEY_TYPES: ReadonlyMap<string, KeyType> = new Map<string, KeyType>(
       read: readSuggestions,
     },
   ],
+  [
+    "MBbloom--",
+    {
+      label: "Bloom filter",
+      size: ["BF.CARD", "Items"],
+      head: ["Property", "Value"],
+      read: readFilter,
+    },
+  ],
 ]);
 
 export const labelOf = (type: string): string => KEY_TYPES.get(type)?.label ?? shown(type);
@@ -140,6 +149,15 @@ async function readSuggestions(connection: Connection, key: Bytes, start = 0): P
   const [best] = await connection.read<[Bytes[]]>(command);
   const next = () => readSuggestions(connection, key, start + PAGE_ELEMENTS);
   return pageBefore(rowsOf(best.slice(start), 1), next);
+}
+
+/** A Bloom filter cannot list its items, so the rows are its parameters. */
+async function readFilter(connection: Connection, key: Bytes): Promise<Page<Row>> {
+  const [info] = await connection.read<[({ status: Bytes } | bigint | null)[]]>(["BF.INFO", key]);
+  const cells = info.map((value) =>
+    typeof value === "bigint" ? String(value) : (value?.status ?? "none"),
+  );
+  return { items: rowsOf(cells, 2), next: undefined };
 }
 
 /** Makes a page of rows that include the first row of the next page, if there is one. */

@@ -5,7 +5,8 @@ const CHEAP: ReadonlySet<string> = new Set(
   `set setex psetex setnx mset msetnx append incr incrby decr decrby incrbyfloat setbit getbit strlen
   del unlink exists type ttl pttl expire pexpire expireat pexpireat persist hset hmset hsetnx hdel
   hincrby hincrbyfloat hexists hlen lpush rpush lpushx rpushx llen sadd srem sismember scard zadd
-  zincrby zrem zscore zrank zrevrank zcard xadd xack xlen geoadd pfadd`.split(/\s+/),
+  zincrby zrem zscore zrank zrevrank zcard xadd xack xlen geoadd pfadd bf.add bf.madd bf.insert
+  bf.exists bf.mexists bf.card increx`.split(/\s+/),
 );
 /** Commands that return the whole value of their first key. */
 const RETURNS_VALUE: ReadonlySet<string> = new Set(

@@ -39,7 +39,7 @@ export function isLuaRequest(request: Uint8Array): boolean {
 
 /** Command groups whose replies have a defined order, except for the commands in UNORDERED. */
 const ORDERED_GROUPS: ReadonlySet<CommandFacts["group"]> = new Set([
-  ...(["string", "bitmap", "list", "sorted-set", "geo", "hyperloglog", "stream"] as const),
+  ...(["string", "bitmap", "list", "sorted-set", "geo", "hyperloglog", "stream", "bf"] as const),
 ]);
 const UNORDERED = /^(?:zscan|zrandmember|xinfo\|.*)$/;
 const OTHERS: ReadonlySet<string> = new Set([

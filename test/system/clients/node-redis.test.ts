@@ -123,7 +123,11 @@ describe("node-redis", () => {
     expect((await client.clientList()).length).toBeGreaterThanOrEqual(1);
     expect(await client.info("server")).toContain("redis_version:7.4.0");
     expect(await client.memoryUsage("a")).toBeGreaterThan(0);
-    expect(await client.moduleList()).toMatchObject([{ name: "ReJSON" }, { name: "search" }]);
+    expect(await client.moduleList()).toMatchObject([
+      { name: "ReJSON" },
+      { name: "search" },
+      { name: "bf" },
+    ]);
     expect(await client.role()).toMatchObject({ role: "master" });
     expect(await client.latencyLatest()).toEqual([]);
     expect(await client.clientTrackingInfo()).toMatchObject({ redirect: -1 });

@@ -112,6 +112,7 @@ describe("two shards reply as a standalone node does", () => {
   it.each([
     "set a 1 → set b 2 → mget a x b a → exists a b a x → touch a b → del a b b x → unlink a b → dbsize",
     "json.set a $ 1 → json.set b $ 2 → json.mget b x a $ → randomkey x → keys a* → flushdb → randomkey",
+    "bf.add a x → bf.reserve b 0.1 9 → bf.madd b x y → bf.mexists a x y → bf.card b → del a b",
     "multi → set a x → incr a → ping → get {a}b → exec → multi → get → exec → multi → exec",
     "multi → select 3 → set a three → select 0 → get a → exec → select 3 → get a → dbsize",
     "watch a → set a 5 → multi → get a → exec → watch a {a}b → multi → incr a → exec",

@@ -205,7 +205,7 @@ describe("a redis.conf", () => {
       "loadmodule /opt/redis-stack/lib/rediscompat.so",
       "loadmodule /opt/redis-stack/lib/redisearch.so MAXSEARCHRESULTS 10000 timeout 700",
       "loadmodule ./modules/redisjson/rejson.so",
-      "loadmodule ./modules/redisbloom/redisbloom.so",
+      "loadmodule ./modules/redistimeseries/redistimeseries.so",
       "search-default-dialect 2",
       "search-on-timeout return",
       "search-threads 4",
@@ -215,7 +215,16 @@ describe("a redis.conf", () => {
     expect(settings).toMatchObject({ searchTimeoutMs: 700, searchDefaultDialect: 2 });
     expect(warnings.map(({ message }) => message)).toEqual([
       expect.stringMatching(/loadmodule \(arguments.*on-timeout.*threads.*policy, search-workers$/),
-      expect.stringMatching(/^loadmodule has no effect: .*"redisbloom.so"/),
+      expect.stringMatching(/^loadmodule has no effect: .*"redistimeseries.so"/),
+    ]);
+  });
+
+  it("warns of the Bloom module's other types, and of changed defaults", () => {
+    const messages = (text: string) => read(text).warnings.map(({ message }) => message);
+    expect(messages("bf-error-rate 0.01\nbf-initial-size 100\nbf-expansion-factor 2")).toEqual([]);
+    expect(messages("loadmodule redisbloom.so INITIAL_SIZE 400\nbf-error-rate 0.001")).toEqual([
+      expect.stringMatching(/built in. Ringlet has no CF.*arguments have no effect.*BF.RESERVE/),
+      expect.stringMatching(/^bf-error-rate has no effect: .*BF.RESERVE/),
     ]);
   });
 

@@ -8,7 +8,7 @@ import { Harness } from "../store/harness.ts";
 /** The read commands by the type of their keys. K stands for a key. */
 const READS = {
   string: `bitcount K; bitcount K 0 -1 bit; bitfield_ro K get u8 0; bitpos K 1; bitpos K 1 0 -1 bit;
-    getbit K 0; get K; getrange K 0 -1; substr K 0 1; strlen K; mget K K K; exists K K; touch K K;
+    digest K; getbit K 0; get K; getrange K 0 -1; substr K 0 1; strlen K; mget K K K; exists K K; touch K K;
     type K; ttl K; pttl K; expiretime K; pexpiretime K; dump K; mdump K K; object encoding K;
     object freq K; object idletime K; object refcount K; memory usage K`,
   text: "lcs K K",
@@ -33,6 +33,7 @@ const READS = {
   json: `json.get K; json.mget K K $; json.type K; json.resp K; json.arrindex K $.a 1;
     json.arrlen K $.a; json.objkeys K; json.objlen K; json.strlen K $.a; json.debug memory K`,
   suggestions: "ft.sugget K a; ft.suglen K",
+  filter: "bf.card K; bf.debug K; bf.exists K 1; bf.info K; bf.mexists K 1 2; bf.scandump K 1",
 };
 /** These commands read no key of their own. */
 const WITHOUT_KEYS = /^(dbsize|keys|randomkey|scan|eval|fcall|ft\.(?!sug))/;
@@ -53,6 +54,7 @@ function valuesOf(size: number): string[][] {
     ["xreadgroup", "group", "g", "c", "count", "2", "streams", "stream", ">"],
     ["json.set", "json", "$", '{"a":[1]}'],
     ["ft.sugadd", "suggestions", "abc", "1"],
+    ["bf.madd", "filter", ...names],
   ];
 }
 

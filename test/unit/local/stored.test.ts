@@ -33,6 +33,7 @@ describe("a stored local database", () => {
       ["XGROUP", "CREATE", "stream", "group", "0"],
       ["JSON.SET", "json", "$", '{"a":[1]}'],
       ["PFADD", "count", "a"],
+      ["BF.INSERT", "filter", "CAPACITY", "100000", "ITEMS", "a", "b"],
       ["FUNCTION", "LOAD", LIBRARY],
       ["FT.CREATE", "index", "PREFIX", "1", "doc:", "SCHEMA", "title", "TEXT"],
     ];
@@ -51,6 +52,7 @@ describe("a stored local database", () => {
       ["XINFO", "GROUPS", "stream"],
       ["JSON.GET", "json"],
       ["PFCOUNT", "count"],
+      ["BF.MEXISTS", "filter", "a", "b", "c"],
       ["FCALL", "hello", "0"],
       ["EVALSHA", digest, "0"],
       ["FT.SEARCH", "index", "hello", "NOCONTENT"],

@@ -31,6 +31,23 @@ describe("a page", () => {
     expect(await page.get("a:string")).toBeUndefined();
   });
 
+  it.each([100, 100_000])(
+    "shares a Bloom filter for %i items with the server",
+    async (capacity) => {
+      const stage = new Stage();
+      stage.server("BF.INSERT", "a:seen", "CAPACITY", capacity, "ITEMS", "old");
+      const { page } = await stage.online(stage.browser());
+      const found = () => read(page, "BF.MEXISTS", "a:seen", "old", "mine", "x", "y");
+      void page.execute(["BF.ADD", "a:seen", "mine"]);
+      stage.server("BF.MADD", "a:seen", "x", "y");
+      expect(found()).toEqual([true, true, false, false]);
+      await stage.world.advance(1000);
+      expect(found()).toEqual([true, true, true, true]);
+      expect(read(page, "BF.CARD", "a:seen")).toBe(4);
+      expect(stage.server("BF.EXISTS", "a:seen", "mine")).toBe(1);
+    },
+  );
+
   it("replays its change of a JSON path on the server's newer document", async () => {
     const stage = new Stage();
     stage.server("JSON.SET", "a:doc", "$", '{"mine":0,"theirs":0}');

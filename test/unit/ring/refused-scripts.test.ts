@@ -89,6 +89,10 @@ function growth(group: string, key: string, shape: "long" | "large"): Words[] {
     ],
     geo: [["GEOADD", key, ...each((name) => ["1", "1", name])]],
     hyperloglog: [["PFDEBUG", "TODENSE", key]],
+    bf: [
+      ["DEL", key],
+      ["BF.INSERT", key, "CAPACITY", "10000", "ITEMS", ...names],
+    ],
     json: [["JSON.SET", key, "$.long", `"${"x".repeat(2000)}"`]],
     stream: [
       ...names.slice(0, 40).map((name, at) => ["XADD", key, `2-${at + 2}`, "1", name]),

@@ -72,6 +72,16 @@ it.each(Object.entries(WORK))("the instruction limit counts %s", (_, code) => {
   expect(run("return 1")).toBe(":1\r\n");
 });
 
+it("the instruction limit counts the layers of a Bloom filter, but not its size", () => {
+  const items = Array.from({ length: 300 }, (_, i) => i);
+  const insert = (words: string) => db.raw("BF.INSERT", ...words.split(" "), "ITEMS", ...items);
+  const repeat = (call: string) => run(`for i = 1, 500 do redis.call(${call}, i) end return 1`);
+  insert("large CAPACITY 1000000");
+  expect(repeat("'BF.ADD', 'large'")).toBe(":1\r\n");
+  insert("layered CAPACITY 1 EXPANSION 1");
+  expect(repeat("'BF.EXISTS', 'layered'")).toBe(ABORTED);
+});
+
 it("the instruction limit counts the conversion of the reply", () => {
   expect(run("local t = {} for i = 1, 21 do t = { t, t } end return t")).toBe(ABORTED);
 });

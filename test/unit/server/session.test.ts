@@ -11,10 +11,10 @@ describe("HELLO", () => {
     const fields = [
       "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n",
       "$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n",
-      "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*2\r\n",
-      ...["ReJSON", "search"].map(
+      "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*3\r\n",
+      ...["ReJSON", "search", "bf"].map(
         (name) =>
-          `%4\r\n$4\r\nname\r\n$6\r\n${name}\r\n$3\r\nver\r\n:80000\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n`,
+          `%4\r\n$4\r\nname\r\n$${name.length}\r\n${name}\r\n$3\r\nver\r\n:80000\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n`,
       ),
     ];
     expect(client.raw("HELLO", 3)).toBe(`%7\r\n${fields.join("")}`);
@@ -166,7 +166,16 @@ describe("small commands", () => {
     await node.runtime.advance(1234);
     expect(client.run("TIME")).toEqual(["1700000001", "234000"]);
     expect(client.run("MODULE", "LIST")).toEqual(
-      ["ReJSON", "search"].map((name) => ["name", name, "ver", 80000, "path", "", "args", []]),
+      ["ReJSON", "search", "bf"].map((name) => [
+        "name",
+        name,
+        "ver",
+        80000,
+        "path",
+        "",
+        "args",
+        [],
+      ]),
     );
     expect(client.run("SLOWLOG", "GET")).toEqual([]);
     expect(client.run("SLOWLOG", "GET", -2)).toEqual(

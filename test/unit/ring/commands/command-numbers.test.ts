@@ -17,14 +17,18 @@ const added = { ...dump, name: "added" };
 it("has the 96 numbers of release 0.3.0 and the 252 of release 0.4.0", () => {
   const names = numberedCommands();
   expect(digestOf(names.slice(0, 97))).toBe("b49d5493b18d0e18d59dcbc7e97581e846ba4061");
-  expect(digestOf(names.slice(0, 252))).toBe("4a4f6cfdc325998a7f26af9abcf05009a9b7c30c");
+  // Releases up to 0.6.0 never send these four numbers.
+  expect(names.slice(97, 101)).toEqual(["bf.add", "bf.exists", "bf.madd", "bf.mexists"]);
+  expect(digestOf(names.slice(0, 252).fill("", 97, 101))).toBe(
+    "4a4f6cfdc325998a7f26af9abcf05009a9b7c30c",
+  );
   expect(names.slice(0, NUMBERED_COMMANDS.length)).toEqual(NUMBERED_COMMANDS);
 });
 
 it("does not depend on the order of the rows", () => {
   expect(numberedCommands(commands.toReversed())).toEqual(numberedCommands());
   const rows = numbered([...commands, ...sessionCommands].toReversed(), COMMAND_NUMBERS);
-  expect(rows.slice(0, 96).map(({ name }) => name)).toEqual(KERNEL_COMMANDS.slice(1, 97));
+  expect(rows.slice(0, 100).map(({ name }) => name)).toEqual(KERNEL_COMMANDS.slice(1, 101));
 });
 
 it("fails for a command without a number, or with a number above 255", () => {

@@ -50,6 +50,7 @@ export const TYPES: Readonly<Record<string, readonly [Writes, ...Writes[]]>> = {
   ],
   json: ['JSON.SET KEY $ {"list":[1,2],"text":"a","object":{"a":1}}', "JSON.DEL KEY $"],
   suggestions: ["FT.SUGADD KEY s1 1", "FT.SUGDEL KEY s1"],
+  filter: ["BF.ADD KEY 1", "BF.ADD KEY 2"],
 };
 
 /** A flush is sent once for all keys, which have a database of their own. */

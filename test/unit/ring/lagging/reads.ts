@@ -24,6 +24,7 @@ const VALUES: Readonly<Record<string, string>> = {
   script: SCRIPT,
   function: "look",
   cursor: "0",
+  iterator: "1",
   milliseconds: "1",
   "XREAD id": "0",
   "stream start": "-",
@@ -37,7 +38,7 @@ const VALUES: Readonly<Record<string, string>> = {
     ]),
   ),
   ...Object.fromEntries(
-    ["field", "member", "member1", "member2", "element", "max"].map((name) => [name, "1"]),
+    ["field", "member", "member1", "member2", "element", "item", "max"].map((name) => [name, "1"]),
   ),
   start: "0",
 };
