@@ -25,8 +25,10 @@ export const xnack: Command = {
   run: release,
 };
 
+type Adjust = (deliveries: number) => number;
+
 /** The effect of each mode on an entry's delivery count. */
-const MODES = new Map<string, (deliveries: number) => number>([
+const MODES: ReadonlyMap<string, Adjust> = new Map<string, Adjust>([
   ["silent", (count) => (count === MAX_DELIVERIES ? count : Math.max(0, count - 1))],
   ["fail", (count) => count],
   ["fatal", () => MAX_DELIVERIES],

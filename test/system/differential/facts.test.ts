@@ -5,8 +5,8 @@ import { type Command, toldFlags } from "../../../src/store/command.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
-/** In Redis, JSON and search are modules, which Debian's redis-server does not have. */
-const CORE_COMMANDS = commands.filter(({ group }) => group !== "json" && group !== "search");
+/** In Redis, JSON, search and Bloom filters are modules, which Debian's redis-server does not have. */
+const CORE_COMMANDS = commands.filter(({ group }) => !["json", "search", "bf"].includes(group));
 
 describe.skipIf(redisServerPath === undefined)(
   redisServerPath === undefined ? REDIS_IS_MISSING : "facts about commands, against redis-server",

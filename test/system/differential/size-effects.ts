@@ -10,7 +10,7 @@ import { RedisServer } from "./redis-server.ts";
 import { callsOf, VALUES, wordsOf } from "./sized-writes.ts";
 
 /** Redis has these only as modules, or not at all. Scripts are one of the WAYS. */
-const OMITTED = /^(json\.|ft\.|delifeq|pfdebug|eval|fcall)/;
+const OMITTED = /^(bf\.|json\.|ft\.|delifeq|pfdebug|eval|fcall)/;
 
 /** The calls of all commands in the command table that write to keys. */
 export const WRITES = commands
@@ -149,7 +149,7 @@ export async function compareEffects(
 /** Applies the differences that docs/reference/commands.md lists to the effects in Redis. */
 function withKnownDifferences(call: string, effects: Effects): Effects {
   if (call === "LTRIM list 0 -1") return { events: [], aborted: [], invalidated: [] };
-  if (/^(XACK|XAUTOCLAIM|XCLAIM|XGROUP|XREADGROUP|XSETID) .*stream/.test(call)) {
+  if (/^(XACK|XNACK|XAUTOCLAIM|XCLAIM|XGROUP|XREADGROUP|XSETID) .*stream/.test(call)) {
     return { ...effects, invalidated: ["stream"] };
   }
   if (!call.startsWith("MSETEX")) return effects;

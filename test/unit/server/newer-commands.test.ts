@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type Grant, readGrant } from "../../../src/engine/permissions/grant.ts";
 import { Tickets } from "../../../src/server/tickets/tickets.ts";
+import { read, Stage } from "../offline/stage.ts";
 import { RandomSource } from "../store/random-source.ts";
 import { type TestClient, TestNode } from "./node-under-test.ts";
 
@@ -171,4 +172,17 @@ describe("GEOSEARCH BYPOLYGON", () => {
     expect(inside).not.toEqual([]);
     expect(found.map(Number).sort((a, b) => a - b)).toEqual(inside);
   });
+});
+
+it("the server checks the bounds and digests of an offline page's writes again", async () => {
+  const stage = new Stage();
+  stage.server("SET", "a:text", "10");
+  const { page } = await stage.online(stage.browser());
+  const digest = String(read(page, "DIGEST", "a:text"));
+  void page.execute(["SET", "a:text", "mine", "IFDEQ", digest]);
+  void page.execute(["INCREX", "a:count", "BYINT", "3", "UBOUND", "5", "SATURATE"]);
+  stage.server("MSET", "a:text", "theirs", "a:count", "4");
+  expect(read(page, "MGET", "a:text", "a:count")).toEqual(["mine", "3"]);
+  await stage.world.advance(1000);
+  expect(read(page, "MGET", "a:text", "a:count")).toEqual(["theirs", "5"]);
 });

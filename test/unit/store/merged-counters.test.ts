@@ -34,6 +34,11 @@ const MAX = "9223372036854775807";
 describe("after a partition", () => {
   it.each([
     ["adds both sides to the base", "a set k 10; heal; a incr k; b decrby k 5", '"6"'],
+    [
+      "adds the increments of INCREX, even beyond its bound",
+      "a increx k ubound 2 px 90 enx; heal; a increx k ubound 2 px 90; b increx k ubound 2 persist",
+      '"3"',
+    ],
     ["adds decimals exactly", "a incrbyfloat k 0.1; b incrbyfloat k 0.2", '"0.3"'],
     ["mixes integers and floats", "a incrby k -3; b incrbyfloat k 0.25", '"-2.75"'],
     [
