@@ -189,12 +189,19 @@ describe("an import into shards", () => {
 
   it("reports what it wrote before a failure, and can be repeated", async (context) => {
     const url = `${(await worker(context)).origin}/failing/3`;
-    const { file } = await exported((node) => runLines(node, "RPUSH a 1", "RPUSH b 1", "SET c 1"));
-    await run(url, ["ACL", "SETUSER", "default", "-rpush"], { "shard-of": "a" });
-    await expect(snapshot("import", file, url)).rejects.toThrow(
-      /RDB_BROKE_OFF.*shard 2 failed at RPUSH: NOPERM.*at least 2 of them completely. It is safe/,
+    const { file } = await exported((node) =>
+      runLines(node, "RPUSH a 1", "RPUSH b 1", "RPUSH c 1"),
     );
-    await run(url, ["ACL", "SETUSER", "default", "+rpush"]);
+    // Each shard fails once, so the failing key takes every position in the file.
+    for (const [shard, key] of ["b", "c", "a"].entries()) {
+      await run(url, ["FLUSHALL"]);
+      await run(url, ["ACL", "SETUSER", "default", "-rpush"], { "shard-of": key });
+      const message = await snapshot("import", file, url).catch(String);
+      expect(message).toContain(`shard ${shard} failed at RPUSH: NOPERM`);
+      expect(message).toMatch(/RDB_BROKE_OFF.*at least 2 of them completely. It is safe/);
+      expect(await run(url, ["DBSIZE"])).toBe(2);
+      await run(url, ["ACL", "SETUSER", "default", "+rpush"]);
+    }
     await snapshot("import", file, url);
     for (const key of ["a", "b"]) expect(await run(url, ["LRANGE", key, 0, -1])).toEqual(["1"]);
   });

@@ -94,7 +94,7 @@ class KeyWriter {
     const batch = this.#batches[0]!;
     if (run.commands > 0 && !(await this.#select(batch, run.database))) return false;
     batch.sendRun(run);
-    this.#pass(run.database, run.keys, run.keys + run.expired);
+    this.#pass(batch, run.database, run.keys, run.keys + run.expired);
     return !batch.isFull || this.#confirm();
   }
 
@@ -114,13 +114,14 @@ class KeyWriter {
       batch.send(command);
       written = 1;
     }
-    this.#pass(database, written, 1);
+    this.#pass(batch, database, written, 1);
     return !batch.isFull || this.#confirm();
   }
 
   /** Records that the keys up to the reader's position have been sent. */
-  #pass(database: number, keys: number, read: number): void {
+  #pass(batch: Batch, database: number, keys: number, read: number): void {
     if (read === 0) return;
+    batch.keys += keys;
     const boundary = { position: this.#reader.input.position, database };
     this.#sent = { boundary, keys: this.#sent.keys + keys, read: this.#sent.read + read };
     this.#mostKeys = Math.max(this.#mostKeys, this.#sent.keys);
@@ -129,9 +130,12 @@ class KeyWriter {
   /** Sends nothing after SELECT until it has succeeded, so that no key reaches another database. */
   async #select(batch: Batch, database: number): Promise<boolean> {
     if (batch.database === database) return true;
+    const isFirst = batch.database === undefined;
     batch.database = database;
     batch.send(selecting(database));
-    return this.#confirm();
+    await batch.settled();
+    // The first SELECT of a shard does not wait for the batches of the other shards.
+    return (isFirst && batch.failure === undefined) || this.#confirm();
   }
 
   /** Waits for all replies. Resolves to false if a command has failed. */
@@ -141,6 +145,7 @@ class KeyWriter {
     // A large key that keeps failing halfway must not start a new outage each time.
     if (this.#sent === this.#confirmed) return true;
     this.#confirmed = this.#sent;
+    for (const batch of this.#batches) batch.keys = 0;
     const { nodes } = this.#placement;
     for (const { outages } of nodes) outages.end();
     nodes[0]!.progress.count("importing", this.#sent.keys, this.#checked.contents.keys, "keys");
@@ -150,10 +155,13 @@ class KeyWriter {
   #brokeOff(node: NodeConnection, { name, reason }: CommandFailure): ImportError {
     const { nodes } = this.#placement;
     const { keys } = this.#checked.contents;
+    const complete = this.#batches
+      .filter(({ failure }) => failure === undefined)
+      .reduce((sum, batch) => sum + batch.keys, this.#confirmed.keys);
     const where = nodes.length === 1 ? "" : `shard ${nodes.indexOf(node)} failed at `;
     return new ImportError(
       "RDB_BROKE_OFF",
-      `the import was aborted: ${where}${name}: ${reason.replace(/\.$/, "")}. At most ${Math.min(this.#mostKeys + 1, keys)} of ${keys} keys were imported, at least ${Math.min(this.#confirmed.keys, keys)} of them completely. It is safe to import the file again when the cause is fixed`,
+      `the import was aborted: ${where}${name}: ${reason.replace(/\.$/, "")}. At most ${Math.min(this.#mostKeys + 1, keys)} of ${keys} keys were imported, at least ${Math.min(complete, keys)} of them completely. It is safe to import the file again when the cause is fixed`,
       `${name} has failed (${replyCode(reason)})`,
     );
   }
@@ -164,6 +172,8 @@ class Batch {
   readonly node: NodeConnection;
   /** The selected database. */
   database: number | undefined;
+  /** The number of keys that were sent completely since the last confirmation. */
+  keys = 0;
   /** The first failure. */
   failure: CommandFailure | undefined;
   #waiting = 0;
