@@ -11,7 +11,8 @@ const TSC = fileURLToPath(new URL("../../node_modules/typescript/bin/tsc", impor
 const EXAMPLE = new URL("../../examples/worker-regions/worker.ts", import.meta.url);
 
 const WORKER = `
-import { memberObject, type NodeObject, nodeObject, objectClient, shardedClient } from "ringlet/workers";
+import type { DurableObject } from "cloudflare:workers";
+import { type DurableNodeClass, memberObject, nodeObject, objectClient, regionalObject, shardedClient } from "ringlet/workers";
 import { Store } from "./regions";
 
 export { Store };
@@ -48,7 +49,18 @@ export class Logged extends nodeObject(() => ({})) {
   }
 }
 
-async function inOtherWorker(namespace: DurableObjectNamespace<NodeObject>) {
+const withAnyEnv = (namespace: DurableObjectNamespace<Logged>) => namespace.getByName("main").del("a");
+const partsOf = (cache: Cache): [DurableObjectState, Env] => [cache.ctx, cache.env];
+const stored = (member: Member) => member.ctx.storage.get<number>("size");
+
+// Sentry's wrapper has this constraint.
+declare function instrument<C extends new (state: DurableObjectState, env: any) => DurableObject<any>>(Class: C): C;
+export class Instrumented extends instrument(nodeObject((env: Env) => ({}))) {}
+instrument(regionalObject((env: Env) => ({ namespace: env.STORE, regions: ["enam"], primary: "enam" }))).fetch;
+
+const untyped = (namespace: DurableObjectNamespace) => objectClient(namespace.getByName("main"));
+
+async function inOtherWorker(namespace: DurableObjectNamespace<InstanceType<DurableNodeClass<unknown>>>) {
   const stub = namespace.getByName("main");
   const reply = await stub.execute(["INCR", "visits"]);
   if (typeof reply === "number") reply.toFixed();
@@ -113,7 +125,15 @@ export class WithNarrowFields extends Base {
   }
 }
 
-export const double = (fake: NodeObject): InstanceType<typeof Base> => fake;
+export class WithUnrelatedFields extends Base {
+  env: unknown;
+  ctx?: string;
+  alarm = 0;
+}
+
+export const double: NodeObject = new Fake();
+export const literal: NodeObject = { ...new Fake(), fetch: async () => new Fake().fetch(null as never) };
+export class Double extends Fake implements NodeObject {}
 declare const traced: (base: NodeObjectClass<Bindings>) => NodeObjectClass<Bindings>;
 export const Traced: typeof Base = traced(Base);
 export class FromTraced extends traced(Base) {}
@@ -146,7 +166,7 @@ it("the classes and their stubs have the types that wrangler generates", async (
 });
 
 it("subclasses compile without Cloudflare's types", () => {
-  const source = `${EARLIER_WORKER} export const fake: InstanceType<typeof Base> = new Fake();`;
+  const source = `${EARLIER_WORKER} export const fake: InstanceType<typeof Base> = double;`;
   expect(errorsOf(TSC, projectWith({ "earlier.ts": source }), ["earlier.ts"])).toBe("");
 });
 

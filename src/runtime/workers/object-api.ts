@@ -7,14 +7,7 @@ import type { ObjectState } from "./platform.ts";
  * A node in a Durable Object. A Worker calls these methods through the object's binding. See
  * NodeClient for their options and errors.
  */
-export interface NodeObject extends PlatformObject {}
-
-/** With Cloudflare's types, DurableObjectNamespace accepts a NodeObject. */
-type PlatformObject = typeof globalThis extends { CloudflareWorkersModule: unknown }
-  ? ObjectMethods & StubOverloads & Branded
-  : ObjectMethods;
-
-interface ObjectMethods extends CommandMethods {
+export interface NodeObject extends CommandMethods {
   /**
    * Handles a request. A WebSocket at CLIENT_PATH is a client connection from `ringlet/web`, and a
    * WebSocket at "/" is a link from another member. Other requests are commands over HTTP.
@@ -27,20 +20,30 @@ interface ObjectMethods extends CommandMethods {
 export type AnyEnv = any;
 
 /** A Durable Object class for a Worker to export. Each instance is a node. */
-export interface NodeObjectClass<Env> {
-  // The compiler ignores type parameters when it compares overloads. A class is therefore checked
-  // only against the first signature, which cannot be called, and needs no brand.
-  new <_Unused>(state: never, env: never): ObjectMethods;
-  new <Self extends NodeObject = NodeObject>(state: ObjectState, env: Env): Self;
-}
+export type NodeObjectClass<Env> = new (state: ObjectState, env: Env) => NodeObject;
 
 /** A NodeObjectClass that Cloudflare's types recognize, so that its stubs have its methods. */
-export interface DurableNodeClass<Env> {
-  new (state: ObjectState, env: Env): ObjectMethods & StubOverloads & DurableBase<Env>;
-  // InstanceType uses the last signature, which accepts any NodeObject. `extends` skips this
-  // signature because of its type parameter.
-  new <_Unused>(state: ObjectState, env: Env): NodeObject & { ctx?: AnyEnv; env?: AnyEnv };
+export interface DurableNodeClass<Env>
+  extends ObjectClass<Env, NodeObject & StubOverloads, NodeObject> {}
+
+/**
+ * Constructs Durable Objects that have `Methods`. The compiler ignores type parameters when it
+ * compares overloads, so wrappers that demand a subclass of DurableObject accept this class, and a
+ * wrapped class has this type again.
+ */
+export interface ObjectClass<Env, Methods, Double = Methods> {
+  // `extends` uses only this signature, whose type parameter has a default.
+  new <Self extends Base<Env, Methods> = Base<Env, Methods>>(state: ObjectState, env: Env): Self;
+  // InstanceType uses the last signature.
+  new <Self extends Instance<Env, Methods, Double>>(state: ObjectState, env: Env): Self;
 }
+
+type Base<Env, Methods> = Methods & DurableBase<Env> & OmittedFromStubs;
+
+/** Only Cloudflare's types need the brand. Without them, a test double is also an instance. */
+type Instance<Env, Methods, Double> = typeof globalThis extends { CloudflareWorkersModule: unknown }
+  ? Methods & DurableFields<Env> & OmittedFromStubs
+  : Double & { ctx?: AnyEnv; env?: AnyEnv };
 
 /**
  * Cloudflare's types give a stub only the last overload of each method, and exceed the compiler's
@@ -59,17 +62,17 @@ type Scalar = Exclude<Reply, readonly Reply[] | ReadonlyMap<string, Reply>>;
  * The members that an object inherits from DurableObject. "cloudflare:workers" is not imported,
  * because an application may not have Cloudflare's types.
  */
-export interface DurableBase<Env> extends Branded {
+interface DurableBase<Env> extends Branded {
   [ctx: Redeclarable<"ctx">]: InMethods<this, PlatformState>;
   [env: Redeclarable<"env">]: InMethods<this, Env>;
   /** The handlers that a subclass calls through `super`. */
-  [
-    handler:
-      | Redeclarable<"alarm">
-      | Redeclarable<"webSocketMessage">
-      | Redeclarable<"webSocketClose">
-      | Redeclarable<"webSocketError">
-  ]: InMethods<this, (...event: unknown[]) => Promise<void>>;
+  [handler: Redeclarable<HandlerName>]: InMethods<this, (...event: unknown[]) => Promise<void>>;
+}
+
+/** The inherited members of a class that has not been extended. */
+interface DurableFields<Env> extends Branded {
+  [ctx: Redeclarable<"ctx">]: PlatformState;
+  [env: Redeclarable<"env">]: Env;
 }
 
 interface Branded {
@@ -77,14 +80,18 @@ interface Branded {
   readonly __DURABLE_OBJECT_BRAND: never;
 }
 
+/** Omits the inherited members from stubs, where `any` would exceed the compiler's limits. */
+interface OmittedFromStubs {
+  [inStub: PatternOnly<"ctx" | "env" | HandlerName>]: never;
+}
+
+type HandlerName = "alarm" | "webSocketMessage" | "webSocketClose" | "webSocketError";
+
 /**
  * Has the type T in the methods of a subclass, where `this` is generic and the compiler ignores the
- * `any` branch. Elsewhere it accepts any object, so that a subclass can declare its own field with
- * another type. A plain `any` would exceed the compiler's limits in the type of a stub.
+ * `any` branch. Elsewhere it is `any`, so that a subclass can declare its own field of any type.
  */
-type InMethods<This, T> = ({ inside: T } & Record<string, Record<string, AnyEnv>>)[[This] extends [
-  unknown,
-]
+type InMethods<This, T> = ({ inside: T } & Record<string, AnyEnv>)[[This] extends [unknown]
   ? AnyEnv
   : "inside"];
 
@@ -92,7 +99,14 @@ type InMethods<This, T> = ({ inside: T } & Record<string, Record<string, AnyEnv>
  * A pattern that matches a name, for an index signature. In contrast to a property, the signature
  * lets a subclass declare its own field of that name, even a private one, without `override`.
  */
-type Redeclarable<Name extends string> = `${Name}${string}` & `${string}${Name}`;
+type Redeclarable<Name extends string> = Name extends unknown
+  ? `${Name}${string}` & `${string}${Name}`
+  : never;
+
+/** Matches the pattern Redeclarable<Name>, which the type of a stub looks up, but not the name. */
+type PatternOnly<Name extends string> = Name extends unknown
+  ? `${Name}${string}${string}` & `${string}${Name}`
+  : never;
 
 /** Cloudflare's DurableObjectState if the application has Cloudflare's types, and otherwise `any`. */
 type PlatformState = typeof globalThis extends {

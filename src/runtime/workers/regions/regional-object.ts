@@ -6,7 +6,7 @@ import type { RequestKind } from "../../../regions/request-kind.ts";
 import type { SyncToken } from "../../../regions/sync-token.ts";
 import { Handlers } from "../handlers.ts";
 import { untilErased } from "../node-storage.ts";
-import type { AnyEnv, DurableBase } from "../object-api.ts";
+import type { AnyEnv, ObjectClass } from "../object-api.ts";
 import type { ObjectCall } from "../object-calls.ts";
 import type { ObjectState } from "../platform.ts";
 import type { RoutedCalls } from "./client-protocol.ts";
@@ -16,11 +16,8 @@ import { RegionHost } from "./region-host.ts";
 import { type RegionalClient, regionalClient } from "./regional-client.ts";
 
 /** A Durable Object class for a Worker to export, with the functions that reach its regions. */
-export interface RegionalObjectClass<Env> {
-  new (
-    state: ObjectState,
-    env: Env,
-  ): { fetch(request: Request): Promise<Response> } & DurableBase<Env>;
+export interface RegionalObjectClass<Env>
+  extends ObjectClass<Env, { fetch(request: Request): Promise<Response> }> {
   /**
    * Serves the HTTP API, and WebSocket clients at CLIENT_PATH. Requests under "/primary" always run
    * in the primary region. Invalid options get a response with status 500.
