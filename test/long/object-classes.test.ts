@@ -211,6 +211,33 @@ it.each(["standalone", "shard", "region"])(
   },
 );
 
+describe("a stopped member", () => {
+  /** Stops the member, sends a request, and returns its status and whether the member runs. */
+  async function afterRequest(password: string) {
+    await inObject("restart");
+    const timers = await control("timers");
+    const { status } = await post("/", ["PING"], password);
+    return [status, (await control("timers")) === timers ? "stopped" : "started"];
+  }
+
+  it("starts for a stranger only the first time, or if the cluster may know the login", async () => {
+    await define("member");
+    expect(await afterRequest("")).toEqual([401, "started"]);
+    expect(await afterRequest("")).toEqual([401, "stopped"]);
+    expect(await afterRequest("wrong")).toEqual([401, "stopped"]);
+    expect(await afterRequest("app:other")).toEqual([401, "started"]);
+    expect(await afterRequest("eyJ9.e30.AAAA")).toEqual([401, "started"]);
+    expect(await afterRequest("secret")).toEqual([200, "started"]);
+    await login("ACL SETUSER default >other");
+    expect(await afterRequest("other")).toEqual([200, "started"]);
+  });
+
+  it("starts for any request if it has no password", async () => {
+    await create("member", "plain", { password: "" });
+    expect(await afterRequest("")).toContain("started");
+  });
+});
+
 describe("a standalone object", () => {
   it.each([
     ["ACL SETUSER app on >other +ping", "app:other"],

@@ -47,8 +47,7 @@ export class ObjectHost {
 
   async fetch(request: Request): Promise<Response> {
     if (this.#started === undefined) {
-      const { member, options } = this.#configure();
-      const refusal = member ? undefined : await refuseAsleep(request, options, this.state.storage);
+      const refusal = await refuseAsleep(request, this.#configure(), this.state.storage);
       if (refusal !== undefined) return refusal;
     }
     try {

@@ -1,25 +1,32 @@
-/** Refuses the HTTP requests of strangers before a standalone object loads or stores any data. */
+/** Refuses the HTTP requests of strangers before an object loads or stores any data. */
+import { latin1 } from "../../base/latin1.ts";
 import { SILENT } from "../../base/logger.ts";
 import { refuseLogin, secretOf } from "../../doors/web/door.ts";
 import { loginError } from "../../regions/login-check.ts";
+import { looksLikeTicket } from "../../server/tickets/tickets.ts";
 import { AREA } from "../../store/persistence.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { OBJECT_ADVICE } from "./advice.ts";
 import type { NodeStorage } from "./node-storage.ts";
-import { ticketsOf } from "./object-node.ts";
-import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
+import { type ObjectParts, ticketsOf } from "./object-node.ts";
+import { readObjectOptions } from "./object-options.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
 import { discardBody } from "./stranger-limits.ts";
 
 /** Resolves to the refusal of a request, or to undefined if the node has to decide. */
 export async function refuseAsleep(
   request: Request,
-  options: NodeObjectOptions,
+  { options, member }: ObjectParts,
   storage: NodeStorage,
 ): Promise<Response | undefined> {
   const { settings, ticketKeys } = readObjectOptions(options);
   const { password = "", protectedMode = true, webOrigins = "", aclUsers } = settings;
   if (aclUsers || mayLogInWithCommand(request)) return undefined;
+  if (member !== undefined) {
+    // Any request starts a new member, or one that has no credentials with which to start it.
+    const hasCredentials = password !== "" || ticketKeys !== undefined;
+    if (!storage.hasData || !hasCredentials || dependsOnCluster(request)) return undefined;
+  }
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, undefined, SILENT);
   const rules = { password, protectedMode, tickets, advice: OBJECT_ADVICE };
@@ -34,6 +41,16 @@ function mayLogInWithCommand(request: Request): boolean {
   const isPipeline =
     request.method === "POST" && /^\/pipeline/i.test(new URL(request.url).pathname);
   return isPipeline && secretOf(request) === undefined;
+}
+
+/**
+ * Returns true for a ticket, whose audience is the cluster's name, and for a named user, which the
+ * cluster may have created while this member was stopped.
+ */
+function dependsOnCluster(request: Request): boolean {
+  const secret = secretOf(request) ?? "";
+  const text = typeof secret === "string" ? secret : latin1(secret);
+  return looksLikeTicket(text) || text.includes(":");
 }
 
 /** Resolves to true if ACL SETUSER or CONFIG SET may have changed who can log in. */
