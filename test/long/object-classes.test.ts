@@ -223,6 +223,8 @@ describe("a stopped member", () => {
   it("starts for a stranger only the first time, or if the cluster may know the login", async () => {
     await define("member");
     expect(await afterRequest("")).toEqual([401, "started"]);
+    // The member's first ticks store its vote on the ACL users.
+    await sleep(300);
     expect(await afterRequest("")).toEqual([401, "stopped"]);
     expect(await afterRequest("wrong")).toEqual([401, "stopped"]);
     expect(await afterRequest("app:other")).toEqual([401, "started"]);

@@ -4,6 +4,7 @@ import { SILENT } from "../../base/logger.ts";
 import { refuseLogin, secretOf } from "../../doors/web/door.ts";
 import { loginError } from "../../regions/login-check.ts";
 import { looksLikeTicket } from "../../server/tickets/tickets.ts";
+import { hasStoredUsers } from "../../server/users/users.ts";
 import { AREA } from "../../store/persistence.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { OBJECT_ADVICE } from "./advice.ts";
@@ -57,11 +58,7 @@ function dependsOnCluster(request: Request): boolean {
 async function hasStoredRules(storage: NodeStorage): Promise<boolean> {
   if (!storage.hasData) return false;
   const persistence = new SqlPersistence(storage);
-  for (const area of [AREA.users, AREA.hibernation]) {
-    const found = await persistence.scan(Uint8Array.of(area), Uint8Array.of(area + 1), {
-      entries: 1,
-    });
-    if (found.length !== 0) return true;
-  }
-  return false;
+  const [from, to] = [Uint8Array.of(AREA.hibernation), Uint8Array.of(AREA.hibernation + 1)];
+  const settings = await persistence.scan(from, to, { entries: 1 });
+  return settings.length !== 0 || hasStoredUsers(persistence);
 }

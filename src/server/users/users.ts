@@ -70,10 +70,9 @@ export class Users implements UserDirectory {
   async open(persistence: Persistence | undefined, source?: AclSource): Promise<void> {
     this.source = source;
     if (persistence) await this.#host.ring?.sharedSettings?.persistIn(persistence);
-    const bytes = await persistence?.get(DISK_KEY);
+    const stored = parseVote(await persistence?.get(DISK_KEY));
     // Nothing may overwrite the stored users before they have been read.
     this.#persistence = persistence;
-    const stored: StoredVote<UserTable> | undefined = bytes && JSON.parse(UTF8.decode(bytes));
     const file = source && this.readFile();
     const isFileNew = file !== undefined && file.file !== stored?.value?.file;
     if (this.#record === undefined) {
@@ -309,6 +308,13 @@ export class Users implements UserDirectory {
 /** Stores the users of a standalone node where Users.open() finds them. */
 export const storeUsers = (persistence: Persistence, table: UserTable): Promise<void> =>
   writeVote(persistence, withoutVotes(table));
+
+/** Resolves to true if users are stored. A member stores its vote even if there are none. */
+export const hasStoredUsers = async (persistence: Persistence): Promise<boolean> =>
+  parseVote(await persistence.get(DISK_KEY))?.value !== undefined;
+
+const parseVote = (bytes: Uint8Array | undefined): StoredVote<UserTable> | undefined =>
+  bytes && JSON.parse(UTF8.decode(bytes));
 
 function withoutVotes(value: UserTable): StoredVote<UserTable> {
   return { version: 0, promised: 0, changes: [], value };
