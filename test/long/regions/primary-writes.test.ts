@@ -88,6 +88,29 @@ it("replaces the data of a restored replica after a read, and reports that", asy
   expect(await rig.at("apac", ...DATA)).toEqual(["wrong", null, "first"]);
 });
 
+it("lets a rejoined replica serve only after a delivery from the primary", async () => {
+  await asleep(rig);
+  await rig.set({ cut: ["weur"] });
+  await rig.at("enam", "SET", "latest", "yes");
+  await expect.poll(() => rig.at("apac", "GET", "latest")).toBe("yes");
+  await rig.zero();
+  await rig.control("restore", ["apac", "replica"]);
+  await expect
+    .poll(logText, { interval: 10 })
+    .toMatch(/apac info This region has stopped.*apac info This region is awake/s);
+  // The replica can now copy only from weur, which has missed the write.
+  await rig.set({ cut: ["enam"] });
+  await expect.poll(logText).toMatch(/apac info This node has its ranges/);
+  const response = await rig.post("apac", ["GET", "latest"]);
+  // After a stall of this test, the delivery can have preceded the cut.
+  expect(`${response.headers.get("ringlet-region")} ${await response.text()}`).toMatch(
+    /^weur |^apac .*"yes"/,
+  );
+  await rig.set({ cut: [] });
+  await rig.formed();
+  expect(await rig.at("apac", "GET", "latest")).toBe("yes");
+});
+
 it("grants no held lock after a restore of the primary, until the restore is undone", async () => {
   await asleep(rig);
   await rig.control("copy", ["enam", "latest"]);
