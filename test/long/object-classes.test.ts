@@ -211,6 +211,22 @@ it.each(["standalone", "shard", "region"])(
   },
 );
 
+it.each([
+  ["standalone", "plain"],
+  ["standalone", "proxied"],
+  ["member", "plain"],
+])("a %s object (%s) writes inside blockConcurrencyWhile()", async (kind, variant) => {
+  await create(kind, variant);
+  const commands = [
+    ["INCR", "count"],
+    ["SETRANGE", "large", 2_000_000, "x"],
+    ["EVAL", "return redis.call('INCR', KEYS[1])", 1, "count"],
+  ];
+  expect(await inObject("exclusively", ...commands)).toEqual([1, 2, 2_000_001, 3]);
+  await inObject("restart");
+  expect(await inObject("exclusively", ...commands)).toEqual([4, 5, 2_000_001, 6]);
+});
+
 describe("a stopped member", () => {
   /** Stops the member, sends a request, and returns its status and whether the member runs. */
   async function afterRequest(password: string) {
@@ -230,7 +246,7 @@ describe("a stopped member", () => {
     expect(await afterRequest("app:other")).toEqual([401, "started"]);
     expect(await afterRequest("eyJ9.e30.AAAA")).toEqual([401, "started"]);
     expect(await afterRequest("secret")).toEqual([200, "started"]);
-    await login("ACL SETUSER default >other");
+    expect(await run("ACL SETUSER default >other")).toBe("OK");
     expect(await afterRequest("other")).toEqual([200, "started"]);
   });
 

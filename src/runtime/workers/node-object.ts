@@ -8,6 +8,7 @@ import type { DurableNodeClass, NodeObject } from "./object-api.ts";
 import type { CallOutcome, ObjectCall } from "./object-calls.ts";
 import { ObjectHost } from "./object-host.ts";
 import type { ObjectParts } from "./object-node.ts";
+import { objectTurns } from "./object-turns.ts";
 import type { ObjectState, WorkerSocket } from "./platform.ts";
 
 /** A private field would fail if instrumentation calls the methods on a Proxy of the instance. */
@@ -21,7 +22,10 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): DurableN
     constructor(state: ObjectState, env: Env) {
       super(state, env);
       const handlers = new Handlers(this, RingletObject.prototype, warned);
-      this[HOST] = untilErased(() => new ObjectHost(this.ctx, handlers, () => configure(this.env)));
+      const defer = objectTurns(state);
+      this[HOST] = untilErased(
+        () => new ObjectHost(this.ctx, handlers, defer, () => configure(this.env)),
+      );
     }
 
     async fetch(request: Request): Promise<Response> {

@@ -14,6 +14,7 @@ import { type NodeState, nodeState } from "./node-storage.ts";
 import { type CallOutcome, type Method, type ObjectCall, serveCall } from "./object-calls.ts";
 import { type ObjectParts, type Running, start } from "./object-node.ts";
 import { answer } from "./object-requests.ts";
+import type { Defer } from "./object-turns.ts";
 import type { ObjectState, WorkerSocket } from "./platform.ts";
 import { refuseAsleep } from "./refuse-asleep.ts";
 import { ShardRecord } from "./shards/record.ts";
@@ -29,15 +30,22 @@ export class ObjectHost {
   readonly state: NodeState;
   readonly #platform: ObjectState;
   readonly #handlers: Handlers;
+  readonly #defer: Defer;
   readonly #configure: () => ObjectParts;
   readonly #shard: ShardRecord;
   #started: Promise<Started> | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(platform: ObjectState, handlers: Handlers, configure: () => ObjectParts) {
+  constructor(
+    platform: ObjectState,
+    handlers: Handlers,
+    defer: Defer,
+    configure: () => ObjectParts,
+  ) {
     this.state = nodeState(platform, () => handlers.useOf("alarm") !== "original");
     this.#platform = platform;
     this.#handlers = handlers;
+    this.#defer = defer;
     this.#configure = configure;
     this.#shard = new ShardRecord(this.state.storage.sql);
     if (this.state.storage.hasData) return;
@@ -124,7 +132,12 @@ export class ObjectHost {
       sockets: this.#handlers.reachesNode(...SOCKET_HANDLERS),
     };
     const { state } = this;
-    const running = await start({ state, handlers, socket }, this.#configure(), stopped);
+    const running = await start(
+      { state, handlers, socket },
+      this.#configure(),
+      stopped,
+      this.#defer,
+    );
     const { served, hibernation } = running;
     if (hibernation !== undefined) {
       this.#warnOfLostHibernation(handlers, served.node.log);

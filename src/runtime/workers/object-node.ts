@@ -24,7 +24,6 @@ import { sourceOfLines } from "../../server/users/acl-file.ts";
 import { usersOf } from "../../server/users/users.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { fakeNow } from "../node/fake-timers.ts";
-import { unfaked } from "../web/real-time.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { OBJECT_ADVICE } from "./advice.ts";
 import { loadClientCodec } from "./client-codec.ts";
@@ -35,6 +34,7 @@ import { commandsWithLua } from "./lua.ts";
 import type { MemberParts, Stopped } from "./member-parts.ts";
 import type { NodeStorage } from "./node-storage.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
+import { type Defer, deferWithTimer } from "./object-turns.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
 import { persistInObject } from "./sql-table.ts";
 import { enforceLoginDeadline } from "./stranger-limits.ts";
@@ -91,6 +91,7 @@ export async function start(
   waking: Waking,
   { options, member, groups, kernel }: ObjectParts,
   stopped: Stopped,
+  defer = deferWithTimer,
 ): Promise<Running> {
   const { id, storage } = waking.state;
   const { ticketKeys, log, scripts, search, isolateMemoryBytes, settings } =
@@ -99,7 +100,7 @@ export async function start(
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.audiences, log);
   const persistence = new SqlPersistence(storage);
-  const runtime = objectRuntime();
+  const runtime = objectRuntime(defer);
   const wake =
     member === undefined
       ? await prepareWake(waking, { runtime, persistence, settings, tickets, log })
@@ -206,17 +207,13 @@ export async function ticketsOf(
  * Returns the runtime of one object. Objects do not share their MemberTime, which would retain the
  * members that the platform has dropped without closing them.
  */
-const objectRuntime = (): Runtime => ({
+const objectRuntime = (defer: Defer): Runtime => ({
   ...webRuntime,
   advice: OBJECT_ADVICE,
   application: { ...webRuntime.application, members: memberTime(fakeNow) },
-  endOfTurn: setRealImmediate,
-  nextTurn: setRealImmediate,
+  endOfTurn: defer,
+  nextTurn: defer,
 });
-
-function setRealImmediate(task: () => void): void {
-  unfaked("setImmediate")(task);
-}
 
 /** A placeholder listener, because a Durable Object has no listen address. */
 const NOWHERE = { host: "", port: 0, close: async () => {} };

@@ -7,6 +7,7 @@
 export interface ObjectState {
   readonly id: { toString(): string };
   readonly storage: ObjectStorage;
+  blockConcurrencyWhile?(callback: () => Promise<unknown>): unknown;
   /** Accepts a WebSocket that stays open while the object hibernates. */
   acceptWebSocket(socket: WorkerSocket, tags: string[]): void;
   getWebSockets(tag: string): WorkerSocket[];

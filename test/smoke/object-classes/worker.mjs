@@ -82,6 +82,17 @@ const controlled = (Base) =>
     ringAlarm() {
       return this.ctx.storage.setAlarm(native.now());
     }
+    /** Runs commands exclusively, while an earlier write and an application's timer are pending. */
+    async exclusively(...commands) {
+      setTimeout(() => {}, 0);
+      const earlier = this.execute(["INCR", "count"]);
+      const replies = await this.ctx.blockConcurrencyWhile(async () => {
+        const replies = [];
+        for (const command of commands) replies.push(await this.execute(command, { as: "text" }));
+        return replies;
+      });
+      return [await earlier, ...replies];
+    }
     async restart() {
       await this.ctx.storage.sync();
       this.ctx.abort();
