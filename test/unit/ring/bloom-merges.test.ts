@@ -102,3 +102,18 @@ it("replicates less than a kilobyte for an item in a filter of 100 MB", async ()
   expect(areEqual()).toBe(true);
   expect(sizes.map(({ bytes }) => bytes > 0 && bytes < 1000)).toEqual([true, true, true]);
 });
+
+it("repairs blocks that have the same stamp and different bits", async () => {
+  const { one, nodes, run, network, world, areEqual, until } = await start({ hintBytes: 0 });
+  await run(one, "BF.ADD f old");
+  await until(areEqual);
+  // The deletion reaches the other replicas before the later item, and the writer after it.
+  network.block(nodes[1].host, one.host);
+  await run(nodes[1], "DEL f");
+  await world.advance(5);
+  await run(one, "BF.ADD f new");
+  network.unblock(nodes[1].host, one.host);
+  await until(areEqual);
+  const [dump] = await run(one, "BF.SCANDUMP f 1");
+  for (const node of nodes) expect(await run(node, "BF.SCANDUMP f 1")).toEqual([dump]);
+});

@@ -4,6 +4,7 @@ import { latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
+import { FILTER_TYPE } from "../../../../src/store/bloom/type.ts";
 import type { Owner } from "../../../../src/store/disk/files.ts";
 import {
   type FsyncMode,
@@ -125,7 +126,7 @@ function elementsOf(store: EmbeddedStore, database: number, key: Uint8Array): st
     const expiry = elements.kind === KIND.hash ? store.types!.fieldExpiry(pointer, length) : 0;
     return `${textOf(name)}=${textOf(value)}@${expiry}`;
   });
-  const isOrdered = elements.kind !== KIND.hash && elements.kind !== KIND.set;
+  const isOrdered = ![KIND.hash, KIND.set, FILTER_TYPE.kind].includes(elements.kind);
   return `${elements.kind} ${(isOrdered ? told : told.sort()).join(" ")}`;
 }
 
