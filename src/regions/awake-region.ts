@@ -14,12 +14,12 @@ import type { RegionsDescription } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { ClientHandle } from "../server/clients.ts";
 import { runsScripts } from "../store/command.ts";
+import { runAsCache } from "./cache-region.ts";
 import { Delivery } from "./delivery.ts";
 import type { Ledger } from "./ledger.ts";
 import { memberIn, othersIn, regionOf } from "./members.ts";
 import { watchOwnWrites } from "./own-writes.ts";
 import type { RegionName } from "./places.ts";
-import { ReadReports } from "./read-reports.ts";
 import { type RegionLists, Roster, type RosterParts } from "./roster.ts";
 
 export interface AwakeRegionParts extends Pick<RosterParts, "invite"> {
@@ -99,18 +99,7 @@ export class AwakeRegion {
     dispatcher.access.users!.veto = NO_USERS;
     dispatcher.untilLinked = (command) => this.#untilLinked(command);
     node.onTick(() => this.#tick());
-    if (node.settings.get("cache")) this.#startCache();
-  }
-
-  /** Adapts eviction to reads and writes that run in different regions. */
-  #startCache(): void {
-    const { served, ledger, config } = this.#parts;
-    const { node } = served;
-    const hasOneWriter = config.writes === "primary";
-    node.store.kernel.setEvictionRole(Number(hasOneWriter && this.#isPrimary), 1);
-    const reports = new ReadReports(node);
-    const writes = (member: Member) => !hasOneWriter || regionOf(member) === ledger.primary;
-    node.onTick(() => reports.tick(othersIn(this.#ring).filter(writes)));
+    if (node.settings.get("cache")) runAsCache(node, ledger, config.writes);
   }
 
   /** False if the region is joining or leaving, or lacks data that it could not store. */

@@ -7,6 +7,7 @@
  *
  * The format of REQUEST_KIND.region:
  *   request    u64 the mark   u8 1 if writes may have missed the link since the last response
+ *              u8 1 if the sender has evicted unconfirmed writes. Release 0.6.0 omits this field.
  *              or empty, which only keeps the receiver awake
  *   response   empty, once the receiver has the writes
  */
@@ -119,12 +120,15 @@ export class Delivery {
   async #ask(member: Member, sending: Sending): Promise<void> {
     const { node, ledger } = this.#parts;
     const mark = ledger.written;
-    const body = new FieldWriter().u64(mark).u8(Number(sending.hasGap)).done();
+    const { hasGap } = sending;
+    const hasEvicted = ledger.hasEvictedFor(regionOf(member));
+    const body = new FieldWriter().u64(mark).u8(Number(hasGap)).u8(Number(hasEvicted)).done();
     sending.hasGap = false;
     sending.askedAt = node.runtime.monotonic();
     sending.hasResponse = await this.#request(member, body);
     sending.askedAt = undefined;
-    if (sending.hasResponse) {
+    const hasEvictedDuringCopy = hasGap && !hasEvicted && ledger.hasEvictedFor(regionOf(member));
+    if (sending.hasResponse && !hasEvictedDuringCopy) {
       this.#confirmed.set(member.id, mark);
       ledger.noteConfirmed(regionOf(member), mark);
     } else sending.hasGap = true;
@@ -150,11 +154,14 @@ export class Delivery {
     const { node, ledger } = this.#parts;
     const ring = this.#ring;
     const [mark, hasGap] = [request.u64(), request.u8() === 1];
+    const hasEvicted = !request.isAtEnd && request.u8() === 1;
     const origin = ring.topology.memberAt(link);
     const session = origin && ring.linkTo(origin);
     if (origin === undefined || session === undefined) throw linkLost();
     const hasValues = (await ring.whenValuesFetched()) !== false;
     if (hasGap || !hasValues || this.#copiedAfter.get(session) !== this.#losses) {
+      // No copy can bring an evicted write, so any key here may be outdated.
+      if (hasEvicted) await this.#evictAll();
       await this.#copy(origin, session);
     }
     if (ring.isClosed || !(await node.persisted!.sync())) {
@@ -162,6 +169,13 @@ export class Delivery {
     }
     ledger.setLacking(regionOf(origin), false);
     ledger.noteReceived(regionOf(origin), mark);
+  }
+
+  async #evictAll(): Promise<void> {
+    const { changes, databases, kernel } = this.#parts.node.store;
+    while (changes.isHeld) await changes.released();
+    changes.expect();
+    for (const { index } of databases) kernel.evictConfirmed(index);
   }
 
   /** Resolves when this region has all data that `origin` has now. Rejects if the link closes. */

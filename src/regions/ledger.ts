@@ -27,6 +27,8 @@ export interface LedgerState {
   lacking: RegionName[];
   /** The marks of this region that the others have confirmed. */
   confirmed?: MarksByRegion;
+  /** The newest write that a cache has evicted before all regions had confirmed it. */
+  evicted?: string;
   limits?: StoredLimits;
   /** See basisOf(). */
   basis?: string;
@@ -94,6 +96,11 @@ export class Ledger {
 
   get restoreWitness(): RegionName | undefined {
     return this.#state.restoreWitness;
+  }
+
+  /** See LedgerState.evicted. */
+  get evicted(): bigint {
+    return BigInt(this.#state.evicted ?? 0);
   }
 
   get primary(): RegionName {
@@ -164,6 +171,24 @@ export class Ledger {
   /** Records that a region has stored this region's writes up to `mark`. It costs no row. */
   noteConfirmed(region: RegionName, mark: bigint): void {
     this.#state.confirmed = { ...this.#state.confirmed, [region]: String(mark) };
+  }
+
+  /**
+   * Records the eviction of an unconfirmed record. Only the first one after `oldestConfirmed` costs a
+   * row, and the others are stored with the next write.
+   */
+  noteEvicted(stamp: bigint, oldestConfirmed: bigint): void {
+    const before = this.evicted;
+    // A collection can have a newer stamp from another region.
+    const mark = stamp < this.written ? stamp : this.written;
+    if (mark <= before || mark <= oldestConfirmed) return;
+    this.#state.evicted = String(mark);
+    if (before <= oldestConfirmed) this.save();
+  }
+
+  /** Returns true if this region has evicted a write that another region has not confirmed. */
+  hasEvictedFor(region: RegionName): boolean {
+    return this.evicted > this.marksFor(region).confirmed;
   }
 
   marksFor(region: RegionName): PeerMarks {

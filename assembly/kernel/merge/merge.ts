@@ -64,8 +64,8 @@ import {
 } from "../records/state";
 import { FRAME_OBJECT, isNewer } from "../ring/links/frames";
 import { separatesExpiry } from "../ring-format";
-import { completesEvicted, evictedUpTo } from "../table/evictions";
-import { isSettled, isTrusting, noteDeath, noteMerged, refusedBy } from "../table/graves";
+import { evictedUpTo, isRegion } from "../table/evictions";
+import { isSettled, noteDeath, noteMerged, refusedBy } from "../table/graves";
 import { fits, insistsOnRemovals, isRefusing, makeRoom, makeRoomInPlace } from "../table/room";
 import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
 import { slotRecord, tableFind } from "../table/table";
@@ -259,8 +259,8 @@ function mergeFrame(
     if (outcome == MERGE_STALE && isNewest) isStale = true;
   }
   if (!isSameKind) fit();
-  // A copy brings all elements, but a write brings only those that it has changed.
-  if (completesEvicted && held == 0 && !isTrusting && load<u64>(value, FLOOR_AT) < evictedUpTo(hash)) noteRevived(record);
+  // The frame may have only the newest elements of a collection that was evicted here.
+  if (isRegion && held == 0 && load<u64>(value, FLOOR_AT) < evictedUpTo(hash)) noteRevived(record);
   lose(recordStamp(record), recordNode(record));
   const hasChanged = endMerge(database);
   if (!hasMemory) return MERGE_NO_MEMORY;

@@ -7,6 +7,7 @@ import { random } from "../random";
 import { frequencyOf, idleMinutes, MAX_FREQUENCY } from "../records/frequency";
 import { uneven } from "../records/key-hash";
 import { recordAccess, recordExpiry } from "../records/record";
+import { isInTransit } from "./evictions";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
 import { tableNext } from "./table-walk";
 
@@ -43,6 +44,7 @@ export function leastLiked(policy: u32): u32 {
     const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
     // In a ring, a hash has the mark even if only its fields expire.
     if (RING && onlyVolatile && recordExpiry(slotRecord(slot)) == 0) continue;
+    if (RING && sample < 2 * SAMPLES && isInTransit(slotRecord(slot))) continue;
     const score = scoreOf(slotRecord(slot), policy);
     if (bestSlot == 0 || score > bestScore) {
       bestSlot = slot;

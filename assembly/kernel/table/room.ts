@@ -9,6 +9,7 @@ import { freeKept } from "../collections/readers";
 import { compactNow } from "./compaction";
 import { freeDetached, hasDetached } from "./detached";
 import { drop, expiryHeld, setEvicting } from "./entries";
+import { noteDropped } from "./evictions";
 import { isBelowLimit, maxMemory, policy, setMaxMemory, usedBytes } from "./max-memory";
 import { pagesLeft, pagesOverall, setLimitBytes, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
@@ -206,6 +207,7 @@ function evict(): bool {
     slot = left == 0 ? 0 : leastLiked(policy);
   }
   if (slot == 0) return false;
+  if (RING) noteDropped(slotRecord(slot));
   setEvicting(<u32>((slotMarks(slot) & MARK_TOMBSTONE) == 0));
   drop(recordDatabase(slotRecord(slot)), slot);
   setEvicting(0);

@@ -95,7 +95,13 @@ export interface MergeKernelExports {
   /** Assumes that any key that has been written so far may have been evicted. */
   assumeEvictions(): void;
   /** Sets the two flags, 0 or 1, of assembly/kernel/table/evictions.ts. */
-  setEvictionRole(isOnlyWriter: number, completesEvicted: number): void;
+  setEvictionRole(isOnlyWriter: number, isRegion: number): void;
+  /** Raises the stamp up to which the other regions have confirmed this region's writes. See Ledger.evicted. */
+  noteConfirmed(stamp: bigint, evicted: bigint): void;
+  /** Returns the newest stamp of the unconfirmed writes that were evicted since the last call, or 0. */
+  takeEvictedUnconfirmed(): bigint;
+  /** Evicts all keys that the policy allows, except those with unconfirmed writes. */
+  evictConfirmed(database: number): void;
   /** Starts (1) or stops (0) listing the keys that read commands find. */
   listReads(enabled: number): void;
   /** Adds the key of a record to that list, if it is enabled. */

@@ -59,7 +59,12 @@ async function startRegions(writes: "primary" | "nearest", policy: Policy = "all
   const ring = await startRing({
     places: places({ enam: 1, weur: 1 }),
     disks: true,
-    settings: { ...cache(policy), readConsistency: "dc_one", writeConsistency: "dc_one" },
+    settings: {
+      ...cache(policy),
+      hintBytes: 0,
+      readConsistency: "dc_one",
+      writeConsistency: "dc_one",
+    },
   });
   await ring.until(() => ring.nodes.every(({ served }) => !served!.node.ring!.isCatchingUp));
   const [near, far] = ring.nodes;
@@ -158,4 +163,52 @@ it("a write deletes a key that was evicted before a restart", async () => {
   await ring.whole();
   await ring.world.advance(2000);
   expect(await run(ring, far, ...READ)).toEqual(REPLIES);
+});
+
+describe("while a region is unreachable", () => {
+  const VALUE = "v".repeat(20_000);
+  const pages = (prefix: string, count: number) =>
+    Array.from({ length: count }, (_, i) => `SET ${prefix}${i} ${VALUE}`);
+
+  async function startFull() {
+    const { ring, near, far } = await startRegions("primary", "allkeys-random");
+    await run(ring, near, ...pages("old", 200));
+    await run(ring, near, ...CREATE);
+    const heal = ring.separate(near, far);
+    const reconnect = async () => {
+      heal();
+      await ring.whole();
+      await ring.world.advance(2000);
+    };
+    return { ring, near, far, reconnect };
+  }
+
+  it("eviction spares the writes that it lacks", async () => {
+    const { ring, near } = await startFull();
+    const written = pages("new", 60);
+    await run(ring, near, ...written);
+    const keys = written.map((line) => words(line)[1]!);
+    expect(await run(ring, near, ["EXISTS", ...keys])).toEqual([60]);
+  });
+
+  it("the eviction of a write does not leave it with the older value", async () => {
+    const { ring, near, far, reconnect } = await startFull();
+    await run(ring, near, "SET code new", "DEL session");
+    evictAll(near);
+    await run(ring, near, "SET later 1");
+    await reconnect();
+    for (const node of [near, far]) {
+      expect(await run(ring, node, "MGET code session later")).toEqual([[null, null, "1"]]);
+    }
+  });
+
+  it("its evicted keys are not copied back afterwards", async () => {
+    const { ring, near, far, reconnect } = await startFull();
+    storeOf(far).kernel.assumeEvictions();
+    const before = storeOf(far).counter("evicted");
+    await run(ring, near, "SET later 1");
+    await reconnect();
+    expect(await run(ring, far, "GET later")).toEqual(["1"]);
+    expect(storeOf(far).counter("evicted") - before).toBeLessThan(10);
+  });
 });

@@ -34,8 +34,10 @@ import {
 } from "../../records/record";
 import { recordStampWith } from "../../table/digests";
 import { entryBury, entryOverwrite } from "../../table/entries";
-import { newestGrave, noteDeath, refusedBy } from "../../table/graves";
+import { isRegion } from "../../table/evictions";
+import { isTrusting, newestGrave, noteDeath, refusedBy } from "../../table/graves";
 import { entryPut, entryPutCalled } from "../../table/put";
+import { staysEvicted } from "../../table/region-cache";
 import { fits, hasRoom, insistsOnRemovals, makeRoom, makeRoomInPlace } from "../../table/room";
 import { completeWrite } from "../../table/states";
 import { MARK_TOMBSTONE, MARK_VOLATILE, slotMarks, slotRecord, tableFind, tableFindAt } from "../../table/table";
@@ -99,6 +101,8 @@ export function entryApplyAt(
   expiryAndNode: u64,
   flags: u32,
 ): i32 {
+  const isCopyToRegion = RING && isRegion && isTrusting;
+  if (isCopyToRegion && staysEvicted(hash, stamp, expiryAndNode >> 16, valueLength, flags) && tableFind(database, hash, key, keyLength) == 0) return APPLY_EQUAL;
   if (flags & FRAME_OBJECT) return RING ? applyState(database, hash, key, keyLength, value, valueLength, stamp, expiryAndNode) : APPLY_OBJECT;
   const node = <u32>expiryAndNode & 0xffff;
   let beforeStamp = floorStamp(database);
