@@ -5,7 +5,7 @@
 import { FILTER } from "../base/layouts/filters.ts";
 import { EXPIRY_BYTES, OMITTED } from "../commands/generic/mdump.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
-import { HeldFilter } from "../store/bloom/held-filter.ts";
+import { FilterReader } from "../store/bloom/filter-reader.ts";
 import type { Call } from "../store/command.ts";
 import type { Database, Entry } from "../store/database.ts";
 import { type Element, Elements, OpenElements } from "../store/elements.ts";
@@ -49,8 +49,9 @@ export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
   }
   const elements = new Elements(store, database.index, call.key(1));
   if (elements.kind === FILTER.kind && isLong(elements)) {
-    const [key, filter] = [call.args.bytes(1), new HeldFilter(store, elements)];
-    call.goOn({ steps: (long) => dumpFilter(key, filter, long) });
+    const key = call.args.bytes(1);
+    const filter = new FilterReader(database, key);
+    call.goOn({ steps: (long) => dumpFilter(database, key, filter, long) });
     return;
   }
   const held = isLong(elements) ? HeldElements.hold(store) : undefined;

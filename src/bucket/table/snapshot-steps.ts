@@ -8,6 +8,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { AUX_LEFT_OUT } from "../../store/kernel/kernel-ring.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import { peekRecord } from "../../store/records.ts";
+import { filterFrames, isLargeFilter } from "../../store/replication/filter-frames.ts";
 import { collectionSlices, recordSlices } from "../../store/replication/record-frames.ts";
 import { HeldElements } from "../../store/slices/held-elements.ts";
 import { VALUE_KINDS, type ValueSource, valueFrame } from "./server-values.ts";
@@ -47,6 +48,7 @@ function* heldSlices(
   database: number,
   key: Uint8Array,
 ): Generator<Uint8Array> {
+  if (isLargeFilter(store, database, key)) return yield* filterFrames(store, database, key);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const { kind } = new Elements(store, database, store.place(key));
     const held = kind === 0 || kind === KIND.string ? undefined : HeldElements.hold(store);

@@ -8,7 +8,7 @@ import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { OLDEST_VERSION } from "../../rdb/value-types.ts";
 import { bytesOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { decodeHeaderChunk, FIRST_ITERATOR } from "../../store/bloom/chunks.ts";
-import { type FilterRange, idOf, isZero } from "../../store/bloom/elements.ts";
+import { type FilterRange, hasAllBits, idOf, isZero } from "../../store/bloom/elements.ts";
 import {
   encodeHeader,
   type FilterHeader,
@@ -78,7 +78,7 @@ class FilterScan {
     if (itemCountOf(last) < itemCountOf(first)) return false;
     if (sample === undefined) return true;
     const bytes = await this.#chunk(FIRST_ITERATOR + sample.offset);
-    return sample.bytes.every((byte, at) => (byte & (bytes[at] ?? 0)) === byte);
+    return hasAllBits(bytes, sample.bytes);
   }
 
   async #header(): Promise<FilterHeader | undefined> {

@@ -9,13 +9,14 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
-import { incompleteFilter, writeHeldFilter } from "../../rdb/bloom/dump.ts";
+import { incompleteFilter, writeFilter } from "../../rdb/bloom/dump.ts";
 import { isLong, STEP_ELEMENTS, typeOf, writeElements, writeValue } from "../../rdb/dump-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
+import { shownKey } from "../../rdb/shown-key.ts";
 import type { ValueBatch } from "../../rdb/value-batch.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
-import { HeldFilter } from "../../store/bloom/held-filter.ts";
+import { FilterReader } from "../../store/bloom/filter-reader.ts";
 import type { FeedListener } from "../../store/changes/feed.ts";
 import type { Database, Entry } from "../../store/database.ts";
 import { Elements, OpenElements } from "../../store/elements.ts";
@@ -42,7 +43,7 @@ export interface Spools {
 }
 
 interface HeldValue extends Omit<SpooledKey, "body" | "version"> {
-  readonly elements: HeldElements | HeldFilter;
+  readonly elements: HeldElements | FilterReader;
   readonly kind: number;
   readonly type: number;
 }
@@ -107,7 +108,7 @@ export class TableCopy implements FeedListener {
       // This is the point in time: no client runs until all remaining values are copied or held.
       changes.remove(this);
       Array.from(this.#copyPostponed());
-      yield* this.#serializeHeld();
+      yield* this.#serializeHeld(true);
     } finally {
       changes.remove(this);
       for (const { elements } of this.#held.splice(0)) elements.release();
@@ -225,7 +226,7 @@ export class TableCopy implements FeedListener {
       kind: open.kind,
     };
     if (isLongFilter) {
-      const filter = new HeldFilter(store, open);
+      const filter = new FilterReader(database, key);
       this.#held.push({ ...record, elements: filter, type: TYPE.module });
       if (filter.header === undefined) throw new RdbError("RDB_REFUSED", incompleteFilter(key));
       return;
@@ -254,15 +255,17 @@ export class TableCopy implements FeedListener {
     }
   }
 
-  *#serializeHeld(): Generator<void, void, void> {
+  *#serializeHeld(isFinal = false): Generator<void, void, void> {
     while (this.#held.length > 0) {
       const { elements, kind, type, ...record } = this.#held.at(-1)!;
       const output = new RdbOutput();
       const steps =
-        elements instanceof HeldFilter
-          ? writeHeldFilter(output, elements)
+        elements instanceof FilterReader
+          ? writeFilter(output, elements)
           : this.#writeCollection(output, elements, kind, type);
       for (const _ of steps) yield;
+      // Before the point in time, the empty value counts as a deletion, and the key is copied again.
+      if (isFinal && output.size === 0) throw wasReplaced(record.key);
       this.#held.pop()!.elements.release();
       this.#spools.changed.addLarge({ ...record, body: output.done(), version: versionOf(type) });
     }
@@ -286,6 +289,12 @@ export class TableCopy implements FeedListener {
     }
   }
 }
+
+const wasReplaced = (key: Uint8Array) =>
+  new RdbError(
+    "RDB_REFUSED",
+    `the large Bloom filter ${shownKey(key)} was deleted or replaced while it was being saved. Save again`,
+  );
 
 const noMemory = () =>
   new RdbError(

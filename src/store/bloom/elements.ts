@@ -51,6 +51,10 @@ export function isZero(bytes: Uint8Array): boolean {
   return at === length;
 }
 
+/** Returns true if `bytes` has every bit that is set in `earlier`. */
+export const hasAllBits = (bytes: Uint8Array, earlier: Uint8Array): boolean =>
+  earlier.every((byte, at) => (byte & (bytes[at] ?? 0)) === byte);
+
 /** Returns true for a header or a block that a table can hold. Patches are never stored. */
 export function isStoredElement(element: ModuleElement): boolean {
   const { name, value } = element;

@@ -8,25 +8,24 @@ import { ELEMENT, ELEMENT_BYTES, ELEMENTS_AT } from "../../base/layouts/collecti
 import { FILTER } from "../../base/layouts/filters.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
 import { encodeWrite, FRAME, FRAME_FLAG } from "../../link/frame.ts";
-import { isHeader } from "../bloom/elements.ts";
-import { BATCH_BLOCKS, HeldFilter } from "../bloom/held-filter.ts";
-import { Elements } from "../elements.ts";
+import { blockName, WORD_BYTES } from "../bloom/elements.ts";
+import { BATCH_BLOCKS, FilterReader, openFilter } from "../bloom/filter-reader.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { expiryOf, peekRecord, stampOfRecord } from "../records.ts";
 import type { ModuleElement } from "../types/value-type.ts";
 import { recordFrames } from "./record-frames.ts";
 import { nodeOf, timeOf } from "./stamp.ts";
 
+/** How often a key is read in steps, before one that keeps being replaced is read in a single step. */
+const MAX_ATTEMPTS = 2;
+const EXPIRED = 1n;
+
 /** Returns true if a frame of a snapshot adds to the filter of the previous frame. */
 export const continuesFilter = (frame: Uint8Array): boolean =>
   frame[FRAME_AT.type] === FRAME.write && frame[FRAME_AT.aux] === AUX.changed;
 
-export function isLargeFilter(store: EmbeddedStore, database: number, key: Uint8Array): boolean {
-  // Opening a collection of another type could remove its expired fields.
-  const entry = peekRecord(store, database, store.place(key));
-  if (entry === 0 || store.databases[database]!.valueType(entry).kind !== FILTER.kind) return false;
-  return new Elements(store, database, store.place(key)).size > BATCH_BLOCKS;
-}
+export const isLargeFilter = (store: EmbeddedStore, database: number, key: Uint8Array): boolean =>
+  (openFilter(store.databases[database]!, key)?.size ?? 0) > BATCH_BLOCKS;
 
 /** Yields the frames of a key, in several steps if it holds a large filter. Throws OutOfMemory. */
 export function* filterFrames(
@@ -34,47 +33,49 @@ export function* filterFrames(
   database: number,
   key: Uint8Array,
 ): Generator<Uint8Array, void, void> {
-  if (isLargeFilter(store, database, key) && (yield* heldFrames(store, database, key))) return;
-  // The current value has the same stamp or a newer one, so it completes or replaces the earlier frames.
-  if (isLargeFilter(store, database, key)) yield* [...heldFrames(store, database, key)];
+  for (let left = MAX_ATTEMPTS; left > 0 && isLargeFilter(store, database, key); left--) {
+    if (yield* readFrames(store, database, key)) return;
+  }
+  if (isLargeFilter(store, database, key)) yield* [...readFrames(store, database, key)];
   else yield* recordFrames(store, database, key);
 }
 
-/** Returns false if the kernel has had to free the held elements before all were read. */
-function* heldFrames(
+/** Returns false if the key was deleted or replaced. The last frame then makes the others expire. */
+function* readFrames(
   store: EmbeddedStore,
   database: number,
   key: Uint8Array,
 ): Generator<Uint8Array, boolean, void> {
   const entry = peekRecord(store, database, store.place(key));
   const written = stampOfRecord(store, entry);
-  const expiry = BigInt(expiryOf(store, entry));
-  const head = { database, key, stamp: timeOf(written), node: nodeOf(written), expiry };
+  const head = {
+    database,
+    key,
+    stamp: timeOf(written),
+    node: nodeOf(written),
+    flags: FRAME_FLAG.object,
+  };
+  const keyExpiry = BigInt(expiryOf(store, entry));
   const writer = new ByteWriter();
   let aux: number = AUX.whole;
-  const frameOf = (elements: readonly ModuleElement[]) => {
-    const frame = encodeWrite({
-      ...head,
-      flags: FRAME_FLAG.object,
-      value: encode(writer, elements),
-    });
+  const frameOf = (elements: readonly ModuleElement[], expiry = keyExpiry) => {
+    const frame = encodeWrite({ ...head, expiry, value: encode(writer, elements) });
     frame[FRAME_AT.aux] = aux;
     aux = AUX.changed;
     return frame;
   };
-  const filter = new HeldFilter(store, new Elements(store, database, store.place(key)));
+  const reader = new FilterReader(store.databases[database]!, key);
   try {
-    for (const elements of filter.batches()) {
-      const blocks = elements.filter((element) => !isHeader(element));
-      if (blocks.length > 0) yield frameOf(blocks);
-      if (filter.isLost) return false;
-    }
+    for (const blocks of reader.batches()) yield frameOf(blocks);
   } finally {
-    filter.release();
+    reader.release();
   }
-  if (filter.header !== undefined)
-    yield frameOf([{ name: new Uint8Array(0), value: filter.header }]);
-  return true;
+  const { header, isReplaced } = reader;
+  // A tombstone would need a newer stamp, and a frame needs at least one element.
+  if (isReplaced)
+    yield frameOf([{ name: blockName(0, 0), value: new Uint8Array(WORD_BYTES) }], EXPIRED);
+  else if (header !== undefined) yield frameOf([{ name: new Uint8Array(0), value: header }]);
+  return !isReplaced;
 }
 
 function encode(writer: ByteWriter, elements: readonly ModuleElement[]): Uint8Array {

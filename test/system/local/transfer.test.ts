@@ -165,3 +165,13 @@ it("an import that fails halfway reports its progress, and can be repeated", asy
   await db.importRdb(file);
   expect(await run("DBSIZE")).toBe(3000);
 });
+
+it("an export has small and large Bloom filters", async () => {
+  const [source, copy] = [await opened(), await opened()];
+  const capacities = [100, 1e6];
+  for (const size of capacities)
+    await source.run("BF.INSERT", size, "CAPACITY", size, "ITEMS", "a");
+  await copy.db.importRdb(await bytesOf(await source.db.exportRdb()));
+  for (const size of capacities)
+    expect(await copy.run("BF.MEXISTS", size, "a", "b")).toEqual([true, false]);
+});

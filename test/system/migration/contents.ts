@@ -79,6 +79,7 @@ async function readValue(
     case "ReJSON-RL":
       return ask("JSON.GET", key);
     case "trietype0":
+    case "MBbloom--":
       return ask("DUMP", key);
     default:
       return ask("GET", key);

@@ -37,6 +37,11 @@ const LINES = [
   ...['JSON.SET json $ {"2":1.0,"1":["é"]}', "PEXPIREAT json 9000000000000"],
   ...[`JSON.SET vector $ [${numbers}]`, "JSON.ARRPOP vector"],
   ...["FT.SUGADD words one 1.5 PAYLOAD p", "FT.SUGADD words two 2", "FT.SUGDEL words two"],
+  ...[`BF.MADD grown ${numbers.join(" ")}`, "BF.RESERVE reserved 0.01 10"],
+  ...[
+    `BF.INSERT blocks CAPACITY 400000 ITEMS ${numbers.join(" ")}`,
+    "PEXPIREAT blocks 9000000000000",
+  ],
   ...["SELECT 3", `RPUSH long ${numbers.join(" ")}`, `SADD many ${numbers.join(" ")}`],
   ...[`HSET wide f ${"v".repeat(1_200_000)} g w`, "SELECT 0"],
 ];
@@ -78,7 +83,7 @@ async function expectEverywhere(ring: InProcessRing, contents: unknown): Promise
 it("a ring's snapshot loads into a ring, a standalone node and strict databases", async () => {
   const source = await startRing(2);
   const { path, contents } = await exported(source.node(0));
-  expect(Object.keys(contents)).toHaveLength(17);
+  expect(Object.keys(contents)).toHaveLength(20);
 
   const ring = await startRing(2);
   await importTo(ring.node(1), path);

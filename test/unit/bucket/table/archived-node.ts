@@ -161,6 +161,10 @@ const READS: Record<string, (key: string) => Words[]> = {
     ["XRANGE", key, "-", "+"],
     ["XPENDING", key, "g"],
   ],
+  "MBbloom--": (key) => [
+    ["BF.CARD", key],
+    ["BF.SCANDUMP", key, 1],
+  ],
   "ReJSON-RL": (key) => [["JSON.GET", key]],
 };
 

@@ -92,6 +92,7 @@ function randomCommands(random: Random): Words[] {
     () => ["XREADGROUP", "GROUP", "g", `c${n(2)}`, "COUNT", 1, "STREAMS", `stream:${k}`, ">"],
     () => ["JSON.SET", `json:${k}`, "$", JSON.stringify({ a: text().repeat(n(9000)), n: [1] })],
     () => ["JSON.ARRAPPEND", `json:${k}`, "$.n", n(9)],
+    () => ["BF.INSERT", `filter:${k}`, "CAPACITY", 100 ** k, "ITEMS", text(), text()],
     () => ["PFADD", "sketch", text()],
     () => ["HSET", `note:${n(20)}`, "text", n(2) ? "apple" : "pear"],
     () => ["FT.DICTADD", "words", `word${n(9)}`],
