@@ -80,6 +80,8 @@ it("persists a few hundred bytes for an item, and restores the same bits", async
   const { harness, table } = node;
   for (const [key, capacity] of Object.entries({ grown: 10, medium: 30_000, large: 75e6 })) {
     harness.run("BF.RESERVE", key, "0.01", capacity);
+    // The first filter is written only after the manifest has its directory version.
+    await node.until(table.sync());
     for (const item of items("a", key === "grown" ? 1000 : 20)) {
       harness.run("BF.ADD", key, item);
       table.flush();
