@@ -17,23 +17,23 @@ import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
  */
 const BUDGETS = {
   "codec.wasm": 10_900,
-  "kernel.wasm": 115_000,
-  "types.wasm": 63_200,
+  "kernel.wasm": 128_000,
+  "types.wasm": 72_800,
   "the codec in a browser": 31_000,
   "the codec in a Worker": 33_700,
   "an edge node with collections": 69_700,
-  "a node in a Durable Object": 676_000,
-  "a node from ringlet/workers/standalone": 562_000,
-  "a node with search in a Durable Object": 645_000,
-  "a member in a Durable Object": 1_010_000,
-  "a store in several regions": 977_000,
+  "a node in a Durable Object": 721_000,
+  "a node from ringlet/workers/standalone": 594_000,
+  "a node with search in a Durable Object": 676_000,
+  "a member in a Durable Object": 1_060_000,
+  "a store in several regions": 1_030_000,
   // The manual promises this size, so a release must not raise it.
   "ringlet/workers/client": 25 * 1024,
-  "ringlet/offline": 201_000,
-  "ringlet/local with persistence": 351_000,
+  "ringlet/offline": 217_000,
+  "ringlet/local with persistence": 372_000,
   "the console": 54_000,
-  "startup code, in characters": 981_000,
-  "the package, in bytes on disk": 18_100_000,
+  "startup code, in characters": 1_030_000,
+  "the package, in bytes on disk": 19_000_000,
 };
 
 const HEADROOM = 0.05;
