@@ -87,7 +87,8 @@ export interface Focus {
    * Selects the workload on all types (typed-plan.ts), with keys of these roles. An empty list allows
    * every role.
    */
-  readonly roles?: readonly Role[];
+  // biome-ignore lint/suspicious/noExplicitAny: as in FaultKinds, earlier releases have fewer words.
+  readonly roles?: readonly any[] & readonly Role[];
   /** With `roles`, replaces the random keys. workload/typed-keys.ts describes their names. */
   readonly keys?: readonly string[];
   /** Selects these scenarios of degraded-plan.ts. An empty list allows every scenario. */

@@ -17,14 +17,21 @@ export type Ask = (commands: readonly (readonly string[])[]) => Promise<readonly
 
 const MOST_ENTRIES = "100000";
 
-/** Reads all keys concurrently, so `ask` should combine concurrent calls into one pipeline. */
-export async function readContents(ask: Ask, keys: readonly string[]): Promise<Contents> {
+/**
+ * Reads all keys concurrently, so `ask` should combine concurrent calls into one pipeline. `items` are
+ * looked up in each Bloom filter.
+ */
+export async function readContents(
+  ask: Ask,
+  keys: readonly string[],
+  items = FILTER_ITEMS,
+): Promise<Contents> {
   return new Map(
-    await Promise.all(keys.map(async (key) => [key, await readKey(ask, key)] as const)),
+    await Promise.all(keys.map(async (key) => [key, await readKey(ask, key, items)] as const)),
   );
 }
 
-async function readKey(ask: Ask, key: string): Promise<KeyContents> {
+async function readKey(ask: Ask, key: string, items: readonly string[]): Promise<KeyContents> {
   const [typeReply = null, expiresAt = null] = await ask([
     ["TYPE", key],
     ["PEXPIRETIME", key],
@@ -32,7 +39,7 @@ async function readKey(ask: Ask, key: string): Promise<KeyContents> {
   if (typeof typeReply !== "string") return { type: "unknown", expiresAt, value: typeReply };
   const type = typeReply;
   if (type === "none") return { type, expiresAt, value: null };
-  if (type === FILTER_TYPE) return { type, expiresAt, ...(await readFilter(ask, key)) };
+  if (type === FILTER_TYPE) return { type, expiresAt, ...(await readFilter(ask, key, items)) };
   const one = async (...command: string[]) => (await ask([command]))[0]!;
   const value = await one(...readAll(type, key));
   if (typeof value === "string" && value.startsWith("HYLL"))
@@ -47,12 +54,16 @@ async function readKey(ask: Ask, key: string): Promise<KeyContents> {
   return { type, expiresAt, value: pairs.flat(), fieldExpiries };
 }
 
-async function readFilter(ask: Ask, key: string): Promise<{ value: Reply; layers: Reply }> {
+async function readFilter(
+  ask: Ask,
+  key: string,
+  items: readonly string[],
+): Promise<{ value: Reply; layers: Reply }> {
   const [found = null, layers = null] = await ask([
-    ["BF.MEXISTS", key, ...FILTER_ITEMS],
+    ["BF.MEXISTS", key, ...items],
     ["BF.DEBUG", key],
   ]);
-  const value = Array.isArray(found) ? FILTER_ITEMS.filter((_, at) => found[at] === 1) : found;
+  const value = Array.isArray(found) ? items.filter((_, at) => found[at] === 1) : found;
   return { value, layers };
 }
 

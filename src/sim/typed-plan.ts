@@ -126,7 +126,7 @@ function drawKeys(random: Random, focus: Focus): string[] {
   const isAvailable = (role: Role) => role !== "filters" || ringFormat >= RING_FORMAT.bloomFilters;
   const roles = only.length > 0 ? only : (Object.keys(ROLES) as Role[]).filter(isAvailable);
   return Array.from({ length: 2 + random.below(3) }, () => {
-    const role = random.pick(roles);
+    const role = random.pick<Role>(roles);
     return `{${random.below(1000)}}${role}:${random.pick<string>(ROLES[role])}`;
   });
 }

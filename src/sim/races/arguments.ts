@@ -104,7 +104,9 @@ const VALUES: Readonly<Record<string, Words>> = {
   "last-id": ["3-1", "4-1"],
   "min-idle-time": ["0"],
 };
-const OTHER_VALUES = ["1", "1", "2", "3"];
+/** The values of all other arguments, such as the items of Bloom filters. */
+export const ITEMS: Words = ["1", "2", "3"];
+const OTHER_VALUES = ["1", ...ITEMS];
 
 /** Chooses the values of a form, and returns the complete command. */
 export function wordsOf(form: CommandForm, side: Side): Words {

@@ -14,7 +14,15 @@ import { isError, type Reply } from "../client/replies.ts";
 import { START_MS } from "../process.ts";
 import type { Random } from "../random.ts";
 import { readContents } from "../typed-audit.ts";
-import { EXPIRY_STEP_MS, initialContents, LIBRARY, SCRIPT, TYPED_GROUPS } from "./arguments.ts";
+import { FILTER_TYPE } from "../workload/filter-commands.ts";
+import {
+  EXPIRY_STEP_MS,
+  ITEMS,
+  initialContents,
+  LIBRARY,
+  SCRIPT,
+  TYPED_GROUPS,
+} from "./arguments.ts";
 import type { Connection, Words } from "./connection.ts";
 import { FAR_MS, HealthyRing, type RaceOptions, type RaceReport } from "./healthy-ring.ts";
 import { brokenRule, type Outcome, type References } from "./merge-rules.ts";
@@ -249,7 +257,12 @@ class PairRun {
     );
     await ring.sleep(REPLICATED_MS);
     if (this.#needsNewerFormat(replies)) return;
-    const [here, there] = await Promise.all(clients.map((client) => contentsOf(client, race)));
+    const read = () => Promise.all(clients.map((client) => contentsOf(client, race)));
+    let [here, there] = await read();
+    if (mayReviveItems(race, before) && outcomeOf([], here!) !== outcomeOf([], there!)) {
+      for (const { main } of clients) await main.ask("RINGLET", "REPAIR");
+      [here, there] = await read();
+    }
     const [found, other] = [outcomeOf(replies, here!), outcomeOf(replies, there!)];
     const rule =
       found === other
@@ -317,6 +330,14 @@ class PairRun {
   }
 }
 
+/**
+ * Returns true if a write to a Bloom filter races against another kind of command. If that command
+ * deletes the filter, older items can survive on the writer, and only a repair spreads them.
+ */
+const mayReviveItems = ({ requests }: Race, before: readonly KeyContents[]): boolean =>
+  before.some(({ type }) => type === FILTER_TYPE) &&
+  requests.filter(({ text }) => text.startsWith("BF.")).length === 1;
+
 const hasOtherType = (before: KeyContents, after: KeyContents): boolean =>
   before.type !== "none" && after.type !== "none" && before.type !== after.type;
 
@@ -346,7 +367,9 @@ async function contentsOf(
 ): Promise<KeyContents[]> {
   const usesSecond = requests.some(({ text }) => /^(MOVE|COPY) /.test(text));
   const databases = usesSecond ? [main, second] : [main];
-  const all = await Promise.all(databases.map(({ pipeline }) => readContents(pipeline, keys)));
+  const all = await Promise.all(
+    databases.map(({ pipeline }) => readContents(pipeline, keys, ITEMS)),
+  );
   return all.flatMap((contents) => [...contents.values()]);
 }
 

@@ -9,7 +9,7 @@ export const FILTER_TYPE = "MBbloom--";
 
 const COMMANDS_PER_KEY = 12;
 const MAX_BATCH = 40;
-/** A filter cannot list its items, so all workloads take them from this list. */
+/** A filter cannot list its items, so the workload takes them from this list. */
 export const FILTER_ITEMS: readonly string[] = Array.from(
   { length: COMMANDS_PER_KEY * MAX_BATCH },
   (_, index) => String(index),
