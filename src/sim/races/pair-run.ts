@@ -378,10 +378,13 @@ const setUpOf = ({ setUp }: Race): string =>
 
 const parse = (outcome: string): Outcome => JSON.parse(outcome);
 
+/** Matches the idle time of an entry that XREADGROUP has claimed, which depends on the latency. */
+const IDLE_TIME = /(?<=\["\d+-\d+",\[[^\]]*\],)\d+(?=,\d+\])/g;
+
 /** Returns an outcome as JSON. Times, also in generated stream IDs, are rounded to hide clock skew. */
 function outcomeOf(replies: readonly Reply[], keys: readonly KeyContents[]): string {
   const rounded = (_: string, ms: string) =>
     String(START_MS + Math.round((Number(ms) - START_MS) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS);
-  const text = JSON.stringify({ replies, keys });
+  const text = JSON.stringify({ replies, keys }).replaceAll(IDLE_TIME, "0");
   return text.replaceAll(/\b(1[78]\d{11})(?:-\d+)?\b/g, rounded);
 }
