@@ -9,6 +9,7 @@
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { sleep } from "../base/sleep.ts";
 import type { ServedNode } from "../doors/served-node.ts";
+import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { RegionsDescription } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -98,6 +99,8 @@ export class AwakeRegion {
     this.#ring.describeRegions = () => this.#describe();
     dispatcher.access.users!.veto = NO_USERS;
     dispatcher.untilLinked = (command) => this.#untilLinked(command);
+    // Commands in runs would bypass #untilSwitched(). The format switch allows them again.
+    if (this.#ring.format?.awaitsUnseen) runKernelOf(node.store).allowRunCommands(false, false);
     node.onTick(() => this.#tick());
     if (node.settings.get("cache")) runAsCache(node, ledger, config.writes);
   }

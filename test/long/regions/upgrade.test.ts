@@ -1,6 +1,5 @@
 // Regions that were asleep when this build replaced the previous release.
 import { afterAll, expect, it } from "vitest";
-import { breadth } from "../../breadth.ts";
 import { PREVIOUS } from "../package/released.ts";
 import { asleep } from "./life.ts";
 import { startRegions, stopRegions } from "./rig.ts";
@@ -13,7 +12,7 @@ const CASES = [
   { writes: "nearest", command: ["EVAL", SCRIPT, 1, "filter"] },
 ];
 
-it.for(breadth(CASES.slice(0, 1), CASES))(
+it.for(CASES)(
   "switch the ring format for a first $command.0, with writes at the $writes region",
   async ({ writes, command }, context) => {
     const regions = ["enam", "weur"];
