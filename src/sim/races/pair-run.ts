@@ -121,6 +121,9 @@ class PairRun {
     await main.ask("SET", "digested", "1");
     const digest = String(await main.ask("DIGEST", "digested"));
     Object.assign(this.#known, { "ifdeq-digest": digest, "ifdne-digest": digest });
+    // Each datacenter checks the bounds of INCREX by itself, so a merged counter can exceed them.
+    if (this.#options.datacenters === 2)
+      Object.assign(this.#known, { lowerbound: "0", upperbound: "1000" });
   }
 
   async #raceAll(): Promise<number> {
