@@ -1,6 +1,6 @@
 // BF.ADD, BF.MADD, BF.EXISTS and BF.MEXISTS. The host runs the other commands on Bloom filters.
 
-import { FILTER, FILTER_ADD, FILTER_DEFAULT } from "../../generated/filters";
+import { FILTER, FILTER_DEFAULT } from "../../generated/filters";
 import { MODULE } from "../collections/kinds";
 import { FILTERS_LOG, logVersion, NO_LOG } from "../log-version";
 import {
@@ -25,6 +25,10 @@ import {
   filterOpen,
   filterPlan,
   filterSettle,
+  ITEM_ADDED,
+  ITEM_NO_LAYER,
+  ITEM_NO_MEMORY,
+  ITEM_REFUSED,
 } from "../types/filters/filter";
 import { hasRoomFor, NOTHING, OTHER, peekKey, THERE, tooLong } from "./collection";
 import { argument, argumentLength, DONE, HOST, refuse, touch } from "./command";
@@ -105,14 +109,14 @@ function addEach(argv: u32, argc: u32, isList: bool): bool {
   const firstReply = outNext;
   for (let i = FIRST_ITEM; i < argc; i++) {
     const outcome = filterAdd(argument(argv, i), argumentLength(argv, i));
-    if (outcome == FILTER_ADD.noMemory) return false;
-    if (outcome == FILTER_ADD.full) {
+    if (outcome == ITEM_NO_MEMORY) return false;
+    if (outcome == ITEM_REFUSED) {
       replyError("ERR non scaling filter is full");
       if (isList) shortenList(start, firstReply, i + 1 - FIRST_ITEM);
       break;
     }
-    if (outcome == FILTER_ADD.cannotGrow) replyError("ERR problem inserting into filter");
-    else replyBoolean(outcome == FILTER_ADD.added);
+    if (outcome == ITEM_NO_LAYER) replyError("ERR problem inserting into filter");
+    else replyBoolean(outcome == ITEM_ADDED);
   }
   return true;
 }

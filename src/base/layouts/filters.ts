@@ -79,14 +79,3 @@ export const FILTER_SHARE_AT = {
   items: 8,
   end: 16,
 } as const;
-
-/** The value of a patch, which sets the bits of one item. Patches occur only in frames of changes. */
-export const FILTER_PATCH_AT = {
-  /** u64: the size of all layers, which determines the length of the last block. */
-  totalBytes: 0,
-  /** A u64 for each bit, counted from the start of the first layer. */
-  positions: 8,
-} as const;
-
-/** The results of adding an item. */
-export const FILTER_ADD = { present: 0, added: 1, full: 2, cannotGrow: 3, noMemory: 4 } as const;

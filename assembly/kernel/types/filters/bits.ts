@@ -1,7 +1,7 @@
 // Reads and sets the bits of the open Bloom filter. A block is stored when it gets its first bit, and
 // missing bytes count as zeros.
 
-import { FILTER, FILTER_NAME_BYTES, FILTER_PATCH_AT } from "../../../generated/filters";
+import { FILTER, FILTER_NAME_BYTES } from "../../../generated/filters";
 import {
   elementNode,
   elementStamp,
@@ -19,7 +19,14 @@ import { ELEMENT_CHANGED, logElement, undoOn } from "../../table/undo-log";
 import { record } from "../collection";
 import { find } from "../named";
 import { cacheBlock, cachedBlock, openBlockCache } from "./block-cache";
-import { beginDraft, setWord, storeElement, storeUnrecorded } from "./elements";
+import {
+  beginDraft,
+  PATCH_POSITIONS_AT,
+  PATCH_TOTAL_AT,
+  setWord,
+  storeElement,
+  storeUnrecorded,
+} from "./elements";
 
 const BLOCK_BITS: u64 = FILTER.blockBytes * 8;
 /** In a larger filter, the last block has the full size too, so that its address can be cached. */
@@ -52,7 +59,7 @@ export function hasBit(position: u64): bool {
 /** Returns true if all bits of a patch are set. */
 export function hasPatch(id: u32, patch: u32, length: u32): bool {
   openBits(id);
-  for (let at = patch + FILTER_PATCH_AT.positions; at < patch + length; at += 8) {
+  for (let at = patch + PATCH_POSITIONS_AT; at < patch + length; at += 8) {
     if (!hasBit(load<u64>(at))) return false;
   }
   return true;
@@ -64,8 +71,8 @@ export function hasPatch(id: u32, patch: u32, length: u32): bool {
  */
 export function applyPatch(id: u32, patch: u32, length: u32, stamp: u64, node: u32): bool {
   openBits(id);
-  const totalBytes = load<u32>(patch, FILTER_PATCH_AT.totalBytes);
-  for (let at = patch + FILTER_PATCH_AT.positions; at < patch + length; at += 8) {
+  const totalBytes = load<u32>(patch, PATCH_TOTAL_AT);
+  for (let at = patch + PATCH_POSITIONS_AT; at < patch + length; at += 8) {
     const position = load<u64>(at);
     const offset = (u32(position % BLOCK_BITS) >> 6) << 3;
     findBlock(u32(position / BLOCK_BITS));

@@ -1,7 +1,7 @@
 // Validates and stores the elements of the open Bloom filter. In a ring, two replicas can hold
 // different bits under the same stamp, so the extra bytes of each element are a checksum of its value.
 
-import { FILTER, FILTER_NAME_BYTES, FILTER_PATCH_AT } from "../../../generated/filters";
+import { FILTER, FILTER_NAME_BYTES } from "../../../generated/filters";
 import { bytesInLeaf, extraAt, setNewExtra, valueAt } from "../../collections/element";
 import { kindOf } from "../../collections/shape";
 import { isMerging, mergeAs, setMerging } from "../../disk/tracking";
@@ -15,13 +15,18 @@ import { enlarge, isLarge, kind, record, tree } from "../collection";
 import { PUT_NOTHING, put, putIn } from "../named";
 import { isValidHeader } from "./header";
 
-export const CHECKSUM_BYTES: u32 = 8;
+/** In the value of a patch: the u64 size of all layers, which determines the length of the last block. */
+export const PATCH_TOTAL_AT: u32 = 0;
+/** A u64 for each bit of the item follows, counted from the start of the first layer. */
+export const PATCH_POSITIONS_AT: u32 = 8;
+
+const EXTRA_SUM_BYTES: u32 = 8;
 /** An odd number that makes the checksum of a word depend on its offset. */
 const OFFSET_FACTOR: u64 = 0xd1b54a32d192ed03;
 /** Storing an element can open pages for the element, two leaves and a node. */
 const STORE_PAGES: u32 = 4;
 
-const checksum: u32 = <u32>memory.data(CHECKSUM_BYTES, 8);
+const checksum: u32 = <u32>memory.data(EXTRA_SUM_BYTES, 8);
 const draft: u32 = <u32>memory.data(12, 4);
 
 /** Counts the calls of storeElement(), each of which can move the other elements. */
@@ -48,12 +53,12 @@ export function isFilterElement(nameLength: u32, value: u32, bytes: u32): bool {
   if (nameLength == FILTER_NAME_BYTES.header) return isValidHeader(value, bytes);
   if (bytes == 0 || bytes % 8 != 0) return false;
   if (nameLength == FILTER_NAME_BYTES.block) return bytes <= FILTER.blockBytes;
-  const totalBytes = load<u64>(value, FILTER_PATCH_AT.totalBytes);
+  const totalBytes = load<u64>(value, PATCH_TOTAL_AT);
   if (nameLength != FILTER_NAME_BYTES.patch || totalBytes > FILTER.maxTotalBytes) return false;
-  for (let at = value + FILTER_PATCH_AT.positions; at < value + bytes; at += 8) {
+  for (let at = value + PATCH_POSITIONS_AT; at < value + bytes; at += 8) {
     if (load<u64>(at) >> 3 >= totalBytes) return false;
   }
-  return bytes <= FILTER_PATCH_AT.positions + FILTER.maxHashes * 8;
+  return bytes <= PATCH_POSITIONS_AT + FILTER.maxHashes * 8;
 }
 
 /**
@@ -124,7 +129,7 @@ function setChecksum(value: u32, bytes: u32): void {
   for (let offset: u32 = 0; offset < bytes; offset += 8)
     sum += checksumOf(load<u64>(value + offset), offset);
   store<u64>(checksum, sum);
-  setNewExtra(checksum, CHECKSUM_BYTES);
+  setNewExtra(checksum, EXTRA_SUM_BYTES);
 }
 
 /** Zeros count as nothing, so that the checksum of a block does not depend on its length. */

@@ -3,12 +3,10 @@
 
 import {
   FILTER,
-  FILTER_ADD,
   FILTER_FLAG,
   FILTER_HEADER_AT,
   FILTER_LAYER_AT,
   FILTER_NAME_BYTES,
-  FILTER_PATCH_AT,
   FILTER_SHARE_AT,
 } from "../../../generated/filters";
 import { nodeIndex } from "../../clock";
@@ -21,7 +19,14 @@ import { create, elementChanges, fit, record, settle, size } from "../collection
 import { find } from "../named";
 import { noteElement } from "../notes";
 import { applyPatch, hasBit, openBits, writeBits } from "./bits";
-import { beginDraft, setWord, storedElements, storeElement } from "./elements";
+import {
+  beginDraft,
+  PATCH_POSITIONS_AT,
+  PATCH_TOTAL_AT,
+  setWord,
+  storedElements,
+  storeElement,
+} from "./elements";
 import {
   filterFlags,
   filterId,
@@ -37,6 +42,15 @@ import {
   writeLayer,
 } from "./header";
 import { newPatch, recordPatch } from "./patches";
+
+/** The results of filterAdd(). */
+const ITEM_PRESENT: u32 = 0;
+export const ITEM_ADDED: u32 = 1;
+/** The filter is full, and does not scale. */
+export const ITEM_REFUSED: u32 = 2;
+/** The filter is full, and another layer would exceed a limit. */
+export const ITEM_NO_LAYER: u32 = 3;
+export const ITEM_NO_MEMORY: u32 = 4;
 
 const SEED_64: u64 = 0xc6a4a7935bd1e995;
 const SEED_32: u32 = 0x9747b28c;
@@ -126,14 +140,14 @@ export function filterHas(item: u32, length: u32): bool {
   return false;
 }
 
-/** Adds an item to the open filter. Returns one of FILTER_ADD. filterSettle() must follow. */
+/** Adds an item to the open filter. Returns an ITEM_ result. filterSettle() must follow. */
 export function filterAdd(item: u32, length: u32): u32 {
-  if (filterHas(item, length)) return FILTER_ADD.present;
+  if (filterHas(item, length)) return ITEM_PRESENT;
   if (itemsInLastLayer() >= load<u64>(lastLayer(header), FILTER_LAYER_AT.capacity)) {
     const outcome = addLayer();
-    if (outcome != FILTER_ADD.added) return outcome;
+    if (outcome != ITEM_ADDED) return outcome;
   }
-  return countItem() && setItemBits() ? FILTER_ADD.added : FILTER_ADD.noMemory;
+  return countItem() && setItemBits() ? ITEM_ADDED : ITEM_NO_MEMORY;
 }
 
 /** Writes bytes of the open filter's bits, as BF.LOADCHUNK does. filterSettle() must follow. */
@@ -161,10 +175,10 @@ function setItemBits(): bool {
   const layer = lastLayer(header);
   const bits = usedBits(layer);
   const firstBit = u64(totalBytes - layerBytes(layer)) << 3;
-  const length = FILTER_PATCH_AT.positions + layerHashes(layer) * 8;
-  store<u64>(newPatch, totalBytes, FILTER_PATCH_AT.totalBytes);
+  const length = PATCH_POSITIONS_AT + layerHashes(layer) * 8;
+  store<u64>(newPatch, totalBytes, PATCH_TOTAL_AT);
   let hash = firstHash;
-  for (let at = newPatch + FILTER_PATCH_AT.positions; at < newPatch + length; at += 8) {
+  for (let at = newPatch + PATCH_POSITIONS_AT; at < newPatch + length; at += 8) {
     store<u64>(at, firstBit + (hash % bits));
     hash += hashStep;
   }
@@ -191,13 +205,13 @@ function itemsInLastLayer(): u64 {
   return items;
 }
 
-/** Returns one of FILTER_ADD. */
+/** Returns an ITEM_ result. */
 function addLayer(): u32 {
   const flags = filterFlags(header);
-  if (flags & FILTER_FLAG.nonScaling) return FILTER_ADD.full;
+  if (flags & FILTER_FLAG.nonScaling) return ITEM_REFUSED;
   const count = layerCount(header);
   const copy = copyHeader(firstShare(header) - header, FILTER_LAYER_AT.end);
-  if (copy == 0) return FILTER_ADD.noMemory;
+  if (copy == 0) return ITEM_NO_MEMORY;
   const last = lastLayer(header);
   const capacity =
     f64(load<u64>(last, FILTER_LAYER_AT.capacity)) * load<u32>(header, FILTER_HEADER_AT.expansion);
@@ -209,11 +223,9 @@ function addLayer(): u32 {
     errorRate,
     FILTER.maxTotalBytes - totalBytes,
   );
-  if (!isPossible || count == FILTER.maxLayers) return FILTER_ADD.cannotGrow;
+  if (!isPossible || count == FILTER.maxLayers) return ITEM_NO_LAYER;
   store<u32>(copy, count + 1, FILTER_HEADER_AT.layerCount);
-  return storeHeader(copy, headerBytes + FILTER_LAYER_AT.end)
-    ? FILTER_ADD.added
-    : FILTER_ADD.noMemory;
+  return storeHeader(copy, headerBytes + FILTER_LAYER_AT.end) ? ITEM_ADDED : ITEM_NO_MEMORY;
 }
 
 /** Increments this node's share of the last layer. Returns false if there is no memory. */

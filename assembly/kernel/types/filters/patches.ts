@@ -1,11 +1,12 @@
 // Records the patches of the open Bloom filter, which replicas and the disk receive instead of blocks.
 
-import { FILTER, FILTER_NAME_BYTES, FILTER_PATCH_AT } from "../../../generated/filters";
+import { FILTER, FILTER_NAME_BYTES } from "../../../generated/filters";
 import { isRecording } from "../../disk/tracking";
 import { RING } from "../../features";
 import { ENTRY_PATCH, journalElement, journalKey } from "../../records/journal";
 import { record } from "../collection";
 import { noteElement } from "../notes";
+import { PATCH_POSITIONS_AT } from "./elements";
 
 /** The journal's entry for a patch has its u64 stamp, and then these fields. */
 export const JOURNALED_NODE_AT: u32 = 8;
@@ -13,7 +14,7 @@ export const JOURNALED_ID_AT: u32 = 12;
 export const JOURNALED_PATCH_AT: u32 = 16;
 
 const journaled: u32 = <u32>(
-  memory.data(JOURNALED_PATCH_AT + FILTER_PATCH_AT.positions + FILTER.maxHashes * 8, 8)
+  memory.data(JOURNALED_PATCH_AT + PATCH_POSITIONS_AT + FILTER.maxHashes * 8, 8)
 );
 
 /** The space in which a command builds its patch. */
