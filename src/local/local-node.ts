@@ -18,6 +18,7 @@ import { localCommands } from "./local-commands.ts";
 import type { NodeAccess } from "./node-access.ts";
 
 export interface LocalNodeParts {
+  /** Receives the advice of this database, so other databases must not share it. */
   readonly runtime: Runtime;
   /** An instance of types.wasm for this node's exclusive use. */
   readonly kernel: KernelExports;
@@ -37,7 +38,7 @@ export async function startLocalNode(parts: LocalNodeParts): Promise<ServedNode>
   const { features, ...common } = parts;
   const late = new LateFeatures(features, parts.persistence);
   const advice: Advice = { ...LOCAL_ADVICE, loadFailure: (feature) => late.failureOf(feature) };
-  const node = new RingletNode({ ...common, runtime: { ...parts.runtime, advice } });
+  const node = new RingletNode({ ...common, runtime: Object.assign(parts.runtime, { advice }) });
   node.settings.onChange("password", (password) => {
     if (password !== "") throw new SettingError("requirepass", "a local database has no password");
   });
