@@ -17,6 +17,7 @@ import { readEdgeOptions } from "../../../src/edge/edge-options.ts";
 import { readLocalOptions } from "../../../src/local/local-options.ts";
 import { keepSharedSettings } from "../../../src/ring/membership/persisted.ts";
 import { CLUSTER_READERS } from "../../../src/ring/placement/cluster-readers.ts";
+import { webRuntime } from "../../../src/runtime/web/web-runtime.ts";
 import { warnOfIneffectiveSettings } from "../../../src/runtime/workers/ineffective-settings.ts";
 import type { MemberStart } from "../../../src/runtime/workers/member-parts.ts";
 import { readObjectOptions } from "../../../src/runtime/workers/object-options.ts";
@@ -96,7 +97,10 @@ describe("a Durable Object", () => {
     ["join", ["tokens", "seeds", "replicas", "distribution", "slices", "version1"]],
     ["peers", ["rack", "tokens", "seeds", "join", "distribution", "slices", "version1"]],
   ] as const)("with %s passes on every cluster option, or warns", async (way, expected) => {
-    const start: Partial<MemberStart> = { persistence: new MemoryPersistence() };
+    const start: Partial<MemberStart> = {
+      persistence: new MemoryPersistence(),
+      runtime: webRuntime,
+    };
     await keepSharedSettings(start.persistence!, {});
     const samples: Record<string, unknown> = { ...ways, listen, advertise: listen, replicas: 1 };
     const ignored: string[] = [];

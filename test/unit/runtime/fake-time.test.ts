@@ -33,7 +33,8 @@ it("a blocking command in a ring with backends polls in real time, and times out
 it("a cache frees tombstones only after its replicas have really been connected for long", () => {
   const [self, other] = [{ index: 0 }, { index: 1 }];
   const peer = { session: { openedAt: 0 }, since: 0, state: { fenced: false } };
-  const store = { now: 0, newestStamp: 0n, databases: [], counter: () => 0 };
+  const kernel = { assumeEvictions() {} };
+  const store = { kernel, now: 0, newestStamp: 0n, databases: [], counter: () => 0 };
   const settings = { cache: true, repairSettleMs: 60_000 };
   let realMs = 0;
   const retention = new Retention({

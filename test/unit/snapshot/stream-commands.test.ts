@@ -53,7 +53,7 @@ describe("a stream in a snapshot", () => {
     const other = new Harness({ types: true });
     const translator = new RecordTranslator(() => 0);
     for (const frame of await recordsOf(harness)) {
-      for (const command of translator.translate(frame)?.commands ?? []) {
+      for (const command of [...translator.translate(frame)].flatMap(({ commands }) => commands)) {
         expect(other.raw(...command)).not.toMatch(/^-/);
       }
     }
