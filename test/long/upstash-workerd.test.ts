@@ -149,6 +149,15 @@ describe("shards", () => {
     });
   });
 
+  it("hold Bloom filters", async (context) => {
+    const { post, redis } = await open(context, "filters", 4);
+    for (const key of ["a", "b", "c"]) {
+      expect(await post("/", ["BF.ADD", key, "ada"])).toEqual([200, { result: 1 }]);
+      expect(await post("/", ["BF.MEXISTS", key, "ada", "bob"])).toEqual([200, { result: [1, 0] }]);
+    }
+    expect(await redis.del("a", "b", "c")).toBe(3);
+  });
+
   it("have the methods of an object", async (context) => {
     const { check } = await open(context, "methods", 4);
     // The slots of the keys are 15495, 3300, 7365 and 7920.

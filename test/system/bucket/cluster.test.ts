@@ -64,6 +64,7 @@ describe.concurrent("a strict cluster", () => {
     await redis.call("FUNCTION", "LOAD", LIBRARY);
     await redis.call("FT.CREATE", "names", "SCHEMA", "name", "TAG");
     await redis.hset("user", "name", "Ada");
+    await redis.call("BF.ADD", "seen", "before");
     await redis.call("ACL", "SETUSER", "ada", "on");
     await redis.config("SET", "set-max-intset-entries", 7);
     let transfers = 0;
@@ -96,6 +97,7 @@ describe.concurrent("a strict cluster", () => {
     }
     await untilHealthy(redis);
     clearInterval(timer);
+    await redis.call("BF.ADD", "seen", "after");
     await redis.incr("last");
     const balances = await redis.mget(ACCOUNTS);
     for (const { process } of members) process.kill("SIGTERM");
@@ -118,6 +120,9 @@ describe.concurrent("a strict cluster", () => {
     expect(await restored.mget(ACCOUNTS)).toEqual(balances);
     expect([sum(balances), await restored.get("last")]).toEqual([TOTAL, "1"]);
     expect(await restored.ttl("session")).toBeGreaterThan(3000);
+    expect(await restored.call("BF.MEXISTS", "seen", "before", "after", "never")).toEqual([
+      1, 1, 0,
+    ]);
     expect(await restored.call("FUNCTION", "LIST")).toHaveLength(1);
     expect(await restored.call("FCALL", "one", 0)).toBe(1);
     const found = await restored.call("FT.SEARCH", "names", "@name:{Ada}", "NOCONTENT");
