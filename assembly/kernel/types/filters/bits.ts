@@ -51,9 +51,17 @@ export function openBits(id: u32): void {
 // @ts-expect-error: decorator
 @inline
 export function hasBit(position: u64): bool {
-  findBlock(u32(position / BLOCK_BITS));
+  const number = u32(position / BLOCK_BITS);
   const offset = u32(position % BLOCK_BITS) >> 3;
-  return offset < foundBytes && (u32(load<u8>(foundAt + offset)) & (1 << (u32(position) & 7))) != 0;
+  let block = cachedBlock(nameOf(number));
+  if (block == 0) block = blockWith(number, offset);
+  return block != 0 && bool((u32(load<u8>(block + offset)) >> (u32(position) & 7)) & 1);
+}
+
+/** Returns the address of a block's bits, or 0 if it has no byte at the offset. */
+function blockWith(number: u32, offset: u32): u32 {
+  findBlock(number);
+  return offset < foundBytes ? foundAt : 0;
 }
 
 /** Returns true if all bits of a patch are set. */
@@ -131,22 +139,22 @@ export function uniteBits(to: u32, from: u32, bytes: u32): void {
 function findBlock(number: u32): void {
   if (number == foundNumber) return;
   foundNumber = number;
-  foundAt = cachedBlock(nameOfFound());
+  foundAt = cachedBlock(nameOf(foundNumber));
   foundBytes = FILTER.blockBytes;
   if (foundAt == 0) searchBlock();
 }
 
 // @ts-expect-error: decorator
 @inline
-function nameOfFound(): u64 {
-  return (u64(foundNumber) << 32) | openId;
+function nameOf(number: u32): u64 {
+  return (u64(number) << 32) | openId;
 }
 
 function searchBlock(): void {
-  store<u64>(blockName, nameOfFound());
+  store<u64>(blockName, nameOf(foundNumber));
   foundBytes = find(blockName, FILTER_NAME_BYTES.block) == 0 ? 0 : valueLength;
   foundAt = valueAt;
-  if (foundBytes == FILTER.blockBytes) cacheBlock(nameOfFound(), foundAt);
+  if (foundBytes == FILTER.blockBytes) cacheBlock(nameOf(foundNumber), foundAt);
 }
 
 /** Returns the length that the found block should have in a filter of a size. */
@@ -158,7 +166,7 @@ function wantedBytes(totalBytes: u32): u32 {
 
 /** Returns a copy of the found block with a length, or 0. Sets `blockName`. */
 function draftOfFound(bytes: u32): u32 {
-  store<u64>(blockName, nameOfFound());
+  store<u64>(blockName, nameOf(foundNumber));
   const block = beginDraft(bytes);
   if (block != 0) memory.copy(block, foundAt, foundBytes);
   return block;

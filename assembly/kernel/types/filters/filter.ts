@@ -54,6 +54,8 @@ export const ITEM_NO_MEMORY: u32 = 4;
 
 const SEED_64: u64 = 0xc6a4a7935bd1e995;
 const SEED_32: u32 = 0x9747b28c;
+/** In a smaller layer, the estimate of remainder() would need many corrections. */
+const MIN_ESTIMATED_BITS: u64 = 1024;
 const NEW_HEADER_BYTES: u32 = FILTER_HEADER_AT.layers + FILTER_LAYER_AT.end;
 /** More than a block needs in addition to its bits. */
 const BLOCK_OVERHEAD_BYTES: u32 = 96;
@@ -164,11 +166,36 @@ export function filterWrite(offset: u32, length: u32, from: u32): bool {
 function isInLayer(layer: u32, firstBit: u64): bool {
   const bits = usedBits(layer);
   let hash = firstHash;
-  for (let left = layerHashes(layer); left != 0; left--) {
+  let left = layerHashes(layer);
+  if (bits >= MIN_ESTIMATED_BITS) {
+    const factor = 2 / f64(i64(bits));
+    // Half of a full layer's bits are set, so the processor would mispredict a branch on each single bit.
+    for (; left >= 2; left -= 2) {
+      const one = hasBit(firstBit + remainder(hash, bits, factor));
+      const other = hasBit(firstBit + remainder(hash + hashStep, bits, factor));
+      if ((u32(one) & u32(other)) == 0) return false;
+      hash += 2 * hashStep;
+    }
+  }
+  for (; left != 0; left--) {
     if (!hasBit(firstBit + (hash % bits))) return false;
     hash += hashStep;
   }
   return true;
+}
+
+/**
+ * Returns `hash % divisor`, where `factor` is 2 / divisor. Many processors divide 64-bit integers
+ * slowly, so the quotient is estimated in floating point, and the result is then corrected.
+ */
+// @ts-expect-error: decorator
+@inline
+function remainder(hash: u64, divisor: i64, factor: f64): u64 {
+  // Only signed integers are converted with a single instruction.
+  let rest = i64(hash) - i64(f64(i64(hash >> 1)) * factor) * divisor;
+  rest += divisor & (rest >> 63);
+  while (u64(rest) >= u64(divisor)) rest += rest < 0 ? divisor : -divisor;
+  return u64(rest);
 }
 
 function setItemBits(): bool {
