@@ -1,4 +1,5 @@
 <script>
+// biome-ignore lint/correctness/noUnusedVariables: The markup uses both.
 const { data, form } = $props();
 </script>
 
