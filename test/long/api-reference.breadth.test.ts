@@ -27,6 +27,7 @@ it("the API reference has a page for each entry point and each value that ringle
       "testing_redis",
       "web",
       "workers",
+      "workers_client",
       "workers_standalone",
     ].map((name) => `ringlet_${name}.html`),
   );

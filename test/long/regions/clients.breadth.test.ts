@@ -40,6 +40,9 @@ it.for(["primary", "nearest"])(
     await expect.poll(() => Promise.all(REGIONS.map(rig.alarmOf))).toEqual([null, null, null]);
     await rig.restart({ cut: REGIONS, hangs: true });
     for (const _ of REGIONS) expect(await redis.get("restarted")).toBe(3);
+    // The primary and each replica ask each other once whether their storage was restored.
+    expect((await rig.counters()).calls).toBe(2 * (REGIONS.length - 1));
+    await rig.zero();
     const headers = { authorization: "", "upstash-sync-token": "enam.fffffffffffffff0" };
     expect((await rig.post("apac", ["GET", "restarted"], headers)).status).toBe(401);
     expect((await rig.counters()).calls).toBe(0);
