@@ -76,6 +76,7 @@ export class Ledger {
   readonly #parts: LedgerParts;
   readonly #state: LedgerState;
   readonly #limits: MarkLimits;
+  #hasReceived = false;
 
   /** `limits` is given only for a new ledger. */
   constructor(parts: LedgerParts, state: LedgerState, limits?: MarkLimits) {
@@ -164,8 +165,12 @@ export class Ledger {
 
   /** The writes must be stored already. A mark that is lost in a crash is requested again. */
   noteReceived(origin: RegionName, mark: bigint): void {
-    if (mark > this.received(origin)) this.#state.received[origin] = String(mark);
-    if (this.#limits.noteReceived(origin, this.received(origin))) this.save();
+    const isNewer = mark > this.received(origin);
+    if (isNewer) this.#state.received[origin] = String(mark);
+    // The limit from before a crash can cover the first mark, which the next crash would then lose.
+    const isFirst = isNewer && !this.#hasReceived;
+    this.#hasReceived ||= isNewer;
+    if (this.#limits.noteReceived(origin, this.received(origin)) || isFirst) this.save();
   }
 
   /** Records that a region has stored this region's writes up to `mark`. It costs no row. */
