@@ -129,16 +129,6 @@ export class WebDoor {
     }
   }
 
-  /** Resolves to true if the request's credentials admit its client. It does not read the body. */
-  async authenticates(request: Request, remoteAddress: string): Promise<boolean> {
-    const target = readTarget(targetOf(request.url));
-    const login = await this.#asClient(request, { remoteAddress }, target, async (connection) => {
-      const pong = await reply(connection, ["PING"]);
-      return pong.type === "error" ? failure(pong.text) : { status: 200, body: "" };
-    });
-    return login.status !== 401;
-  }
-
   /**
    * Builds the response for a request that was refused before anything ran, including a request
    * that could not be passed to answer().

@@ -29,7 +29,7 @@ export async function answer(running: Running, request: Request): Promise<Respon
 }
 
 /** Without a proxy, the client can forge its address, so no client is treated as local. */
-export const remoteAddressOf = ({ headers }: Request): string =>
+const remoteAddressOf = ({ headers }: Request): string =>
   `worker/${headers.get("cf-connecting-ip") ?? "unknown"}:0`;
 
 /** A body up to this size does not count against the memory for the bodies of other requests. */

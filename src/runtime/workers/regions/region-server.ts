@@ -1,5 +1,6 @@
 /** Serves the requests and calls that a Worker has routed to the object of one region. */
 import { RingletError } from "../../../base/errors.ts";
+import { SILENT } from "../../../base/logger.ts";
 import { refuseLogin } from "../../../doors/web/door.ts";
 import { explainFull, explainFullIn } from "../../../regions/full-region.ts";
 import { loginError } from "../../../regions/login-check.ts";
@@ -12,12 +13,11 @@ import {
   type SyncToken,
   tokenText,
 } from "../../../regions/sync-token.ts";
-import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts";
-import { Tickets } from "../../../server/tickets/tickets.ts";
+import type { Tickets } from "../../../server/tickets/tickets.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
 import { OBJECT_ADVICE } from "../advice.ts";
 import { type CallOutcome, type Method, type ObjectCall, serveCall } from "../object-calls.ts";
-import type { Running } from "../object-node.ts";
+import { type Running, ticketsOf } from "../object-node.ts";
 import { readObjectOptions } from "../object-options.ts";
 import { answer } from "../object-requests.ts";
 import { discardBody } from "../stranger-limits.ts";
@@ -114,7 +114,9 @@ export class RegionServer {
   async #loginError(request: Request): Promise<string | undefined> {
     const { settings, ticketKeys } = this.#options;
     // If the keys are invalid, the start of the node reports that.
-    this.#tickets ??= ticketsOf(ticketKeys).catch(() => undefined);
+    if (ticketKeys !== undefined) {
+      this.#tickets ??= ticketsOf(ticketKeys, undefined, SILENT).catch(() => undefined);
+    }
     const tickets = await this.#tickets;
     if (tickets === undefined && ticketKeys !== undefined) return undefined;
     const current = this.region.running?.served.node.settings;
@@ -158,11 +160,4 @@ export class RegionServer {
     if (dispatcher.access.isOpen && !node.settings.get("protectedMode"))
       this.region.authenticated();
   }
-}
-
-async function ticketsOf(keys: string | undefined): Promise<Tickets | undefined> {
-  if (keys === undefined) return undefined;
-  const tickets = new Tickets({ subtle: crypto.subtle, audiences: [DEFAULT_CLUSTER_NAME] });
-  await tickets.useKeys(keys);
-  return tickets;
 }
