@@ -45,14 +45,14 @@ export interface Advice {
   readonly useRing?: string;
   /** How to check that an application uses hash tags. */
   readonly checkHashTags?: string;
-  /** What to use instead of a strict database, if the runtime has none. */
+  /** The alternative to a strict database, if the runtime has none. */
   readonly insteadOfStrict?: string;
   /** How to allow an eviction policy on replicated data. */
   readonly allowEviction?: string;
 
   /** The name of the option for the cluster secret. */
   readonly secretOption?: string;
-  /** What to use instead of a node with an empty data directory. */
+  /** The alternative to a node with an empty data directory. */
   readonly emptyNode?: string;
   /** How a node joins a cluster without its stored data. */
   readonly joinAgain?: string;

@@ -4,7 +4,7 @@
  */
 import { REGION_NAMES, type RegionName } from "./places.ts";
 
-/** What one region knows about another. Each call between regions, and each reply, carries it. */
+/** The replication progress between two regions. It is sent with each call and each reply. */
 export interface PeerMarks {
   /** The mark up to which the sender has the receiver's writes, or -1n if it lacks data. */
   readonly received: bigint;

@@ -53,8 +53,8 @@ export function mergeFilterItem(): i32 {
 }
 
 /**
- * Makes a patch in the journal the current item. Returns false if a later command has deleted or
- * replaced the filter that the patch belongs to.
+ * Loads a patch from the journal, so that it can be encoded. Returns false if a later command has
+ * deleted or replaced the filter that the patch belongs to.
  */
 export function takeJournaledPatch(entry: u32, length: u32): bool {
   const stamp = load<u64>(entry);
@@ -68,7 +68,7 @@ export function takeJournaledPatch(entry: u32, length: u32): bool {
   );
   setItemValue(entry + JOURNALED_PATCH_AT, length - JOURNALED_PATCH_AT, 0, 0);
   if (!isFilterOpen()) return false;
-  // All commands of a transaction have one stamp, so the floor cannot tell which came first.
+  // An add and a deletion in one transaction have the same stamp. In that case, check the bits instead.
   return (
     stamp > stateFloor(stateOf(record)) || hasPatch(load<u32>(itemName), itemValue, itemValueLength)
   );

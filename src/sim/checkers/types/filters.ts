@@ -6,7 +6,7 @@ import { itemsOf, type KeyContents } from "./contents.ts";
 import type { Violation } from "./last-write.ts";
 import { describeStep, type Step, type Timing } from "./steps.ts";
 
-/** What a command has replied about one item. */
+/** A command's result for one item. */
 interface Answer {
   readonly step: Step;
   readonly item: string;
