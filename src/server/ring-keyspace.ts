@@ -61,7 +61,7 @@ import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/command.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
 import { replyTooLong } from "../store/reply.ts";
-import { DECLINED, unlessLongRemoval } from "../store/slices/long-removal.ts";
+import { DECLINED, unlessLongWrite } from "../store/slices/long-removal.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState, SessionLevels } from "./client-state.ts";
 import { KeyOwners, type KeyOwnersHost, type PlacedRing } from "./clustering/key-owners.ts";
@@ -413,7 +413,7 @@ export class RingKeyspace extends LocalKeyspace {
     const { database, noTouch } = client;
     const keys = isScript ? indexes.map((index) => args.bytes(index)) : undefined;
     return commands.runAsSole(keys, this.#optionsOf(client, isScript), (reach) =>
-      unlessLongRemoval(store, row.fullName, () =>
+      unlessLongWrite(store, row.fullName, () =>
         runCommand(store, row, args, reply, { database, noTouch, client: reach, notifies: true }),
       ),
     );

@@ -14,7 +14,7 @@ import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
 import type { CounterKeys } from "./counter-keys.ts";
 import { Database, type Key, type Table } from "./database.ts";
-import type { RemovalWriters } from "./disk/removal-writer.ts";
+import type { SliceWriters } from "./disk/slice-writer.ts";
 import { FieldEvents } from "./field-events.ts";
 import type { ForeignKeys } from "./foreign-keys.ts";
 import { DATABASES, type KernelExports, type MaxMemoryPolicy, POLICIES } from "./kernel/kernel.ts";
@@ -83,7 +83,7 @@ export class EmbeddedStore implements Table {
   /** The devices of offline pages. Undefined until devicesOf() is called. */
   devices: DeviceTable | undefined;
   /** Makes long removals in a ring atomic across restarts. Undefined without a disk. */
-  removalLog: RemovalWriters | undefined;
+  sliceLog: SliceWriters | undefined;
   foreign: ForeignKeys | undefined;
   hidden: ForeignKeys | undefined;
   /** The keys that are declared counters. Undefined if there are none. */

@@ -13,7 +13,7 @@ import { CATALOG_FRAME, catalogOf } from "../search/index-catalog.ts";
 import type { EntryReader, FileEntry } from "./entries.ts";
 import { type Facts, FILE_FRAME, readFacts } from "./files.ts";
 import { takeChangedHash } from "./host-values.ts";
-import { REMOVAL_FRAME, RemovalLoader } from "./removal-log.ts";
+import { SLICE_FRAME, SliceLoader } from "./slice-log.ts";
 
 /** Bounds on the memory of a table that is loaded from files, in bytes. */
 export interface LoadLimits {
@@ -60,7 +60,7 @@ const STEP_BYTES = 64 * 1024;
 export class EntryTaker {
   readonly #store: EmbeddedStore;
   readonly #limits: LoadLimits;
-  readonly #removals = new RemovalLoader();
+  readonly #slices = new SliceLoader();
   #uncheckedBytes = 0;
   /** The most recent metadata in the file. */
   facts: Facts | undefined;
@@ -79,8 +79,8 @@ export class EntryTaker {
 
   /** Call between the files of two processes. Resolves the long removals that the first left open. */
   *endRun(): Pausable<void> {
-    yield* this.#removals.endRun(this.#store);
-    yield* this.#takeRemovals();
+    yield* this.#slices.endRun(this.#store);
+    yield* this.#takeCommitted();
   }
 
   /** Call after the last file. Drops the collections whose expiry was not extended. */
@@ -106,7 +106,7 @@ export class EntryTaker {
       try {
         if (skipped.includes(entry.from) || !this.take(entry)) return entry.from;
         this.checkLimits(entry.length);
-        if (this.#removals.committed.length !== 0) yield* this.#takeRemovals();
+        if (this.#slices.committed.length !== 0) yield* this.#takeCommitted();
       } catch (error) {
         throw error instanceof WebAssembly.RuntimeError ? new EntryTrap(entry.from, error) : error;
       }
@@ -139,8 +139,8 @@ export class EntryTaker {
     return this.#takeFrames(address, length);
   }
 
-  *#takeRemovals(): Pausable<void> {
-    for (const slice of this.#removals.committed.splice(0)) {
+  *#takeCommitted(): Pausable<void> {
+    for (const slice of this.#slices.committed.splice(0)) {
       this.#takeFrames(this.#store.place(slice).pointer, slice.length);
       this.checkLimits(slice.length);
       yield;
@@ -183,7 +183,7 @@ export class EntryTaker {
     else if (type === FILE_FRAME.end) this.isEnded = true;
     else if (type === DEVICE_FRAME) devicesOf(store).load(frame);
     else if (type === CATALOG_FRAME) catalogOf(store).load(frame);
-    else if (type === REMOVAL_FRAME) this.#removals.load(frame);
+    else if (type === SLICE_FRAME) this.#slices.load(frame);
     else if (aux === AUX.part) takeChangedHash(store, decodeWrite(frame));
     else if (applyFrame(store, frame) === "noMemory") throw store.outOfMemory();
   }

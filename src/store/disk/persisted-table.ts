@@ -24,10 +24,10 @@ import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
 import { earlierFrames, putValuesIn } from "./host-values.ts";
 import type { Contents } from "./manifest.ts";
-import { RemovalLog } from "./removal-log.ts";
 import { Reserve } from "./reserve.ts";
 import type { Restored } from "./restore.ts";
 import type { SingleFile } from "./single-file.ts";
+import { SliceLog } from "./slice-log.ts";
 import { type MemberFacts, TableFiles } from "./table-files.ts";
 import { writeWholeTable } from "./table-writer.ts";
 import { Waiting } from "./waiting.ts";
@@ -152,7 +152,7 @@ export class PersistedTable implements Settling {
       !this.#files.isSingle && !store.hasRingKernel && store.types.hasUsedFilters() === 0;
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
-    store.removalLog = new RemovalLog(store, (frame) => {
+    store.sliceLog = new SliceLog(store, (frame) => {
       if (this.#isClosed) return;
       store.changes.put(frame);
       // Without waiting output, the frames of many turns would form one long entry.

@@ -95,7 +95,7 @@ export function* tablePages(
   // The records of offline devices are read in one step, and carry the revision that they include.
   if (store.devices !== undefined) yield store.devices.snapshot();
   if (store.indexCatalog?.isUsed === true) yield store.indexCatalog.snapshot();
-  if (store.removalLog !== undefined) yield* store.removalLog.snapshot();
+  if (store.sliceLog !== undefined) yield* store.sliceLog.snapshot();
   const { kernel } = store;
   const large: { database: number; key: Uint8Array }[] = [];
   const pageOptions: PageOptions = {

@@ -53,7 +53,7 @@ export interface Selection {
 export const DECLINED = Symbol("declined");
 
 /** Runs the command `name`, unless it is a long removal. */
-export function unlessLongRemoval<T>(
+export function unlessLongWrite<T>(
   store: EmbeddedStore,
   name: string,
   run: () => T,
@@ -64,7 +64,7 @@ export function unlessLongRemoval<T>(
 }
 
 /** Runs a command. A long removal leaves its elements in place, and a long pop omits them from its reply. */
-export const deferringRemoval = <T>(store: EmbeddedStore, run: () => T) =>
+export const deferringWrite = <T>(store: EmbeddedStore, run: () => T) =>
   withMode(store, REMOVAL_MODE.defer, run);
 
 function withMode<T>(

@@ -4,7 +4,7 @@ import type { Advice } from "../../../base/advice.ts";
 import { FieldWriter } from "../../../base/fields.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
-import { DECLINED, unlessLongRemoval } from "../../../store/slices/long-removal.ts";
+import { DECLINED, unlessLongWrite } from "../../../store/slices/long-removal.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
 import type { ConsistencyLevel } from "../../quorum/levels.ts";
 import type { CommandTable, KeyspaceCommand } from "../local-commands.ts";
@@ -63,7 +63,7 @@ export class EntryRunner {
           : limited(read, limitBytes, store.advice);
       }
       const { result, bytes } = embedded.record(changes, () =>
-        unlessLongRemoval(store, found.name, () => embedded.runInPlace(command)),
+        unlessLongWrite(store, found.name, () => embedded.runInPlace(command)),
       );
       if (result === DECLINED) return result;
       const says = bytes === 0 && !sole.isRunning ? local.refusalIn(result, found) : undefined;

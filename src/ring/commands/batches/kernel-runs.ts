@@ -10,7 +10,7 @@ import { errorReply, isError, isNull, itemEnd } from "../../../engine/encoded-re
 import { Arguments } from "../../../store/arguments.ts";
 import { CONNECTION, CONTEXT } from "../../../store/kernel/kernel.ts";
 import { replyTooLong } from "../../../store/reply.ts";
-import { DECLINED, unlessLongRemoval } from "../../../store/slices/long-removal.ts";
+import { DECLINED, unlessLongWrite } from "../../../store/slices/long-removal.ts";
 import { makeRoomForWrites } from "../../../store/write-memory.ts";
 import type { LocalCommand, RunOptions } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
@@ -195,7 +195,7 @@ export class KernelRuns {
     const isOwnChange = found.writes && isOrdinary(number) && !sole.isRunning;
     if (isOwnChange) this.#nextChange(output, true);
     const reply = found.writes
-      ? unlessLongRemoval(store, found.name, () => local.runInPlace(found, args, optionsOf(run)))
+      ? unlessLongWrite(store, found.name, () => local.runInPlace(found, args, optionsOf(run)))
       : local.readAtOnce(found, args, optionsOf(run));
     const mayHaveWritten = isOwnChange ? this.#nextChange(output, false) : found.writes;
     if (reply === DECLINED) return false;

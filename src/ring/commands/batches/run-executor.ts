@@ -32,7 +32,7 @@ import {
   runsOf,
 } from "./run-format.ts";
 import { runKernelOf } from "./run-kernel.ts";
-import { SlicedRemoval } from "./sliced-removal.ts";
+import { SlicedWrite } from "./sliced-write.ts";
 
 /** A batch of runs with the same replicas and level, in the format of run-format.ts. */
 export interface RunBatch {
@@ -153,10 +153,10 @@ export class RunExecutor {
     if (entry?.kind !== "command") return running;
     const result = await running;
     if (!execution.isDeclined) return result;
-    return this.#remove(
+    return this.#writeInSlices(
       execution,
       reach,
-      new SlicedRemoval(this.#context, entry.args, entry.options),
+      new SlicedWrite(this.#context, entry.args, entry.options),
     );
   }
 
@@ -203,13 +203,17 @@ export class RunExecutor {
   }
 
   /** Executes a batch whose only entry is a long removal. */
-  async #remove(execution: Execution, reach: Reach, removal: SlicedRemoval): Promise<Uint8Array> {
+  async #writeInSlices(
+    execution: Execution,
+    reach: Reach,
+    write: SlicedWrite,
+  ): Promise<Uint8Array> {
     const { keys, runs, entries, maxResultBytes } = execution;
     const executor = this.#executor!;
     const { locks } = executor.claims;
     const reply = await executor.write(keys, reach, () =>
       locks.on(keys) === undefined
-        ? removal.start(locks, reach.set)
+        ? write.start(locks, reach.set)
         : { result: undefined, changes: [] },
     );
     if (reply === undefined) return allReturned(runs, entries);

@@ -12,7 +12,7 @@ import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import { FRAME_AT } from "../../../base/layouts/frames.ts";
 import type { Runtime, Timer } from "../../../base/runtime.ts";
 import { FRAME_BYTES, view } from "../../../link/frame.ts";
-import type { RemovalWriter } from "../../../store/disk/removal-writer.ts";
+import type { SliceWriter } from "../../../store/disk/slice-writer.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import type { Member } from "../../placement/topology.ts";
 import { SLICE, sliceOf } from "../../quorum/executed-frames.ts";
@@ -31,7 +31,7 @@ interface Removal {
   readonly slices: Uint8Array[];
   state: "copying" | "complete" | "finishing";
   /** Stores the copy. Undefined without a disk or without a copy. */
-  writer?: RemovalWriter | undefined;
+  writer?: SliceWriter | undefined;
   timer?: Timer;
 }
 
@@ -115,7 +115,7 @@ export class HeldRemovals {
       throw notHere("the target node lacks the earlier slices of the removal");
     }
     this.#renew(id, removal);
-    removal.writer ??= this.#parts.store.removalLog?.begin(since, link);
+    removal.writer ??= this.#parts.store.sliceLog?.begin(since, link);
     removal.writer?.addSlices(slices, isComplete);
     for (const slice of slices) removal.slices.push(slice);
     if (isComplete) {

@@ -2,16 +2,16 @@
 // tombstones are encoded, logged, copied to the replicas (claims/held-removals.ts), and merged in slices.
 
 import { concat } from "../../../codec/concat.ts";
-import type { RemovalWriter } from "../../../store/disk/removal-writer.ts";
+import type { SliceWriter } from "../../../store/disk/slice-writer.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import { applyFrame } from "../../../store/replication/apply.ts";
 import { splitFrames } from "../../../store/replication/state-frames.ts";
 import {
   DECLINED,
-  deferringRemoval,
+  deferringWrite,
   RemovalEncoder,
-  unlessLongRemoval,
+  unlessLongWrite,
 } from "../../../store/slices/long-removal.ts";
 import type { Steps } from "../../../store/slices/steps.ts";
 import { type Member, type ReplicaSet, takersOf } from "../../placement/topology.ts";
@@ -35,7 +35,7 @@ const COPY_STEPS = 256;
 const PROGRESS_MS = 250;
 const NO_BODY = new Uint8Array(0);
 
-export class SlicedRemoval {
+export class SlicedWrite {
   readonly #context: RingContext;
   readonly #found: LocalCommand;
   readonly #args: readonly Uint8Array[];
@@ -72,7 +72,7 @@ export class SlicedRemoval {
       // The command's own changes, such as the entry of XADD, come first.
       const slices = changes.flatMap((change) => splitFrames(change));
       const holders = new Set(others);
-      const writer = store.removalLog?.begin(since, port.topology.self.index);
+      const writer = store.sliceLog?.begin(since, port.topology.self.index);
       const progressMs = Math.min(PROGRESS_MS, Math.ceil(requestTimeoutMs() / 4));
       const progress = runtime.every(progressMs, () => this.#reportProgress());
       try {
@@ -105,9 +105,9 @@ export class SlicedRemoval {
       return { result: run(this.#options), selection: undefined };
     }
     // The collection may have shrunk since the command was declined.
-    const result = unlessLongRemoval(store, this.#found.name, () => run(this.#options));
+    const result = unlessLongWrite(store, this.#found.name, () => run(this.#options));
     if (result !== DECLINED) return { result, selection: undefined };
-    return deferringRemoval(store, () => run({ ...this.#options, isRepeat: true }));
+    return deferringWrite(store, () => run({ ...this.#options, isRepeat: true }));
   }
 
   /** Makes the members that have forwarded writes renew their timeouts. No round waits for long. */
@@ -129,7 +129,7 @@ export class SlicedRemoval {
     encoder: RemovalEncoder,
     slices: Uint8Array[],
     holders: Set<Member>,
-    writer: RemovalWriter | undefined,
+    writer: SliceWriter | undefined,
   ): Promise<void> {
     const { local } = this.#context;
     // A trim has already changed the stream's metadata, so a restart must complete it from now on.

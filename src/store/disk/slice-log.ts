@@ -1,7 +1,7 @@
-// Logs the slices of a ring's long removal before the first one is merged, so that a restart finds
-// all of the removal or none of it. See docs/internals/persistence.md.
+// Logs the slices of a ring's long change before the first one is merged, so that a restart finds
+// all of the change or none of it. See docs/internals/persistence.md.
 //
-// A record has the layout of a WRITE frame. Its stamp and node identify the removal, its key is one
+// A record has the layout of a WRITE frame. Its stamp and node identify the change, its key is one
 // byte of RECORD, and its aux is AUX.part, which makes the ring members of earlier releases skip it.
 
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
@@ -9,29 +9,29 @@ import type { Pausable } from "../../base/pausable.ts";
 import { decodeWrite, encodeWrite, view } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { slicesOfTrim } from "../slices/long-removal.ts";
-import type { RemovalWriter, RemovalWriters } from "./removal-writer.ts";
+import type { SliceWriter, SliceWriters } from "./slice-writer.ts";
 
-export const REMOVAL_FRAME = 0x3a;
+export const SLICE_FRAME = 0x3a;
 
 const RECORD = { slice: 0, trim: 1, commit: 2, abort: 3 } as const;
 const NO_VALUE = new Uint8Array(0);
 
-/** A removal that is in progress. */
-interface LoggedRemoval {
+/** A change that is in progress. */
+interface LoggedChange {
   readonly stamp: bigint;
   readonly node: number;
-  readonly records: RemovalRecord[];
+  readonly records: SliceRecord[];
 }
 
-interface RemovalRecord {
+interface SliceRecord {
   readonly kind: number;
   readonly value: Uint8Array;
 }
 
-export class RemovalLog implements RemovalWriters {
+export class SliceLog implements SliceWriters {
   readonly #store: EmbeddedStore;
   readonly #append: (frame: Uint8Array) => void;
-  readonly #running = new Set<LoggedRemoval>();
+  readonly #running = new Set<LoggedChange>();
 
   /** `append` adds a frame to the next entry of the changes file. */
   constructor(store: EmbeddedStore, append: (frame: Uint8Array) => void) {
@@ -39,13 +39,13 @@ export class RemovalLog implements RemovalWriters {
     this.#append = append;
   }
 
-  begin(stamp: bigint, node: number): RemovalWriter {
-    const removal: LoggedRemoval = { stamp, node, records: [] };
+  begin(stamp: bigint, node: number): SliceWriter {
+    const change: LoggedChange = { stamp, node, records: [] };
     const write = (kind: number, value: Uint8Array = NO_VALUE) => {
-      removal.records.push({ kind, value });
-      this.#append(encodeRecord(removal, { kind, value }));
+      change.records.push({ kind, value });
+      this.#append(encodeRecord(change, { kind, value }));
     };
-    this.#running.add(removal);
+    this.#running.add(change);
     return {
       addTrim: (range) => write(RECORD.trim, range),
       addSlices: (slices, isComplete) => {
@@ -54,31 +54,31 @@ export class RemovalLog implements RemovalWriters {
         if (isComplete) write(RECORD.commit);
       },
       end: () => {
-        const last = removal.records.at(-1);
+        const last = change.records.at(-1);
         if (last !== undefined && last.kind !== RECORD.commit) write(RECORD.abort);
-        this.#running.delete(removal);
+        this.#running.delete(change);
       },
     };
   }
 
   *snapshot(): Generator<Uint8Array[]> {
-    for (const removal of [...this.#running]) {
-      for (const record of removal.records) yield [encodeRecord(removal, record)];
+    for (const change of [...this.#running]) {
+      for (const record of change.records) yield [encodeRecord(change, record)];
     }
   }
 }
 
-function encodeRecord({ stamp, node }: LoggedRemoval, { kind, value }: RemovalRecord): Uint8Array {
+function encodeRecord({ stamp, node }: LoggedChange, { kind, value }: SliceRecord): Uint8Array {
   const key = Uint8Array.of(kind);
   const frame = encodeWrite({ database: 0, flags: 0, stamp, expiry: 0n, node, key, value });
-  frame[FRAME_AT.type] = REMOVAL_FRAME;
+  frame[FRAME_AT.type] = SLICE_FRAME;
   view(frame).setUint16(FRAME_AT.aux, AUX.part, true);
   return frame;
 }
 
 /** Collects the records while a table is loaded. A table file and its changes may repeat records. */
-export class RemovalLoader {
-  /** The slices of committed removals, which the caller must take and apply. */
+export class SliceLoader {
+  /** The slices of committed changes, which the caller must take and apply. */
   readonly committed: Uint8Array[] = [];
   readonly #open = new Map<string, { slices: Uint8Array[]; trim?: Uint8Array }>();
 
@@ -86,17 +86,17 @@ export class RemovalLoader {
     const { stamp, node, key, value } = decodeWrite(frame);
     const [kind] = key;
     const id = `${node} ${stamp}`;
-    const removal = this.#open.get(id) ?? { slices: [] };
-    this.#open.set(id, removal);
-    if (kind === RECORD.slice) removal.slices.push(value);
-    else if (kind === RECORD.trim) removal.trim = value;
+    const change = this.#open.get(id) ?? { slices: [] };
+    this.#open.set(id, change);
+    if (kind === RECORD.slice) change.slices.push(value);
+    else if (kind === RECORD.trim) change.trim = value;
     else this.#open.delete(id);
-    if (kind === RECORD.commit) for (const slice of removal.slices) this.committed.push(slice);
+    if (kind === RECORD.commit) for (const slice of change.slices) this.committed.push(slice);
   }
 
   /**
    * Commits the stream trims that a stopped process has left open, and discards its other open
-   * removals. Throws OutOfMemory.
+   * changes. Throws OutOfMemory.
    */
   *endRun(store: EmbeddedStore): Pausable<void> {
     for (const { trim } of this.#open.values()) {

@@ -1,13 +1,13 @@
-// The interfaces through which a ring logs its long removals. removal-log.ts implements them.
+// The interfaces through which a ring logs its long removals. slice-log.ts implements them.
 
-export interface RemovalWriters {
+export interface SliceWriters {
   /** Starts a removal, given the stamp of its BATCH frames and the index of its executor. */
-  begin(stamp: bigint, node: number): RemovalWriter;
+  begin(stamp: bigint, node: number): SliceWriter;
   /** Yields the records of the running removals, for a table file that replaces earlier changes. */
   snapshot(): Generator<Uint8Array[]>;
 }
 
-export interface RemovalWriter {
+export interface SliceWriter {
   /** Logs RemovalEncoder.trimRange(). It must be called in the same step as the command. */
   addTrim(range: Uint8Array): void;
   /** Logs the next slices. Throws OutOfMemory if the disk accepts no writes. */
