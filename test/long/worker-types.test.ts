@@ -52,6 +52,11 @@ export class Logged extends nodeObject(() => ({})) {
 const withAnyEnv = (namespace: DurableObjectNamespace<Logged>) => namespace.getByName("main").del("a");
 const partsOf = (cache: Cache): [DurableObjectState, Env] => [cache.ctx, cache.env];
 const stored = (member: Member) => member.ctx.storage.get<number>("size");
+const storedInSubclass = (cache: Cache) => cache.ctx.storage.get<number>("size");
+const lengths = (cache: Cache) => cache.env.TOKEN.split(",").map((part) => part.length);
+class Plain extends nodeObject((env: Env) => ({})) {}
+class Deeper extends Cache { value = this.ctx.storage.get<number>("size"); }
+const inOthers = (one: Plain, other: Deeper) => [one.ctx.storage.get<number>("a"), other.ctx.storage.get<number>("a")];
 
 // Sentry's wrapper has this constraint.
 declare function instrument<C extends new (state: DurableObjectState, env: any) => DurableObject<any>>(Class: C): C;
@@ -129,6 +134,23 @@ export class WithUnrelatedFields extends Base {
   env: unknown;
   ctx?: string;
   alarm = 0;
+}
+
+export const early = (one: WithInferredFields, other: WithAssignedFields) => [one.get(one.ctx), other.get(other.env.TOKEN)];
+export class WithAssignedFields extends Base {
+  env;
+  private ctx;
+  constructor(ctx: any, env: Bindings) {
+    super(ctx, env);
+    this.env = env;
+    this.ctx = { first: this.get("a"), token: this.env.TOKEN };
+  }
+}
+export class FromNarrow extends WithNarrowFields {}
+export class WithInferredFields extends Base {
+  env = { name: this.name() };
+  get ctx() { return this.env.name; }
+  name() { return "a"; }
 }
 
 export const double: NodeObject = new Fake();

@@ -62,11 +62,15 @@ type Scalar = Exclude<Reply, readonly Reply[] | ReadonlyMap<string, Reply>>;
  * The members that an object inherits from DurableObject. "cloudflare:workers" is not imported,
  * because an application may not have Cloudflare's types.
  */
-interface DurableBase<Env> extends Branded {
-  [ctx: Redeclarable<"ctx">]: InMethods<this, PlatformState>;
-  [env: Redeclarable<"env">]: InMethods<this, Env>;
+interface DurableBase<Env> extends Branded, InheritedFields<Env, "ctx", "env"> {
   /** The handlers that a subclass calls through `super`. */
   [handler: Redeclarable<HandlerName>]: InMethods<this, (...event: unknown[]) => Promise<void>>;
+}
+
+/** The names are type parameters, so that the compiler does not inspect `this` in this declaration. */
+interface InheritedFields<Env, CtxName extends string, EnvName extends string> {
+  [ctx: Redeclarable<"ctx">]: UnlessDeclared<this, CtxName, PlatformState>;
+  [env: Redeclarable<"env">]: UnlessDeclared<this, EnvName, Env>;
 }
 
 /** The inherited members of a class that has not been extended. */
@@ -94,6 +98,17 @@ type HandlerName = "alarm" | "webSocketMessage" | "webSocketClose" | "webSocketE
 type InMethods<This, T> = ({ inside: T } & Record<string, AnyEnv>)[[This] extends [unknown]
   ? AnyEnv
   : "inside"];
+
+/** Like InMethods, but has the type T elsewhere too, unless the subclass declares the field itself. */
+type UnlessDeclared<This, Name extends string, T> = ({ inherited: T } & Record<string, AnyEnv>)[[
+  This,
+  Name,
+] extends [Without<Name>, string]
+  ? "inherited"
+  : AnyEnv];
+
+/** An object without a field of this name. Private and optional fields count too. */
+type Without<Name extends string> = { [name in Name]?: never } & object;
 
 /**
  * A pattern that matches a name, for an index signature. In contrast to a property, the signature
