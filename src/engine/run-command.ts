@@ -35,6 +35,8 @@ export interface RunOptions {
    * Takes over the rest of a long command. By default it is finished before runCommand() returns.
    */
   readonly onWork?: ((work: LongWork) => LaterReply | undefined) | undefined;
+  /** True if no other command runs between the steps of that work, as in a Raft entry. */
+  readonly isExclusive?: boolean;
   /** Takes over a blocking command that found no data. By default it replies as after a timeout. */
   readonly onWait?: ((request: WaitRequest) => LaterReply | undefined) | undefined;
   /**
@@ -121,7 +123,7 @@ class CommandCall implements Call {
     database: Database,
     args: Arguments,
     reply: LongReply,
-    origin: Pick<RunOptions, "client" | "isOfScript" | "scriptReads" | "onWork">,
+    origin: Pick<RunOptions, "client" | "isOfScript" | "scriptReads" | "onWork" | "isExclusive">,
   ) {
     this.store = store;
     this.database = database;
@@ -130,7 +132,7 @@ class CommandCall implements Call {
     this.client = origin.client;
     this.isOfScript = origin.isOfScript === true;
     this.scriptReads = origin.scriptReads;
-    this.mayYield = origin.onWork !== undefined;
+    this.mayYield = origin.onWork !== undefined && origin.isExclusive !== true;
   }
 
   key(index: number): Key {

@@ -1,7 +1,7 @@
 /**
  * Applies the entries without scripts in time slices, and measures the run time of all entries. An
- * entry with slow commands pauses between two commands. The machine is not settled meanwhile, so no
- * client sees a part of the entry.
+ * entry with slow commands pauses between two commands, or within a long COPY. The machine is not
+ * settled meanwhile, so no client sees a part of the entry.
  */
 import type { LogIndex } from "../../raft/position.ts";
 import type { RunSteps } from "../scripts/script-run.ts";

@@ -4,7 +4,7 @@ import { CONNECTION_WORD } from "../../base/layouts/calls.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Logger } from "../../base/logger.ts";
 import { joined } from "../../codec/concat.ts";
-import { type RespWriter, tooLong } from "../../codec/resp-writer.ts";
+import { RespWriter, tooLong } from "../../codec/resp-writer.ts";
 import { replyNothing } from "../../commands/waiting.ts";
 import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
 import { fitsArity } from "../../engine/command-table.ts";
@@ -425,15 +425,29 @@ export class ProposalRunner {
       };
       return new SlicedReply({ slicer: slicer!, work, reply, errorTextOf }).begin(reply);
     };
+    const withPauses = (work: LongWork) => {
+      this.#unfinished = { name: row.fullName, steps: this.#pausing(row.fullName, work) };
+      return INTERRUPTED;
+    };
+    const mayPause = row.fullName === "copy" && this.#isSliceOver !== undefined;
     const { database, noTouch } = this.#client;
     return runCommand(this.#store, row, args, reply, {
       database,
       noTouch,
       client: this.#client,
       notifies: true,
-      onWork: slicer && inSlices,
+      onWork: mayPause ? withPauses : slicer && inSlices,
+      isExclusive: mayPause,
       onWait: (request) => this.#hasFoundNothing(request, args, reply),
     });
+  }
+
+  /** Runs the steps of a write, and pauses the entry whenever its slice is over. Returns the reply. */
+  *#pausing(name: string, work: LongWork): RunSteps<Uint8Array> {
+    const reply = new RespWriter();
+    const fail = (error: unknown) => reply.errorInstead(0, this.#errorTextOf(error, name));
+    for (const _ of catching(work.steps(reply), fail)) if (this.#isSliceOver!()) yield "rest";
+    return reply.view();
   }
 
   /** Hands a command that runs Lua to the entry's run. Interrupts the feed if the run pauses. */

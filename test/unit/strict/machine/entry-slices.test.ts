@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { completeReplies } from "../../../../src/strict/clients/complete-replies.ts";
+import { fillFilter, itemsOf } from "../../store/large-filter.ts";
 import { Member, proposalOf } from "../machine-under-test.ts";
 
 const LINES = [
@@ -31,6 +32,18 @@ it("members that pause after every command reach the state of a member that neve
     expect([paused.state, follower.state]).toEqual([steady.state, steady.state]);
   }
   expect(Math.min(paused.pauses, follower.pauses)).toBeGreaterThanOrEqual(15);
+});
+
+it("pauses within the copy of a large filter, and reaches the same state", () => {
+  const start = () => new Member().begin().switchTo(LOG_VERSION.bloomFilters);
+  const [steady, paused] = [start(), start()];
+  paused.isSliceOver = () => true;
+  const fill = fillFilter("from", itemsOf("item", 1500), 1e8).join(" ");
+  const lines = [fill, "COPY from to", "COPY from to", "BF.CARD to"];
+  const proposals = lines.map((line) => proposalOf(line, false));
+  expect(paused.runTogether(proposals)).toEqual(steady.runTogether(proposals));
+  expect(paused.machine.store!.newestStamp).toBe(steady.machine.store!.newestStamp);
+  expect(paused.pauses).toBeGreaterThan(lines.length + 1);
 });
 
 it("finds the complete replies wherever they are cut off", () => {
