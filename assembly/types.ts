@@ -55,6 +55,7 @@ export { followStamp, holdStamp, observeStamp, setCountsFrequency, setLoading, s
 export { callsBelow, callsOf, failedOf, rejectedOf } from "./kernel/calls";
 export { feed, resume, scan } from "./kernel/feed";
 export { rulesAddress } from "./kernel/rules";
+export { setOmitsElements } from "./kernel/disk/elements";
 export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, changesGather, changesLeftOut, changesLost, changesRoom, changesSeal, changesTaken, changesWait } from "./kernel/disk/changes";
 export { entryLength, entrySeal } from "./kernel/disk/entry";
 export { restoredRecords, restoreFrames, restoreStatus } from "./kernel/disk/restore";

@@ -62,6 +62,13 @@ let openAt: u32 = NONE;
 /** True if there was no memory for part of that frame. */
 let isBroken: bool = false;
 
+/** While true, the frame of a whole large collection has no elements, because the host supplies them. */
+let omitsElements: bool = false;
+
+export function setOmitsElements(omits: u32): void {
+  omitsElements = omits != 0;
+}
+
 export function elementsInit(): void {
   isWhole = false;
   openAt = NONE;
@@ -131,11 +138,11 @@ function room(bytes: u32): u32 {
 
 /** Encodes a record that holds a collection. */
 export function tellCollection(record: u32): void {
-  if (isLargeAt(record) && !isWhole) {
+  if (isLargeAt(record) && (!isWhole || omitsElements)) {
     if (openAt == NONE && !isBroken) {
       const at = takeFrame(writeBytes(recordKeyLength(record), HEAD_BYTES));
       if (at != 0) {
-        putHead(at, record, AUX_CHANGED);
+        putHead(at, record, isWhole ? AUX_WHOLE : AUX_CHANGED);
         openAt = at - frames();
       }
     }

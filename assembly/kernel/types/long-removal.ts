@@ -2,6 +2,7 @@
 // selects the elements, and the host removes them in slices (src/store/slices/long-removal.ts).
 
 import { REMOVAL_MODE, SELECTION } from "../../generated/collections";
+import { mintStamp } from "../clock";
 import { SET } from "../collections/kinds";
 import { RING } from "../features";
 import { replicatedRandom } from "../random";
@@ -72,4 +73,13 @@ export function defersPop(rank: u32, count: u32, keyPosition: u32, what: u32): b
   store<u32>(selection, keyPosition, SELECTION.keyPosition * 4);
   store<u32>(selection, what, SELECTION.what * 4);
   return !declinesRemoval(count) && defersRemoval(kind == SET ? <u32>(replicatedRandom() % size()) : rank, count);
+}
+
+/** Selects a copy of a large Bloom filter, and returns the mode. In the mode DEFER, it issues the copy's stamp. */
+export function selectCopy(targetDatabase: u32): u32 {
+  if (mode == AT_ONCE) return mode;
+  store<u32>(selection, 1);
+  store<u32>(selection, targetDatabase, SELECTION.what * 4);
+  if (mode == DEFER) mintStamp();
+  return mode;
 }

@@ -38,6 +38,12 @@ export class PendingFrames {
     else window.addRange(frames, from, to);
   }
 
+  /** Like add(), without copying the frames. */
+  adopt(frames: readonly Uint8Array[]): void {
+    this.#emptyWindow();
+    for (const frame of frames) this.#addUnsealed(frame);
+  }
+
   /** Declares that the frames so far hold only whole transactions. */
   seal(): void {
     this.#boundary = this.#window.length;

@@ -79,6 +79,11 @@ export class TableArchive implements ArchivedTable {
       this.#frames.add(frame);
       this.#noteChange();
     },
+    sliced: (frames) => {
+      if (this.#state !== "collecting") return;
+      this.#frames.adopt(frames);
+      this.#enforceLimit();
+    },
     upToDate: () => {
       if (!this.hasChanges) this.#onUnchanged?.();
     },
@@ -240,11 +245,15 @@ export class TableArchive implements ArchivedTable {
       at = next;
     }
     this.#frames.add(frames, runFrom);
+    this.#enforceLimit();
+    if (runFrom === 0) this.#noteChange();
+    else this.#notifyLater();
+  }
+
+  #enforceLimit(): void {
     // A backup has no writer to enforce the limit while it waits for the bucket.
     const isUnused = this.#listeners.length === 0;
     if (isUnused && this.#frames.bytes > BUCKET_SIZES.maxPendingBytes) this.#openGap();
-    if (runFrom === 0) this.#noteChange();
-    else this.#notifyLater();
   }
 
   /** Makes all changes so far available to cut(). The table must be whole. */

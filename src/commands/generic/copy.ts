@@ -5,6 +5,7 @@ import { type Call, type Command, CommandError, syntaxError } from "../../store/
 import type { Database } from "../../store/database.ts";
 import { Elements } from "../../store/elements.ts";
 import { ONE_DATABASE } from "../../store/other-engines.ts";
+import { isLongFilterCopy, startFilterCopy } from "../bloom/filter-copy.ts";
 import { readInteger } from "../parse.ts";
 import { copyValue } from "./copy-value.ts";
 import { FEW_COPIED, LongCopy } from "./long-copy.ts";
@@ -36,10 +37,13 @@ export const copy: Command<"integer"> = {
     if (target === database && isSameKey(call)) {
       throw new CommandError("ERR source and destination objects are the same");
     }
-    const isLong = new Elements(store, database.index, call.key(1)).size > FEW_COPIED;
+    const source = new Elements(store, database.index, call.key(1));
+    const isFilter = isLongFilterCopy(source);
+    const isLong = isFilter || source.size > FEW_COPIED;
     if (isLong && (replace || target.peek(call.key(2)) === 0)) {
       // Count the copy as an access.
       database.find(call.key(1));
+      if (isFilter && startFilterCopy(call, target, replace)) return;
       call.goOn(new LongCopy(call, target, replace));
       return;
     }

@@ -14,6 +14,11 @@ export interface FeedListener {
   readonly missed: () => void;
   /** Receives the frames that change device records or search definitions. */
   readonly recorded?: (frame: Uint8Array) => void;
+  /**
+   * Receives the frames of a large value, right after changed() has reported it without elements. The
+   * listener may retain them.
+   */
+  readonly sliced?: (frames: readonly Uint8Array[]) => void;
   /** Called before commands, at most once per millisecond, if all changes have been reported. */
   readonly upToDate?: () => void;
   /** Called between two commands, if the second is a script, which may hold the changes. */
@@ -236,6 +241,21 @@ export class ChangeFeed {
   /** Passes a host frame to FeedListener.recorded. */
   record(frame: Uint8Array): void {
     for (const listener of this.#listeners) listener.recorded?.(frame);
+  }
+
+  /** True while a disk consumes the changes. */
+  get isKept(): boolean {
+    return this.#isKept;
+  }
+
+  /** True if a disk or a listener needs the elements of the collections that are written. */
+  get needsElements(): boolean {
+    return this.#isKept || this.#listeners.some(({ sliced }) => sliced !== undefined);
+  }
+
+  /** Passes frames to FeedListener.sliced. */
+  reportSlices(frames: readonly Uint8Array[]): void {
+    for (const listener of this.#listeners) listener.sliced?.(frames);
   }
 
   /** False if a change is missing from the collected frames for lack of memory. */

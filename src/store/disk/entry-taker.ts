@@ -10,6 +10,7 @@ import { DEVICE_FRAME, devicesOf } from "../changes/devices.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { applyFrame } from "../replication/apply.ts";
 import { CATALOG_FRAME, catalogOf } from "../search/index-catalog.ts";
+import { resultOf } from "../slices/computation.ts";
 import type { EntryReader, FileEntry } from "./entries.ts";
 import { type Facts, FILE_FRAME, readFacts } from "./files.ts";
 import { takeChangedHash } from "./host-values.ts";
@@ -77,7 +78,7 @@ export class EntryTaker {
     if (!this.#store.hasRingKernel) this.#store.types.deferExpiry();
   }
 
-  /** Call between the files of two processes. Resolves the long removals that the first left open. */
+  /** Call between the files of two processes. Resolves the long writes that the first left open. */
   *endRun(): Pausable<void> {
     yield* this.#slices.endRun(this.#store);
     yield* this.#takeCommitted();
@@ -104,9 +105,8 @@ export class EntryTaker {
     let pausedAt = reader.position;
     for (let entry = reader.next(); entry !== undefined; entry = reader.next()) {
       try {
-        if (skipped.includes(entry.from) || !this.take(entry)) return entry.from;
+        if (skipped.includes(entry.from) || !(yield* this.#takeEntry(entry))) return entry.from;
         this.checkLimits(entry.length);
-        if (this.#slices.committed.length !== 0) yield* this.#takeCommitted();
       } catch (error) {
         throw error instanceof WebAssembly.RuntimeError ? new EntryTrap(entry.from, error) : error;
       }
@@ -134,20 +134,24 @@ export class EntryTaker {
   }
 
   /** Applies an entry. Returns false if one of its frames is malformed. Throws OutOfMemory. */
-  take({ address, length }: FileEntry): boolean {
+  take(entry: FileEntry): boolean {
+    return resultOf(this.#takeEntry(entry));
+  }
+
+  #takeEntry({ address, length }: FileEntry): Pausable<boolean> {
     this.isEnded = false;
     return this.#takeFrames(address, length);
   }
 
   *#takeCommitted(): Pausable<void> {
     for (const slice of this.#slices.committed.splice(0)) {
-      this.#takeFrames(this.#store.place(slice).pointer, slice.length);
+      yield* this.#takeFrames(this.#store.place(slice).pointer, slice.length);
       this.checkLimits(slice.length);
       yield;
     }
   }
 
-  #takeFrames(address: number, length: number): boolean {
+  *#takeFrames(address: number, length: number): Pausable<boolean> {
     const { kernel, memory } = this.#store;
     const end = address + length;
     let at = address;
@@ -159,6 +163,8 @@ export class EntryTaker {
       if (status === RESTORE.broken) return false;
       const frame = memory.bytes.slice(at, at + frameHead(memory.bytes, at).length);
       this.#takeFrame(frame);
+      // On a standalone node, the next frames may build on the slices.
+      if (this.#slices.committed.length !== 0) yield* this.#takeCommitted();
       at += frame.length;
     }
   }

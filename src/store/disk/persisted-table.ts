@@ -152,6 +152,8 @@ export class PersistedTable implements Settling {
       !this.#files.isSingle && !store.hasRingKernel && store.types.hasUsedFilters() === 0;
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
+    // A standalone Durable Object has too little memory to hold slices, and would pay for their rows.
+    if (this.#files.isSingle && !store.hasRingKernel) return;
     store.sliceLog = new SliceLog(store, (frame) => {
       if (this.#isClosed) return;
       store.changes.put(frame);

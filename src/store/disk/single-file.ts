@@ -15,7 +15,7 @@ import { type Facts, factsFrame, fileName, HEAD, type Owner } from "./files.ts";
 import { featuresUsedBy, MANIFEST, manifestLine, readManifest, versionFor } from "./manifest.ts";
 import type { Restored } from "./restore.ts";
 import type { MemberFacts } from "./table-files.ts";
-import { PAGE_BYTES, tablePages } from "./table-writer.ts";
+import { diskPages, PAGE_BYTES } from "./table-writer.ts";
 
 /** The name under which the disk lists the single file. */
 export const SINGLE_FILE = fileName("changes", 1);
@@ -199,7 +199,7 @@ export class SingleFile {
       append(new TextEncoder().encode(HEAD));
       const start = factsFrame({ ...this.#facts, snapshot: { ...snapshot, bytes: 0 } });
       snapshot.bytes += write([start]);
-      for (const frames of batched(tablePages(store, "in slices"))) snapshot.bytes += write(frames);
+      for (const frames of batched(diskPages(store, "in slices"))) snapshot.bytes += write(frames);
       write([factsFrame({ ...this.#facts, snapshot })]);
       if (this.needsSnapshot || this.#neededVersion !== this.#storedVersion) this.#writeManifest();
     };

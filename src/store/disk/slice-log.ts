@@ -1,9 +1,11 @@
-// Logs the slices of a ring's long change before the first one is merged, so that a restart finds
+// Logs the slices of a long write before the first one takes effect, so that a restart finds
 // all of the change or none of it. See docs/internals/persistence.md.
 //
 // A record has the layout of a WRITE frame. Its stamp and node identify the change, its key is one
 // byte of RECORD, and its aux is AUX.part, which makes the ring members of earlier releases skip it.
+// The value of a commit is empty, or is a u64 that replaces the stamps of the slices.
 
+import { ByteWriter } from "../../base/byte-writer.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Pausable } from "../../base/pausable.ts";
 import { decodeWrite, encodeWrite, view } from "../../link/frame.ts";
@@ -53,6 +55,7 @@ export class SliceLog implements SliceWriters {
         for (const slice of slices) write(RECORD.slice, slice);
         if (isComplete) write(RECORD.commit);
       },
+      commitAs: (final) => write(RECORD.commit, new ByteWriter().u64(final).done()),
       end: () => {
         const last = change.records.at(-1);
         if (last !== undefined && last.kind !== RECORD.commit) write(RECORD.abort);
@@ -91,7 +94,11 @@ export class SliceLoader {
     if (kind === RECORD.slice) change.slices.push(value);
     else if (kind === RECORD.trim) change.trim = value;
     else this.#open.delete(id);
-    if (kind === RECORD.commit) for (const slice of change.slices) this.committed.push(slice);
+    if (kind !== RECORD.commit) return;
+    for (const slice of change.slices) {
+      slice.set(value, FRAME_AT.stamp);
+      this.committed.push(slice);
+    }
   }
 
   /**

@@ -1,9 +1,9 @@
-// The interfaces through which a ring logs its long removals. slice-log.ts implements them.
+// The interfaces through which a long write logs its slices. slice-log.ts implements them.
 
 export interface SliceWriters {
-  /** Starts a removal, given the stamp of its BATCH frames and the index of its executor. */
+  /** Starts a change, which the stamp and the index of its executor identify. */
   begin(stamp: bigint, node: number): SliceWriter;
-  /** Yields the records of the running removals, for a table file that replaces earlier changes. */
+  /** Yields the records of the running changes, for a table file that replaces earlier changes. */
   snapshot(): Generator<Uint8Array[]>;
 }
 
@@ -12,6 +12,8 @@ export interface SliceWriter {
   addTrim(range: Uint8Array): void;
   /** Logs the next slices. Throws OutOfMemory if the disk accepts no writes. */
   addSlices(slices: readonly Uint8Array[], isComplete: boolean): void;
-  /** Must be called after the last slice has been merged, or when the removal is abandoned. */
+  /** Completes slices that were logged before their stamp was known. */
+  commitAs(stamp: bigint): void;
+  /** Must be called after the last slice has been merged, or when the change is abandoned. */
   end(): void;
 }

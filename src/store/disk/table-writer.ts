@@ -71,7 +71,7 @@ async function writePages(
   };
   file.append(new TextEncoder().encode(HEAD));
   write([facts]);
-  for (const parts of tablePages(store, "whole")) {
+  for (const parts of diskPages(store, "whole")) {
     for (const part of parts) if (part.length !== 0) write([part]);
     if (pause === undefined) continue;
     // Free the buffer during the pause, because clients may need the memory of a long entry.
@@ -80,6 +80,15 @@ async function writePages(
   }
   write([endFrame()]);
   return bytes + HEAD.length;
+}
+
+/** Like tablePages(), with the records of the long writes in progress, which only a disk logs. */
+export function* diskPages(
+  store: EmbeddedStore,
+  collections: "whole" | "in slices",
+): Generator<readonly Uint8Array[]> {
+  if (store.sliceLog !== undefined) yield* store.sliceLog.snapshot();
+  yield* tablePages(store, collections);
 }
 
 /**
@@ -95,7 +104,6 @@ export function* tablePages(
   // The records of offline devices are read in one step, and carry the revision that they include.
   if (store.devices !== undefined) yield store.devices.snapshot();
   if (store.indexCatalog?.isUsed === true) yield store.indexCatalog.snapshot();
-  if (store.sliceLog !== undefined) yield* store.sliceLog.snapshot();
   const { kernel } = store;
   const large: { database: number; key: Uint8Array }[] = [];
   const pageOptions: PageOptions = {

@@ -24,6 +24,8 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   replicatedRandomBelow(bound: number): number;
   /** Starts (1) or stops (0) counting and reporting removed keys as evicted. */
   setEvicting(evicting: number): void;
+  /** Starts (1) or stops (0) omitting the elements of whole large collections from the change feed. */
+  setOmitsElements(omits: number): void;
   /**
    * Returns the record that a policy (POLICIES) would evict next, chosen by sampling, or 0 if it
    * may evict none.

@@ -59,7 +59,7 @@ function* readFrames(
   const writer = new ByteWriter();
   let aux: number = AUX.whole;
   const frameOf = (elements: readonly ModuleElement[], expiry = keyExpiry) => {
-    const frame = encodeWrite({ ...head, expiry, value: encode(writer, elements) });
+    const frame = encodeWrite({ ...head, expiry, value: encodeElements(writer, elements) });
     frame[FRAME_AT.aux] = aux;
     aux = AUX.changed;
     return frame;
@@ -78,7 +78,8 @@ function* readFrames(
   return !isReplaced;
 }
 
-function encode(writer: ByteWriter, elements: readonly ModuleElement[]): Uint8Array {
+/** Returns the value of a plain frame, as a view that the next use of `writer` overwrites. */
+export function encodeElements(writer: ByteWriter, elements: readonly ModuleElement[]): Uint8Array {
   const head = new Uint8Array(ELEMENT_BYTES.head);
   head[0] = FILTER.kind;
   head[ELEMENTS_AT.isLarge] = 1;

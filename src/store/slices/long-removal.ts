@@ -16,6 +16,7 @@ import { HeldElements, TELL, tellSome } from "./held-elements.ts";
 interface RemovalExports {
   setRemovalMode(mode: number): number;
   isSlicedPop(count: number): number;
+  selectCopy(targetDatabase: number): number;
   defersPop(rank: number, count: number, keyIndex: number, what: number): number;
   encodeRemoval(
     first: number,
@@ -32,8 +33,9 @@ interface RemovalExports {
 export const removalKernelOf = ({ kernel }: EmbeddedStore): RemovalExports =>
   kernel as unknown as RemovalExports;
 
-/** The commands that can be long removals. */
-const REMOVALS: ReadonlySet<string> = new Set([
+/** The commands that can be long writes: removals, and the copy of a large Bloom filter. */
+const LONG_WRITES: ReadonlySet<string> = new Set([
+  "copy",
   ...["ltrim", "lrem", "lpop", "rpop", "lmpop", "blmpop", "spop", "xadd", "xtrim"],
   ...["zremrangebyrank", "zremrangebyscore", "zremrangebylex"],
   ...["zpopmin", "zpopmax", "zmpop", "bzmpop"],
@@ -44,21 +46,22 @@ export interface Selection {
   readonly count: number;
   /** The first rank. The ranks wrap around at the end of the collection. */
   readonly first: number;
-  /** For a pop: the position of its key among the command's keys, and the TELL flags of its reply. */
+  /** For a pop: the position of its key among the command's keys. */
   readonly keyPosition: number;
+  /** The TELL flags of a pop's reply, or the target database of a copy. */
   readonly what: number;
 }
 
-/** The result of a command that did not run, because it is a long removal. */
+/** The result of a command that did not run, because it is a long write. */
 export const DECLINED = Symbol("declined");
 
-/** Runs the command `name`, unless it is a long removal. */
+/** Runs the command `name`, unless it is a long write. */
 export function unlessLongWrite<T>(
   store: EmbeddedStore,
   name: string,
   run: () => T,
 ): T | typeof DECLINED {
-  if (!REMOVALS.has(name) || !store.ordersWrites) return run();
+  if (!LONG_WRITES.has(name) || !store.ordersWrites) return run();
   const { result, selection } = withMode(store, REMOVAL_MODE.decline, run);
   return selection === undefined ? result : DECLINED;
 }
@@ -95,11 +98,22 @@ export interface SelectedElements extends Selection {
   readonly match: Uint8Array | undefined;
 }
 
-/** Encodes a removal. It must be created in the same step as the selection, and be released. */
-export class RemovalEncoder {
-  /** The state frames with the tombstones, which all have the stamp of the command. */
-  readonly frames: Uint8Array[] = [];
+/** Encodes a long write. It must be created in the same step as the selection, and be released. */
+export interface SliceEncoder {
+  /** The state frames, which all have the stamp of the command. */
+  readonly frames: Uint8Array[];
   /** The rest of a pop's reply. */
+  readonly popped?: readonly Uint8Array[];
+  /** True if steps() has ended early. The frames must be discarded, and the command must run again. */
+  readonly isAbandoned?: boolean;
+  /** Fills `frames` and `popped`. Throws OutOfMemory. */
+  steps(): Computation<void>;
+  trimRange?(): Uint8Array | undefined;
+  release(): void;
+}
+
+export class RemovalEncoder implements SliceEncoder {
+  readonly frames: Uint8Array[] = [];
   readonly popped: Uint8Array[] = [];
   readonly #store: EmbeddedStore;
   readonly #selected: SelectedElements;
@@ -116,7 +130,6 @@ export class RemovalEncoder {
     this.#held = this.#hold();
   }
 
-  /** Fills `frames` and `popped`. Throws OutOfMemory. */
   *steps(): Computation<void> {
     const { count, what } = this.#selected;
     for (let done = 0; done < count; yield) done = this.#encodeTombstones(done);

@@ -1,6 +1,7 @@
 // Tests Bloom filters together with node-redis, scripts, ACL rules, notifications and tracking.
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { fillFilter, ITEMS } from "../../unit/store/large-filter.ts";
 import { useMode } from "../modes.ts";
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
@@ -61,6 +62,26 @@ describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
     await writer.call("BF.ADD", "cached", "b");
     expect(String(await invalidated)).toBe("cached");
     expect(await watcher.multi().del("cached").exec()).toBeNull();
+  });
+
+  it("copies a large filter alone, in a transaction and in a script, with one event each", async () => {
+    for (const at of [0, 1, 2]) await connect(at).config("SET", "notify-keyspace-events", "Eg");
+    const [client, listener, watcher] = [connect(), connect(1), connect(2)];
+    const copied: string[] = [];
+    listener.on("message", (_, key) => copied.push(key));
+    await listener.subscribe("__keyevent@0__:copy_to");
+    await client.call("BF.INSERT", fillFilter("large").slice(1));
+    await client.set("alone", "string", "EX", 100);
+    await watcher.watch("alone");
+    expect(await client.copy("large", "alone", "REPLACE")).toBe(1);
+    expect(await watcher.multi().del("alone").exec()).toBeNull();
+    expect(await client.multi().copy("large", "queued").exec()).toEqual([[null, 1]]);
+    expect(await client.eval("return redis.call('COPY', unpack(KEYS))", 2, "large", "lua")).toBe(1);
+    await expect.poll(() => copied).toEqual(["alone", "queued", "lua"]);
+    for (const key of copied) {
+      expect(await watcher.call("BF.MEXISTS", key, ...ITEMS)).toEqual(ITEMS.map(() => 1));
+      expect(await watcher.ttl(key)).toBe(-1);
+    }
   });
 
   it("sends a keyspace notification for each change", async () => {

@@ -4,7 +4,7 @@
 export { failCall } from "../../calls";
 export { encodedTombstones, encodeRemoval } from "../../merge/removal-tombstones";
 export { mayBeAwaited } from "../../table/awaited";
-export { defersPop, isSlicedPop, setRemovalMode } from "../../types/long-removal";
+export { defersPop, isSlicedPop, selectCopy, setRemovalMode } from "../../types/long-removal";
 export { observeWrites } from "../coordinate/client";
 export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, hasScriptSources, isWatchedRun, listRunGroups, returnRun } from "../coordinate/forward";
 export { crossTagCount, hasOnlyTagOf, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";

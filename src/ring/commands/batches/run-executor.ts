@@ -212,11 +212,9 @@ export class RunExecutor {
     const executor = this.#executor!;
     const { locks } = executor.claims;
     const reply = await executor.write(keys, reach, () =>
-      locks.on(keys) === undefined
-        ? write.start(locks, reach.set)
-        : { result: undefined, changes: [] },
+      locks.on(keys) === undefined ? write.start(locks, reach.set) : { result: [], changes: [] },
     );
-    if (reply === undefined) return allReturned(runs, entries);
+    if (reply.length === 0) return allReturned(runs, entries);
     const result = new GrowingBytes();
     const header = result.take(RESULT_HEADER_BYTES);
     new FieldWriter(result).bytes(

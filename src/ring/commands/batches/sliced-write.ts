@@ -1,7 +1,9 @@
-// Runs a command that removes very many elements, at its executor. The key stays locked while the
-// tombstones are encoded, logged, copied to the replicas (claims/held-removals.ts), and merged in slices.
+// Runs a command that removes very many elements or copies a large Bloom filter, at its executor. The
+// written key stays locked while the frames are encoded, logged, copied to the replicas
+// (claims/held-removals.ts), and merged in slices.
 
 import { concat } from "../../../codec/concat.ts";
+import { CopyEncoder } from "../../../store/bloom/copy-encoder.ts";
 import type { SliceWriter } from "../../../store/disk/slice-writer.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
@@ -11,6 +13,8 @@ import {
   DECLINED,
   deferringWrite,
   RemovalEncoder,
+  type Selection,
+  type SliceEncoder,
   unlessLongWrite,
 } from "../../../store/slices/long-removal.ts";
 import type { Steps } from "../../../store/slices/steps.ts";
@@ -18,9 +22,11 @@ import { type Member, type ReplicaSet, takersOf } from "../../placement/topology
 import { majority } from "../../quorum/levels.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";
 import { encodeCopy, type RemovalId } from "../claims/held-removals.ts";
+import { keyListOf } from "../claims/key-lists.ts";
 import type { KeyLocks } from "../claims/key-locks.ts";
 import type { SendSlice, Written } from "../claims/looking-executor.ts";
 import { bytesOf, type LocalCommand, type RunOptions } from "../local-commands.ts";
+import type { PlacedKey } from "../requests/own-copy.ts";
 import type { RingContext } from "../ring-context.ts";
 import { outcomeUnknown } from "../ring-error.ts";
 
@@ -31,6 +37,8 @@ const ROUND_MS = 1000;
 /** A round of the copy ends after this many bytes, or this many steps of the encoder. */
 const COPY_BYTES = 384 * 1024;
 const COPY_STEPS = 256;
+/** Filters are much larger than tombstones, and each round waits for all datacenters. */
+const FILTER_COPY_BYTES = 2 * 1024 * 1024;
 /** The longest interval between two reports of progress, in ms. */
 const PROGRESS_MS = 250;
 const NO_BODY = new Uint8Array(0);
@@ -50,12 +58,10 @@ export class SlicedWrite {
 
   /**
    * Runs the command, as the work of LookingExecutor.write(). The result has the parts of the reply
-   * once that write is complete.
+   * once that write is complete. It is empty if nothing was written, and the command must run again.
    */
   start(locks: KeyLocks, set: ReplicaSet): Written<readonly Uint8Array[]> {
     const { embedded, port, runtime, store, requestTimeoutMs } = this.#context;
-    const [found, args] = [this.#found, this.#args];
-    const { database } = this.#options;
     const changes: Uint8Array[] = [];
     const add = (frames: Uint8Array) => changes.push(frames.slice());
     const others = [set.local, ...set.remote, ...(set.beside ?? [])]
@@ -64,11 +70,13 @@ export class SlicedWrite {
     const { result: head, selection } = embedded.record({ add }, () => this.#select(others)).result;
     const reply = [head];
     if (selection === undefined) return { result: reply, changes };
-    const key = args[keyIndexes(found.command, args)[selection.keyPosition]!]!;
-    const match = found.name === "lrem" ? args[3] : undefined;
-    const encoder = new RemovalEncoder(store, { ...selection, database, key, match });
+    const target = this.#targetOf(selection);
+    // The caller has only checked the locks in the command's own database.
+    const released = locks.on(keyListOf([target]));
+    if (released !== undefined) return { result: [], changes, rest: () => released };
+    const encoder = this.#encoderOf(selection, target);
     const rest = async (send: SendSlice, since: bigint) => {
-      const lock = locks.lock({ database, key });
+      const lock = locks.lock(target);
       // The command's own changes, such as the entry of XADD, come first.
       const slices = changes.flatMap((change) => splitFrames(change));
       const holders = new Set(others);
@@ -79,16 +87,21 @@ export class SlicedWrite {
         await this.#copy({ since, key: lock }, encoder, slices, holders, writer).finally(() =>
           encoder.release(),
         );
+        if (encoder.isAbandoned) {
+          reply.length = 0;
+          return;
+        }
         lock.isMerging = true;
         const copies = 1 + set.local.filter((member) => holders.has(member)).length;
-        // Slices are safe only if every quorum has a replica that can complete the removal.
+        // Slices are safe only if every quorum has a replica that can complete the write.
         const isSliced = copies >= majority(set.local.length);
         if (!isSliced) send(concat(slices), true);
-        await this.#remove(key, slices, isSliced ? send : () => {});
-        for (const part of encoder.popped) reply.push(part);
+        await this.#merge(target.key, slices, isSliced ? send : () => {});
+        for (const part of encoder.popped ?? []) reply.push(part);
       } catch (error) {
         if (!(error instanceof OutOfMemory)) throw error;
-        throw outcomeUnknown("the executor's memory or disk became full during the removal");
+        const work = this.#isFilterCopy ? "copy" : "removal";
+        throw outcomeUnknown(`the executor's memory or disk became full during the ${work}`);
       } finally {
         progress.cancel();
         writer?.end();
@@ -96,6 +109,27 @@ export class SlicedWrite {
       }
     };
     return { result: reply, changes: [], rest };
+  }
+
+  get #isFilterCopy(): boolean {
+    return this.#found.name === "copy";
+  }
+
+  #targetOf({ keyPosition, what }: Selection): PlacedKey {
+    const args = this.#args;
+    if (this.#isFilterCopy) return { database: what, key: args[2]! };
+    const key = args[keyIndexes(this.#found.command, args)[keyPosition]!]!;
+    return { database: this.#options.database, key };
+  }
+
+  #encoderOf(selection: Selection, target: PlacedKey): SliceEncoder {
+    const { port, store } = this.#context;
+    if (this.#isFilterCopy) {
+      const stamped = { ...target, stamp: store.newestStamp, node: port.topology.self.index };
+      return new CopyEncoder(store.databases[this.#options.database]!, this.#args[1]!, stamped);
+    }
+    const match = this.#found.name === "lrem" ? this.#args[3] : undefined;
+    return new RemovalEncoder(store, { ...selection, ...target, match });
   }
 
   #select(others: readonly Member[]) {
@@ -121,30 +155,33 @@ export class SlicedWrite {
   }
 
   /**
-   * Adds the tombstones to `slices`, logs them, and sends a copy to `holders`. Deletes the members
+   * Adds the frames to `slices`, logs them, and sends a copy to `holders`. Deletes the members
    * that miss a part.
    */
   async #copy(
     id: RemovalId,
-    encoder: RemovalEncoder,
+    encoder: SliceEncoder,
     slices: Uint8Array[],
     holders: Set<Member>,
     writer: SliceWriter | undefined,
   ): Promise<void> {
-    const { local } = this.#context;
+    const { local, maxFrameBytes } = this.#context;
+    const roundBytes = this.#isFilterCopy
+      ? Math.min(FILTER_COPY_BYTES, maxFrameBytes() / 2)
+      : COPY_BYTES;
     // A trim has already changed the stream's metadata, so a restart must complete it from now on.
-    const range = encoder.trimRange();
+    const range = encoder.trimRange?.();
     if (range !== undefined) writer?.addTrim(range);
     const steps = encoder.steps();
     let isComplete = false;
     function* encodeRound(): Steps {
-      for (let i = 0; i < COPY_STEPS && bytesOf(encoder.frames) < COPY_BYTES && !isComplete; i++) {
+      for (let i = 0; i < COPY_STEPS && bytesOf(encoder.frames) < roundBytes && !isComplete; i++) {
         isComplete = steps.next().done === true;
         yield;
       }
     }
-    // The first round has no tombstones, and locks the key on the replicas at once.
-    for (let sent = 0; ; ) {
+    // The first round has no elements, and locks the key on the replicas at once.
+    for (let sent = 0; !encoder.isAbandoned; ) {
       writer?.addSlices(slices.slice(sent), isComplete);
       await this.#ask(holders, REQUEST_KIND.removal, encodeCopy(id, slices, sent, isComplete));
       if (isComplete) return;
@@ -165,7 +202,7 @@ export class SlicedWrite {
   }
 
   /** Keeps pace with the replicas, which would otherwise receive and merge many frames in one step. */
-  async #remove(key: Uint8Array, frames: Uint8Array[], send: SendSlice): Promise<void> {
+  async #merge(key: Uint8Array, frames: Uint8Array[], send: SendSlice): Promise<void> {
     const { local, port } = this.#context;
     const awaited = new Set(takersOf(port.replicasOf(key)));
     awaited.delete(port.topology.self);
@@ -187,7 +224,13 @@ export class SlicedWrite {
       const frame = frames.shift()!;
       const isLast = frames.length === 0;
       const merge = () => {
-        if (applyFrame(store, frame) === "noMemory") throw store.outOfMemory();
+        // Tombstones of other keys may have been freed since the command got its stamp.
+        store.kernel.trustRecords(Number(this.#isFilterCopy));
+        try {
+          if (applyFrame(store, frame) === "noMemory") throw store.outOfMemory();
+        } finally {
+          store.kernel.trustRecords(0);
+        }
         send(frame, isLast);
       };
       if (isLast) local.notifyAround(this.#found, this.#args, this.#options.database, merge);

@@ -1,5 +1,6 @@
 // A replica's side of a long removal. The executor sends a copy of all slices before any is merged, so
-// that the replica can complete the removal alone. An incomplete copy is dropped.
+// that the replica can complete the removal alone. An incomplete copy is dropped. The COPY of a large
+// Bloom filter is sent in the same way.
 //
 //   request   u64 the stamp in the header of the removal's BATCH frames   bytes: a key list
 //             u32 number of slices sent before   u8 1 if the copy is complete   list of slices

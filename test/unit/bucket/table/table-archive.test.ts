@@ -12,6 +12,7 @@ import { Random } from "../../../../src/sim/random.ts";
 import { type DeviceStep, devicesOf } from "../../../../src/store/changes/devices.ts";
 import { OutOfMemory } from "../../../../src/store/embedded-store.ts";
 import { datasetIdOf } from "../../../../src/strict/machine/archive-source.ts";
+import { fillFilter, UNHELD } from "../../store/large-filter.ts";
 import {
   type Client,
   collect,
@@ -56,6 +57,24 @@ async function expectRestored(client: Client, parts: readonly Uint8Array[]) {
 }
 
 describe("changes", () => {
+  it.for([false, true])(
+    "archives a filter that is being copied at the start (disk: %s)",
+    async (hasDisk) => {
+      const client = await standalone({}, hasDisk ? new SimDisk(new Random("copy")) : undefined);
+      // The filter is too large to be copied in one slice.
+      await client.run(...fillFilter("from", many(5000, String), UNHELD[1]));
+      client.stream.send(["COPY", "from", "to"]);
+      await client.until(() => client.served.node.store.staging.size === 1);
+      const { archive } = archived(client);
+      const pages = await client.finish(collect(archive.pages(true)));
+      await client.until(() => client.stream.take() === ":1\r\n");
+      await client.run("BF.ADD", "to", "later");
+      const { frames } = archive.cut();
+      if (hasDisk) expect(Math.max(...frames.map(({ length }) => length))).toBeLessThan(MIB);
+      await expectRestored(client, [...pages, ...frames]);
+    },
+  );
+
   it("reports a change before its reply, notifies once per cut, and is quiet while idle", async () => {
     const client = await standalone();
     const { archive, heard } = archived(client);
