@@ -93,7 +93,7 @@ export class EnvelopeSealer implements Sealer {
    */
   async #compress(contents: Uint8Array): Promise<Uint8Array> {
     const { length } = contents;
-    const options = { level: 1, chunkSize: length + SPARE_BYTES };
+    const options = { level: 1, chunkSize: Math.ceil(length * MAX_GROWTH) + SPARE_BYTES };
     if (length > MAX_INLINE_BYTES && !this.#isPoolBusy) {
       const work = promisify(zlib.gzip)(contents, options).finally(() => {
         this.#isPoolBusy = false;
@@ -215,6 +215,8 @@ const POOL_WAIT_MS = 1000;
 const MIN_GZIP_BYTES_PER_MS = 4096;
 /** Makes zlib's output fit into one buffer, so that the main thread does not have to join many. */
 const SPARE_BYTES = 1024;
+/** Random data, such as a full Bloom filter, becomes slightly longer when it is compressed. */
+const MAX_GROWTH = 1.001;
 /** The highest ratio that the deflate format allows. */
 const MAX_COMPRESSION_RATIO = 1032;
 
