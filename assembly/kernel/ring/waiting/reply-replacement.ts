@@ -8,6 +8,7 @@ import { counterHasValue, counterLength, counterValue, isCounterFrame } from "..
 import { GET, MGET, PTTL, STRLEN, TTL } from "../../generated/commands";
 import { sameBytes } from "../../memory/bytes";
 import { writeInteger } from "../../number";
+import { expiryTime } from "../../records/far-expiry";
 import {
   BULK_OVERHEAD,
   noRoom,
@@ -248,7 +249,7 @@ function replyRecord(command: u32, frame: u32): void {
       const unit: u64 = command == TTL ? 1000 : 1;
       if (!alive) replyInteger(-2);
       else if (expiry == 0) replyInteger(-1);
-      else replyInteger(<i64>((expiry - now + (unit >> 1)) / unit));
+      else replyInteger(<i64>((expiryTime(expiry) - now + (unit >> 1)) / unit));
       return;
     }
     default:
