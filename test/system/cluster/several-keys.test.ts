@@ -96,6 +96,13 @@ describe.each([
     await same(words(`JSON.MGET ${all("j")} none j0 $.*; JSON.MGET ${all("j")} $[`));
   });
 
+  it("treats module types of any owners like other values that are not strings", async () => {
+    await same(DATA);
+    await same(range(8).flatMap((i) => words(`JSON.SET j${i} $ 1; BF.ADD b${i} a`)));
+    await same(words("SORT ids GET j* GET b*->f GET w_*"));
+    await same(range(8).flatMap((i) => words(`LCS t0 j${i}; LCS t0 b${i}; SUNION s0 j${i}`)));
+  });
+
   it("reads keys of any owners", async () => {
     await same(DATA);
     const reads = words(`

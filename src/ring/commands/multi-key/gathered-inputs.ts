@@ -11,7 +11,7 @@
  *   set, list    each element
  *   sorted set   each score (8 bytes), followed by its member
  *   hash         each requested field that exists, followed by its value
- *   stream       nothing
+ *   other types  nothing
  */
 
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
@@ -24,11 +24,12 @@ import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { KIND } from "../../../store/kernel/kernel-types.ts";
 import type { Computation } from "../../../store/slices/computation.ts";
 import { combine, type Source } from "../../../store/sources.ts";
-import { typeOfKind } from "../../../store/types/registry.ts";
+import { typeOfKind, VALUE_TYPES } from "../../../store/types/registry.ts";
 
 const FIRST_KEY = 3;
 const STEP_ELEMENTS = 500;
 const EMPTY = new Uint8Array(0);
+const ALL_KINDS = VALUE_TYPES.map(({ kind }) => kind);
 
 export const inputsCommand: Command = {
   name: "ringlet-inputs",
@@ -53,7 +54,7 @@ export const inputsCommand: Command = {
       for (const { length } of values.at(-1)!) bytes += length;
       if (bytes > maxBytes) return call.reply.null();
     }
-    combine<Uint8Array | undefined>(call, keys, Object.values(KIND), () => ({
+    combine<Uint8Array | undefined>(call, keys, ALL_KINDS, () => ({
       compute: (sources) => encode(sources, values, maxBytes),
       tell(encoded, reply) {
         if (encoded === undefined) reply.null();
