@@ -161,5 +161,5 @@ export class SearchEngine implements SearchRunner {
 
 const tooEarly = (option: string): CommandError =>
   new CommandError(
-    `ERR ${option} needs log version 5, which the strict databases use once all members are upgraded and running; nothing was done`,
+    `ERR ${option} needs log version 5, which the strict databases use once all members are upgraded and running, and none postpones the switch; nothing was done`,
   );

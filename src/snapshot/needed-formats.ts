@@ -41,7 +41,7 @@ export function typesRefusal(
   const types = VALUE_TYPES.filter(({ ringFormat }) => ringFormat === format);
   const missing = types.find(({ logVersion = 0 }) => logVersion > (store?.logVersion ?? 0));
   if (missing !== undefined) {
-    return `${missing.plural} need log version ${missing.logVersion}, which the strict databases use once all members are upgraded and running`;
+    return `${missing.plural} need log version ${missing.logVersion}, which the strict databases use once all members are upgraded and running, and none postpones the switch`;
   }
   const features =
     format === "allTypes"

@@ -8,6 +8,6 @@ export function requireLogVersion(
 ): void {
   if (facts.logVersion === undefined || facts.logVersion <= logVersion) return;
   throw new CommandError(
-    `ERR '${fullName}' needs log version ${facts.logVersion}, and the strict databases use version ${logVersion} until all members are upgraded and running; nothing was done`,
+    `ERR '${fullName}' needs log version ${facts.logVersion}, and the strict databases use version ${logVersion} until all members are upgraded and running, and none postpones the switch; nothing was done`,
   );
 }
