@@ -36,6 +36,17 @@ it.for([false, true])(
   },
 );
 
+it("loads the copy with the stamp that it had", async () => {
+  const node = new PersistedStore();
+  await node.begin();
+  node.harness.run(...fillFilter("from"));
+  const copy = node.harness.begin("COPY", "from", "to");
+  while (!copy.step());
+  await node.close();
+  const stampIn = ({ harness }: PersistedStore) => harness.database.stamp(harness.find("to"));
+  expect(stampIn(new PersistedStore({ disk: node.disk }))).toBe(stampIn(node));
+});
+
 function copyDuring(change: (harness: Harness) => unknown, fill = fillFilter("from")) {
   const harness = new Harness();
   harness.run(...fill);
