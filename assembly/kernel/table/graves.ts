@@ -85,6 +85,7 @@ export function isHeldBack(record: u32): bool {
 }
 
 export function gravesInit(): void {
+  if (RING) memory.fill(holds, 0, HOLDS * 8);
   table = 0;
   ranges = 0;
   lateMs = 0;

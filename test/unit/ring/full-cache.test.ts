@@ -224,3 +224,18 @@ it("frees tombstones although the hints for a full replica do not fit", async ()
   const reader = await ring.connect(full);
   expect(await reader.run("RINGLET CONSISTENCY DC_ONE", "MGET added deleted")).toEqual(["1", null]);
 });
+
+it("does not retain a tombstone for a WATCH that an earlier node ran in the same kernel", async () => {
+  const { ring, client } = await start({});
+  const node = ring.nodes[0]!;
+  const { pointer, length } = storeOf(node).place(new TextEncoder().encode("key"));
+  storeOf(node).kernel.holdTombstone(pointer, length);
+  node.crash("process");
+  node.start();
+  await ring.whole();
+  await client.run("SET key 1", "DEL key");
+  node.served!.node.settings.set("maxMemoryBytes", 1000);
+  await ring.settle(5000);
+  storeOf(node).makeRoom(960);
+  expect(storeOf(node).kernel.tombstoneCount(0)).toBe(0);
+});
