@@ -69,6 +69,10 @@ it("a full resync replaces one shard, and a lost target connection replaces all"
   expect(await first.client.info("stats")).toMatch(/sync_full:2\s/);
   const stopLoad = startClusterLoad(primaries);
   await moreWrites(first, 2000);
+  // An idle connection is simply opened again, so a reply must be outstanding at the cut.
+  proxy.muteAt("unanswered");
+  await runLines(first, `INCR ${TAGS[0]}unanswered`);
+  await until(async () => (await target.client.get(`${TAGS[0]}unanswered`)) === "1");
   proxy.cut();
   await run.shows("All data is copied again");
   await run.shows(FOLLOWING, 3);
