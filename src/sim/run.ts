@@ -467,6 +467,7 @@ class Run {
         requestTimeoutMs: this.#requestTimeoutMs,
         slackMs: SLACK_MS,
         pauses,
+        slowDisks: injector?.slowDisks,
         endMs: nowMs,
       }),
       ...checkRegisters(operations, { datacenters, final, losses }),

@@ -18,12 +18,18 @@ export interface Pause {
   readonly toMs: number;
 }
 
+/** An interval in which each sync that a node started took `byMs` longer. */
+export interface SlowDisk extends Pause {
+  readonly byMs: number;
+}
+
 export interface DeadlineFacts {
   /** The configured request timeout. */
   readonly requestTimeoutMs: number;
   /** Extra time allowed for the periodic deadline check and for latency to the client. */
   readonly slackMs: number;
   readonly pauses: readonly Pause[];
+  readonly slowDisks?: readonly SlowDisk[] | undefined;
   /** The time at which the run ended. */
   readonly endMs: number;
 }
@@ -40,7 +46,10 @@ export function checkDeadlines(operations: readonly Operation[], facts: Deadline
     // taken.
     if (operation.givenUp === "lost") continue;
     const allowedMs =
-      facts.requestTimeoutMs + facts.slackMs + pausedMs(facts.pauses, operation, startMs, endMs);
+      facts.requestTimeoutMs +
+      facts.slackMs +
+      pausedMs(facts.pauses, operation, startMs, endMs) +
+      syncMs(facts.slowDisks ?? [], operation, startMs + facts.requestTimeoutMs);
     if (endMs - startMs <= allowedMs) continue;
     const took = (endMs - startMs).toFixed(1);
     const what = operation.endedMs === undefined ? "has had no answer for" : "took";
@@ -51,6 +60,15 @@ export function checkDeadlines(operations: readonly Operation[], facts: Deadline
     });
   }
   return problems;
+}
+
+/** A reply that is ready at the deadline must wait for its own node's running sync, and for the next. */
+function syncMs(slowDisks: readonly SlowDisk[], { node }: Operation, deadlineMs: number): number {
+  const slow = slowDisks.find(
+    (disk) =>
+      disk.node === node && disk.fromMs <= deadlineMs && deadlineMs <= disk.toMs + disk.byMs,
+  );
+  return 2 * (slow?.byMs ?? 0);
 }
 
 /** Returns how long the operation's node was paused while the operation was waiting. */

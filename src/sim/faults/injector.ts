@@ -1,4 +1,5 @@
 /** Injects the faults of a run, and reverts all of them when the run heals. */
+import type { SlowDisk } from "../checkers/deadlines.ts";
 import type { SimClient } from "../client/client.ts";
 import type { SimCluster, SimNode } from "../cluster.ts";
 import type { Connection } from "../network/connection.ts";
@@ -29,6 +30,7 @@ export class FaultInjector {
   readonly skipped: SkippedFault[] = [];
   /** The times at which a datacenter lost the data of a majority of its replicas. */
   readonly losses: { readonly datacenter: string; readonly atMs: number }[] = [];
+  readonly slowDisks: SlowDisk[] = [];
   #healed = false;
 
   /**
@@ -123,6 +125,10 @@ export class FaultInjector {
         break;
       default:
         this.#after(fault.forMs, degrade(this.#cluster, this.#links, fault));
+    }
+    if (fault.kind === "slow-disk") {
+      const { nowMs } = this.#cluster.world;
+      this.slowDisks.push({ ...fault, fromMs: nowMs, toMs: nowMs + fault.forMs });
     }
     hit(`fault: ${fault.kind}`);
   }

@@ -40,6 +40,15 @@ describe("deadlines", () => {
     expect(late(history)).toEqual([0, 1, 2]);
   });
 
+  it("allow two syncs more only if the node's own disk is slow at the deadline", () => {
+    const history = new HistoryBuilder().add("GET r", [0, 170], null);
+    const slow = { node: "n1", fromMs: 0, toMs: 500, byMs: 30 };
+    expect(late(history, { slowDisks: [slow] })).toEqual([]);
+    for (const other of [{ byMs: 29 }, { node: "n2" }, { toMs: 60 }, { fromMs: 120 }]) {
+      expect(late(history, { slowDisks: [{ ...slow, ...other }] })).toEqual([0]);
+    }
+  });
+
   it("do not count the time in which the node did not run", () => {
     const history = new HistoryBuilder().add("GET r", [0, 205], null);
     const pause = { node: "n1", fromMs: 50, toMs: 150 };
