@@ -93,9 +93,9 @@ export class EnvelopeSealer implements Sealer {
    */
   async #compress(contents: Uint8Array): Promise<Uint8Array> {
     const { length } = contents;
-    const options = { level: 1, chunkSize: Math.ceil(length * MAX_GROWTH) + SPARE_BYTES };
+    const options = { level: 1, chunkSize: length + SPARE_BYTES };
     if (length > MAX_INLINE_BYTES && !this.#isPoolBusy) {
-      const work = promisify(zlib.gzip)(contents, options).finally(() => {
+      const work = pack(contents, options).finally(() => {
         this.#isPoolBusy = false;
       });
       const overdue = new Error("The thread pool is busy.");
@@ -215,8 +215,6 @@ const POOL_WAIT_MS = 1000;
 const MIN_GZIP_BYTES_PER_MS = 4096;
 /** Makes zlib's output fit into one buffer, so that the main thread does not have to join many. */
 const SPARE_BYTES = 1024;
-/** Random data, such as a full Bloom filter, becomes slightly longer when it is compressed. */
-const MAX_GROWTH = 1.001;
 /** The highest ratio that the deflate format allows. */
 const MAX_COMPRESSION_RATIO = 1032;
 
@@ -253,4 +251,15 @@ async function unpack(body: Uint8Array, length: number): Promise<Uint8Array | un
     if (/alloc|memory/i.test(String(error))) throw error;
     return undefined;
   }
+}
+
+/** Like zlib.gzip(), which would join the parts of its output in a single step. */
+async function pack(contents: Uint8Array, options: zlib.ZlibOptions): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  await new Promise((resolve, reject) => {
+    const gzip = zlib.createGzip(options);
+    gzip.on("data", (part: Uint8Array) => parts.push(part));
+    gzip.on("end", resolve).on("error", reject).end(contents);
+  });
+  return joined(parts);
 }
