@@ -82,7 +82,7 @@ export class EmbeddedStore implements Table {
   readonly fieldEvents = new FieldEvents(this);
   /** The devices of offline pages. Undefined until devicesOf() is called. */
   devices: DeviceTable | undefined;
-  /** Makes long writes atomic across restarts. Undefined without a disk. */
+  /** The write-ahead log for writes that take several steps. Undefined if the storage has none. */
   sliceLog: SliceWriters | undefined;
   foreign: ForeignKeys | undefined;
   hidden: ForeignKeys | undefined;

@@ -11,7 +11,7 @@ import type { SliceEncoder } from "../slices/long-removal.ts";
 import type { ModuleElement } from "../types/value-type.ts";
 import { FilterReader } from "./filter-reader.ts";
 
-/** A frame with this many blocks fits into an outbox. */
+/** The number of blocks per frame, chosen so that a frame fits into a link's send buffer. */
 const FRAME_BLOCKS = 52;
 
 /** The key that is written, and the stamp of the command. */

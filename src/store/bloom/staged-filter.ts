@@ -8,9 +8,7 @@ import { encodeWrite, FRAME_FLAG, view } from "../../link/frame.ts";
 import type { Database } from "../database.ts";
 import type { SliceWriter } from "../disk/slice-writer.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { stampOfRecord } from "../records.ts";
 import { encodeElements } from "../replication/filter-frames.ts";
-import { timeOf } from "../replication/stamp.ts";
 import { StagingKey } from "../slices/staging-key.ts";
 import { ModuleValue } from "../types/module-value.ts";
 import type { ModuleElement } from "../types/value-type.ts";
@@ -49,7 +47,7 @@ export class StagedFilter {
     if (this.#frames === undefined) return;
     const frame = this.#frameOf(elements);
     this.#frames.push(frame);
-    // The staged elements have used up this stamp, so it identifies no other change.
+    // The log needs a unique ID for this copy. The timestamp of the write above is never issued again.
     this.#writer ??= store.sliceLog?.begin(store.newestStamp, 0);
     this.#writer?.addSlices([frame], false);
   }
@@ -62,7 +60,7 @@ export class StagedFilter {
     const frames = this.#frames;
     store.staging.setExpiry(this.#staged.key, expiry);
     changes.gather();
-    // A bucket that has started to listen since the start needs the whole value.
+    // If a backup began during the copy, no frames were prepared, so the kernel must encode the value.
     types.setOmitsElements(Number(frames !== undefined || !changes.needsElements));
     try {
       this.#staged.moveTo(database, key);
@@ -71,7 +69,7 @@ export class StagedFilter {
       types.setOmitsElements(0);
     }
     if (frames === undefined) return;
-    const stamp = timeOf(stampOfRecord(store, database.peek(store.place(key))));
+    const stamp = database.stamp(database.peek(store.place(key)));
     for (const frame of frames) view(frame).setBigUint64(FRAME_AT.stamp, stamp, true);
     changes.reportSlices(frames);
     this.#writer?.commitAs(stamp);

@@ -1,8 +1,9 @@
 // Logs the slices of a long write before the first one takes effect, so that a restart finds
 // all of the change or none of it. See docs/internals/persistence.md.
 //
-// A record has the layout of a WRITE frame. Its stamp and node identify the change, its key is one
-// byte of RECORD, and its aux is AUX.part, which makes the ring members of earlier releases skip it.
+// Each log record is encoded like a WRITE frame. The stamp and node fields hold the ID of the write,
+// and the key holds the record's type (RECORD). The aux field is AUX.part, so that ring members of
+// earlier releases skip the record.
 // The value of a commit is empty, or is a u64 that replaces the stamps of the slices.
 
 import { ByteWriter } from "../../base/byte-writer.ts";

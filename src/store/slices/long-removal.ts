@@ -52,7 +52,7 @@ export interface Selection {
   readonly what: number;
 }
 
-/** The result of a command that did not run, because it is a long write. */
+/** The result of a command that was not run, because it changes too much data for a single step. */
 export const DECLINED = Symbol("declined");
 
 /** Runs the command `name`, unless it is a long write. */

@@ -202,7 +202,7 @@ export class RunExecutor {
     });
   }
 
-  /** Executes a batch whose only entry is a long removal. */
+  /** Executes a batch whose only entry is a long removal, or the copy of a large filter. */
   async #writeInSlices(
     execution: Execution,
     reach: Reach,

@@ -253,7 +253,7 @@ async function unpack(body: Uint8Array, length: number): Promise<Uint8Array | un
   }
 }
 
-/** Like zlib.gzip(), which would join the parts of its output in a single step. */
+/** Compresses with gzip. zlib.gzip() would block the event loop while it concatenates a large result. */
 async function pack(contents: Uint8Array, options: zlib.ZlibOptions): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   await new Promise((resolve, reject) => {
