@@ -15,17 +15,26 @@ const VALUE = "v".repeat(50_000);
 /** Makes each entry take 20 ms on the node's clock. Returns the bytes loaded in each turn. */
 function watchLoading(): readonly number[] {
   const { monotonic } = nodeRuntime;
-  const { take } = EntryTaker.prototype;
+  const { take, checkLimits } = EntryTaker.prototype;
   const turns: number[] = [];
   let addedMs = 0;
   let isNewTurn = true;
   vi.spyOn(nodeRuntime, "monotonic").mockImplementation(() => monotonic() + addedMs);
-  vi.spyOn(EntryTaker.prototype, "take").mockImplementation(function (this: EntryTaker, entry) {
-    turns.push(entry.length + (isNewTurn ? 0 : turns.pop()!));
+  const countEntry = (bytes: number) => {
+    turns.push(bytes + (isNewTurn ? 0 : turns.pop()!));
     isNewTurn = false;
     setImmediate(() => (isNewTurn = true));
     addedMs += 20;
+  };
+  // A strict state is loaded with take(). takeAll() loads files, and checks after each entry.
+  const taker = EntryTaker.prototype;
+  vi.spyOn(taker, "take").mockImplementation(function (this: EntryTaker, entry) {
+    countEntry(entry.length);
     return take.call(this, entry);
+  });
+  vi.spyOn(taker, "checkLimits").mockImplementation(function (this: EntryTaker, bytes) {
+    countEntry(bytes);
+    checkLimits.call(this, bytes);
   });
   onTestFinished(() => void vi.restoreAllMocks());
   return turns;
