@@ -7,6 +7,7 @@
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Database, Entry, Key } from "./database.ts";
 import type { EmbeddedStore } from "./embedded-store.ts";
+import { expiryTime, NEAR_MS, storedExpiry } from "./far-expiry.ts";
 
 export type StoreMode = "set" | "add" | "replace" | "append" | "prepend";
 
@@ -141,7 +142,7 @@ function read(database: Database, key: Key): ItemOutcome {
 function touch(store: EmbeddedStore, database: Database, key: Key, exptime: number): ItemOutcome {
   const entry = database.find(key);
   if (entry === 0 || database.isObject(entry)) return MISSING;
-  const expiry = expiryOfExptime(exptime, store.now);
+  const expiry = storedExptime(exptime, store.now);
   if (expiry === EXPIRED) {
     const item = itemOf(database, entry, 0);
     const last = { ...item, value: item.value.slice() };
@@ -177,7 +178,7 @@ function storeItem(
     return { status: "tooLarge" };
   }
   const exptime = operation.vivify ?? operation.exptime;
-  return write(store, database, key, value, operation.flags, expiryOfExptime(exptime, store.now));
+  return write(store, database, key, value, operation.flags, storedExptime(exptime, store.now));
 }
 
 /** Appends or prepends to an item, preserving its flags and expiry. */
@@ -211,15 +212,14 @@ function count(
   const entry = database.find(key);
   if (entry === 0) {
     if (vivify === undefined) return MISSING;
-    const expiry = expiryOfExptime(vivify.exptime, store.now);
+    const expiry = storedExptime(vivify.exptime, store.now);
     return write(store, database, key, fromLatin1(String(vivify.initial)), 0, expiry);
   }
   if (cas !== undefined && database.stamp(entry) !== cas) return { status: "exists" };
   const number = database.isObject(entry) ? undefined : numberOf(database, entry);
   if (number === undefined) return { status: "notANumber" };
   const next = down ? (delta > number ? 0n : number - delta) : (number + delta) & MAX_NUMBER;
-  const expiry =
-    exptime === undefined ? database.expiry(entry) : expiryOfExptime(exptime, store.now);
+  const expiry = exptime === undefined ? database.expiry(entry) : storedExptime(exptime, store.now);
   return write(store, database, key, fromLatin1(String(next)), database.tag(entry), expiry);
 }
 
@@ -265,7 +265,7 @@ function itemOf(database: Database, entry: Entry, idleSeconds: number): Item {
   return {
     flags: database.tag(entry),
     cas: database.stamp(entry),
-    expiry: database.expiry(entry),
+    expiry: itemExpiry(database.expiry(entry)),
     idleSeconds,
     value: database.value(entry),
   };
@@ -273,3 +273,14 @@ function itemOf(database: Database, entry: Entry, idleSeconds: number): Item {
 
 const MISSING: ItemOutcome = { status: "missing" };
 const REFUSED: ItemOutcome = { status: "refused" };
+
+/** Converts the stored expiry of an entry to ms since the epoch. */
+function itemExpiry(stored: number): number {
+  return stored < NEAR_MS ? stored : Math.min(Number(expiryTime(stored)), Number.MAX_SAFE_INTEGER);
+}
+
+/** Converts an exptime to the form in which an entry stores its expiry. */
+function storedExptime(exptime: number, now: number): number {
+  const expiry = expiryOfExptime(exptime, now);
+  return expiry < NEAR_MS ? expiry : storedExpiry(BigInt(expiry));
+}

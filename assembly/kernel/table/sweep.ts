@@ -7,6 +7,7 @@ import { RING } from "../features";
 import { entryExpire, expiryHeld, isRetained } from "./entries";
 import { firstFieldExpiry } from "./expired-fields";
 import { dropExpiredValues, expiredValuesInit } from "./expired-values";
+import { expiryTime } from "../records/far-expiry";
 import { recordExpiry } from "../records/record";
 import {
   DATABASES,
@@ -89,7 +90,7 @@ export function expireSome(slots: u32): u32 {
       const record = slotRecord(slot);
       if (marks & MARK_VOLATILE && (!RING || recordExpiry(record) != 0)) {
         const expiry = recordExpiry(record);
-        sum += <f64>(<i64>(expiry - now));
+        sum += <f64>(<i64>(expiryTime(expiry) - now));
         count++;
         if (<f64>expiry < passEarliest) passEarliest = <f64>expiry;
       }

@@ -5,6 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Redis } from "ioredis";
 import Memcached from "memcached";
 import { expect, it, onTestFinished } from "vitest";
 import { freePorts } from "../cluster-harness.ts";
@@ -52,6 +53,21 @@ it("serves the memcached client from npm", async () => {
   expect(stats!.curr_items).toBe(3);
   await call((done) => client.flush(done as never));
   expect(await call((done) => client.get("object", done))).toBeUndefined();
+});
+
+it("agrees with Redis clients on expiry times in the far future", async () => {
+  const node = await serveMemcached();
+  const redis = new Redis(node.port, "127.0.0.1");
+  onTestFinished(() => redis.disconnect());
+  await redis.set("lock", "x", "EX", 2 ** 40);
+  const client = new LineClient(node.memcachedPort);
+  const reply = await client.ask("mg lock t\r\n");
+  expect(Number(reply.slice("HD t".length))).toBeCloseTo(2 ** 40, -2);
+  await client.ask(`set item 0 ${2 ** 37} 1\r\nx\r\n`);
+  expect(await redis.expiretime("item")).toBe(2 ** 37);
+  // Applications pass an exptime in milliseconds by mistake.
+  await client.ask(`set item 0 ${Date.now()} 1\r\nx\r\n`);
+  expect(await client.ask("mg item t v\r\n")).toMatch(/^VA 1 t\d+\r\nx\r\n$/);
 });
 
 it("answers the received requests before it exits on SIGTERM", async () => {

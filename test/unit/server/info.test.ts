@@ -125,6 +125,15 @@ describe("INFO", () => {
     );
   });
 
+  it("reports the average TTL of a key that expires in the far future", async () => {
+    const node = new TestNode();
+    const client = node.connect();
+    client.run("SET", "lock", 1, "PX", Number.MAX_SAFE_INTEGER);
+    await node.runtime.advance(1000);
+    const [, average] = /avg_ttl=(\d+),/.exec(String(client.run("INFO", "keyspace")))!;
+    expect(Number(average)).toBeCloseTo(Number.MAX_SAFE_INTEGER - 1000, -3);
+  });
+
   it("splits used memory into dataset and overhead", () => {
     const node = new TestNode();
     const client = node.connect();
