@@ -43,7 +43,8 @@ const EXIT_CODES = [
 type Environment = NonNullable<RunOptions["env"]>;
 type Output = { code: number; stdout: string; stderr: string };
 
-async function runHere(
+/** Runs a command in this process even in breadth runs, for a test that replaces the clock. */
+export async function runHere(
   args: readonly string[],
   { env = {}, cwd }: Pick<RunOptions, "env" | "cwd"> = {},
 ): Promise<Ending> {

@@ -19,7 +19,7 @@ import { loaderOf } from "../../unit/bucket/table/archived-node.ts";
 import { runRinglet, startRinglet } from "../harness.ts";
 import { clientOf } from "../redis-ring.ts";
 import { RestartableServer, temporaryFolder } from "../restartable-server.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { runHere, runInProcess } from "../run-in-process.ts";
 import { until } from "../until.ts";
 import { backedUpIn, bucketAt, homeIn } from "./bucket-writers.ts";
 import { FaultyProxy } from "./faulty-proxy.ts";
@@ -150,7 +150,7 @@ it("restores functions, indexes, users and settings where the target can hold th
     .exec();
   await home.release();
 
-  // The commands run with the clock ten minutes ahead.
+  // The commands run in this process, whose clock is ten minutes ahead.
   const { now } = Date;
   const later = vi.spyOn(Date, "now").mockImplementation(() => now() + 600_000);
   onTestFinished(() => later.mockRestore());
@@ -160,17 +160,18 @@ it("restores functions, indexes, users and settings where the target can hold th
   const toFile = ["restore", url("a"), "--to", path("dump.rdb"), "--replace"];
   const lacking = /cannot hold 1 ACL user and 1 setting from CONFIG SET.* --at \S+Z --to </;
   const refusal = /BUCKET_PARTIAL: .*Nothing was restored.* add --allow-partial/;
-  await expectRun(toFile, 1, [lacking, refusal], env);
+  await expectRun(toFile, 1, [lacking, refusal], env, runHere);
   expect([names(), fs.readFileSync(path("dump.rdb"), "utf8")]).toEqual([["a", "dump.rdb"], "old"]);
   await expectRun(
     [...toFile, "--allow-partial"],
     0,
     [...summary, "Also restored: 1 function library and 1 search index.", lacking],
     env,
+    runHere,
   );
   const toPrefix = ["restore", url("a"), "--to", url("b")];
   const rekeyed = { ...env, RINGLET_TO_BUCKET_KEY: OTHER_KEY };
-  await expectRun(toPrefix, 0, [...summary, "1 ACL user", "is encrypted"], rekeyed);
+  await expectRun(toPrefix, 0, [...summary, "1 ACL user", "is encrypted"], rekeyed, runHere);
   await expectError(toPrefix, 1, "BUCKET_NOT_EMPTY", env);
   later.mockRestore();
   const fromFile = ["restore", path("dump.rdb"), "--to", url("c")];
