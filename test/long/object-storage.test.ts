@@ -2,6 +2,7 @@
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import type { Command } from "../fill.ts";
 import { until } from "../system/until.ts";
+import { fillFilter, ITEMS } from "../unit/store/large-filter.ts";
 import { CLUSTER, type ProbedObject, ProbedWorker } from "./package/probed.ts";
 
 const worker = new ProbedWorker();
@@ -78,6 +79,13 @@ describe("billed rows", () => {
 });
 
 describe("the log", () => {
+  it("keeps the copy of a large Bloom filter across a crash", async () => {
+    const object = objectOf("filter-copy");
+    await object.send([fillFilter("source"), ["COPY", "source", "copy"], ["DEL", "source"]]);
+    const commands = ITEMS.map((item) => ["BF.EXISTS", "copy", item]);
+    expect((await object.run({ crash: true, commands })).replies).toEqual(ITEMS.map(() => "true"));
+  });
+
   it("stays short in an object that is awake for one write at a time", async () => {
     const object = objectOf("brief", { rewriteMinBytes: 4096 });
     await object.send([["PING"]]);
