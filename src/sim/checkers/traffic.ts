@@ -9,8 +9,11 @@ import type { Problem } from "./problem.ts";
 const CHECKER = "traffic";
 /** The allowance for the header and the acknowledgements of one write. */
 const FRAMING_BYTES = 150;
-/** The allowance for heartbeats, gossip and digests per pair of members. They use about 800. */
-const IDLE_BYTES_PER_SECOND = 1200;
+/**
+ * The allowance for heartbeats, gossip and digests between a pair of members, for each member of the
+ * cluster, because a heartbeat lists all members. A healthy cluster uses about 140.
+ */
+const IDLE_BYTES_PER_SECOND = 200;
 const CROSSINGS = { live: 1.1, missed: 2 };
 /** Writes this close to an outage count as missed: they are in flight, or links are still down. */
 const MARGIN_MS = 1000;
@@ -46,7 +49,7 @@ export function checkTraffic(operations: readonly Operation[], facts: TrafficFac
     }
   }
   const pairs = members.flatMap((from) => members.filter((to) => to !== from)).length;
-  const idle = (pairs * IDLE_BYTES_PER_SECOND * durationMs) / 1000;
+  const idle = (pairs * members.length * IDLE_BYTES_PER_SECOND * durationMs) / 1000;
   const limit = Math.round(
     written.live * CROSSINGS.live + written.missed * CROSSINGS.missed + idle,
   );

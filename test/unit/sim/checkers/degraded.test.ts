@@ -43,6 +43,16 @@ describe("the traffic checker", () => {
     expect(checkTraffic(operations, { ...facts, bytes: limit })).toEqual([]);
     expect(checkTraffic(operations, { ...facts, bytes: limit + 2000 })).toHaveLength(1);
   });
+
+  it.each([
+    { datacenters: ["dc1", "dc2"], limit: 18 * 1200 },
+    { datacenters: ["dc1", "dc2", "dc3"], limit: 54 * 1800 },
+  ])("allows $limit bytes in an idle second of $datacenters", ({ datacenters, limit }) => {
+    const members = datacenters.flatMap((name) => [name, name, name]);
+    const facts = { members, outages: [], durationMs: 1000 };
+    expect(checkTraffic([], { ...facts, bytes: limit })).toEqual([]);
+    expect(checkTraffic([], { ...facts, bytes: limit + 1 })).toHaveLength(1);
+  });
 });
 
 it("the checker of strict databases reports a read that returns to an older value", () => {
