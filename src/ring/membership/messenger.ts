@@ -72,9 +72,11 @@ export class TopologyMessenger implements AgreedTopology {
   readonly #parts: TopologyKeeperParts;
   readonly #telling: Telling;
   readonly #visitors: VisitorFrames;
-  /** The progress last sent to all members, its JSON, and the last time at which it was current. */
+  /** The progress last sent to all members. */
   #told: Progress | undefined;
+  /** Its JSON, or empty if some members have received another progress since. */
   #said = "";
+  /** The last time at which all members had the current progress. */
   #saidAt = 0;
   /** The progress sent only to the leader since then. */
   #saidToLeader = "";
@@ -205,7 +207,10 @@ export class TopologyMessenger implements AgreedTopology {
 
   #sayTo(some: readonly Peer[]): void {
     const { requests, outboxes } = this.#parts;
-    const message = encodeMessage({ type: "has", ...this.#keeper.progress });
+    const { progress } = this.#keeper;
+    // The progress may change back before the next tick, and these members must then be corrected.
+    if (JSON.stringify(progress) !== this.#said) this.#said = "";
+    const message = encodeMessage({ type: "has", ...progress });
     for (const peer of some) {
       if (!knowsChanges(peer.session)) continue;
       // Send the queued frames first, because they were created under the previous version.

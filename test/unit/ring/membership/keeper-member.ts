@@ -177,9 +177,14 @@ export class KeeperMember {
       if (!messenger.opened(here) || !other.keeper.messenger.opened(there)) return;
       this.#open(other, here);
       other.#open(this, there);
-      messenger.greet(this.#peers.of(other.index)!);
-      other.keeper.messenger.greet(other.#peers.of(this.index)!);
+      this.greet(other);
+      other.greet(this);
     });
+  }
+
+  /** Sends the first report on a link. */
+  greet(other: KeeperMember): void {
+    this.keeper.messenger.greet(this.#peers.of(other.index)!);
   }
 
   /** Handles the loss of a link. */
