@@ -5,9 +5,9 @@
 // form counts as a deletion at its last write. A later change of its expiry applies to the result.
 
 import { FRAME_AT } from "../../generated/frames";
-import { noteChange } from "../clock";
+import { expiredUpTo, noteChange } from "../clock";
 import { DECIMAL } from "../counters/amounts";
-import { Counter, formOf } from "../counters/block";
+import { Counter, formOf, headerOf } from "../counters/block";
 import {
   hasValue,
   held,
@@ -57,7 +57,9 @@ import {
 } from "../ring/links/frames";
 import { separatesExpiry } from "../ring-format";
 import { beginString, formOfRecord, loadCounter, loadLaterChanges, loadRecord, loadString, storeResult } from "../table/counter-strings";
+import { drop } from "../table/entries";
 import { noteDeath, noteMerged } from "../table/graves";
+import { insistsOnRemovals } from "../table/room";
 import { slotRecord, tableFind } from "../table/table";
 
 /** Loads the parts of a frame. With FRAME_OBJECT in `flags`, it must be a counter's. */
@@ -113,12 +115,33 @@ export function mergeCounterString(
 
 /** Merges `held` and `other`, and stores the result. For `state`, see storeResult(). */
 function storeMerged(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, state: u32): i32 {
-  const outcome = mergeCounters() ? storeResult(database, slot, hash, key, keyLength, state) : MERGE_NO_MEMORY;
+  if (!mergeCounters()) return MERGE_NO_MEMORY;
+  const outcome = storeResult(database, slot, hash, key, keyLength, state);
+  if (outcome == MERGE_NO_MEMORY && insistsOnRemovals && slot != 0) return applyOnlyRemoval(database, slot);
   if (outcome != MERGE_CHANGED) return outcome;
   noteChange();
   noteMerged(key, keyLength, oldestNews);
   if (!hasValue(result)) noteDeath(key, keyLength, other.stamp);
   return outcome;
+}
+
+/** Applies what `other` removes from the record in a slot, if `result` cannot be stored. */
+function applyOnlyRemoval(database: u32, slot: u32): i32 {
+  const record = slotRecord(slot);
+  const isGone = !hasValue(result) || result.expiry - 1 < expiredUpTo;
+  if (recordStamp(record) < (isGone ? result.stamp : result.baseStamp)) return dropWithoutTombstone(database, slot);
+  const keepsBase = isCounterRecord(record) && headerOf(recordBlock(record)).baseStamp == result.baseStamp;
+  return keepsBase && !isGone ? MERGE_EQUAL : MERGE_NO_MEMORY;
+}
+
+/**
+ * Drops a record that a frame removes, if the frame's own record does not fit below the ceiling. The
+ * replica copies the key again when it has memory.
+ */
+export function dropWithoutTombstone(database: u32, slot: u32): i32 {
+  drop(database, slot);
+  noteChange();
+  return MERGE_CHANGED;
 }
 
 /** Merges the last write of a collection that a string has replaced, as a deletion, and its later expiry. */

@@ -31,6 +31,7 @@ import { LastWrite } from "../counters/last-write";
 import { COUNTER, COUNTER_STATE_BYTES, counterBlock, isCounterRecord } from "../counters/record";
 import { changesOn } from "../disk/changes";
 import { mergeAs, mergeName, mergeNameLength, setMerging } from "../disk/tracking";
+import { liftCeiling } from "../memory/pages";
 import { floorNode, floorStamp } from "../records/floors";
 import { ENTRY_NAME, journalElement, journalKey, KEY_VISIBLE } from "../records/journal";
 import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY, MERGE_STALE } from "../records/merge-results";
@@ -69,7 +70,7 @@ import { isSettled, noteDeath, noteMerged, refusedBy } from "../table/graves";
 import { fits, insistsOnRemovals, isRefusing, makeRoom, makeRoomInPlace } from "../table/room";
 import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
 import { slotRecord, tableFind } from "../table/table";
-import { create, fit, kind, openRecord, record, shrink, size } from "../types/collection";
+import { create, fit, isLarge, kind, openRecord, record, shrink, size } from "../types/collection";
 import { isCounterBlock } from "../types/counter-elements";
 import { isFilterOpen } from "../types/filters/elements";
 import { FACT_BYTES, ID_BYTES, isEntryName } from "../types/stream-elements";
@@ -77,7 +78,7 @@ import { ensureFacts } from "../types/streams";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, putItem, removeFound } from "./by-name";
 import { mergeCounterItem } from "./counter-elements";
-import { mergeCounterDeletion, mergeCounterString, mergeReplacedIntoString } from "./counter-strings";
+import { dropWithoutTombstone, mergeCounterDeletion, mergeCounterString, mergeReplacedIntoString } from "./counter-strings";
 import { flushJournal } from "./effects";
 import { mergeFilterItem } from "./filters";
 import { encodedClear, encodedLength, encodedStart, encodedTake, encodedTruncate } from "./frame-writer";
@@ -245,7 +246,8 @@ function mergeFrame(
   const count = load<u32>(value, COUNT_AT);
   if (!isSameKind && !create(frameKind, count, length - STATE_HEADER_BYTES)) {
     setMerging(false);
-    return MERGE_NO_MEMORY;
+    const replaced = insistsOnRemovals ? tableFind(database, hash, key, keyLength) : 0;
+    return replaced == 0 ? MERGE_NO_MEMORY : dropWithoutTombstone(database, replaced);
   }
   let isStale = !mergeHeader(database, value, stamp, node, expiryAndNode >> 16);
   let hasMemory = true;
@@ -254,7 +256,7 @@ function mergeFrame(
     at = readItem(at, end);
     if (omitsAdditions && isAddition()) continue;
     const isNewest = itemStamp == stamp && itemNode == node;
-    const outcome = mergeItem(key, keyLength, isBuried);
+    const outcome = omitsAdditions && !isLarge ? mergeItemAboveCeiling(key, keyLength, isBuried) : mergeItem(key, keyLength, isBuried);
     hasMemory = outcome != MERGE_NO_MEMORY;
     if (outcome == MERGE_STALE && isNewest) isStale = true;
   }
@@ -265,6 +267,14 @@ function mergeFrame(
   const hasChanged = endMerge(database);
   if (!hasMemory) return MERGE_NO_MEMORY;
   return isStale ? MERGE_STALE : hasChanged ? MERGE_CHANGED : MERGE_EQUAL;
+}
+
+/** A field's expiry or a stream's metadata can enlarge a small collection, which then needs a new record. */
+function mergeItemAboveCeiling(key: u32, keyLength: u32, isBuried: bool): i32 {
+  const wasLifted = liftCeiling(1);
+  const outcome = mergeItem(key, keyLength, isBuried);
+  liftCeiling(wasLifted);
+  return outcome;
 }
 
 /** Merges a deletion that is not newer than a record with a merge state. The record may move. */
