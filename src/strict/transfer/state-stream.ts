@@ -420,7 +420,10 @@ export class StateStream implements States {
     // A later leader may have committed entries that the offering leader does not have. The
     // offering leader would then wrongly count this member as holding its own entries.
     if (receiving.message !== undefined && term > receiving.message.term) {
-      this.#askNext(receiving);
+      // The later leader makes no offer of its own if it still has the entries in its log.
+      const hasCaughtUp = this.#parts.machine.index >= receiving.message.snapshot.at.index;
+      if (hasCaughtUp) this.#receiving = undefined;
+      else this.#askNext(receiving);
       return;
     }
     this.#receiving = undefined;
