@@ -2,7 +2,7 @@
  * Fuzzes the codec against the reference parsers. RINGLET_FUZZ_INPUTS sets the inputs per parser
  * (default 20,000, and 1,000,000 in full CI), and RINGLET_FUZZ_SEED selects them.
  */
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, expect, it } from "vitest";
 import { type FuzzResult, fuzzReport, runFuzz } from "../../fuzz/run-fuzz.ts";
 import { fuzzTargets } from "../../fuzz/targets.ts";
 
@@ -12,13 +12,18 @@ const seed = Number(process.env.RINGLET_FUZZ_SEED ?? 1);
 /** Milliseconds that one input may take, by far. */
 const TIMEOUT_PER_INPUT_MS = 1;
 
-describe("the codec and the reference parsers", () => {
+/** The targets are divided among test files, because together they outlast a part of CI. */
+const SHARES = 3;
+
+/** Defines the tests for one share of the targets. */
+export function fuzzShare(share: 1 | 2 | 3): void {
+  const targets = fuzzTargets().filter((_, at) => at % SHARES === share - 1);
   const results: FuzzResult[] = [];
   afterAll(() => {
     console.log(`fuzz, seed ${seed}:\n${fuzzReport(results)}`);
   });
 
-  it.each(fuzzTargets().map((target) => [target.name, target] as const))(
+  it.each(targets.map((target) => [target.name, target] as const))(
     "agree on %s",
     { timeout: 60_000 + inputs * TIMEOUT_PER_INPUT_MS },
     (_, target) => {
@@ -27,4 +32,4 @@ describe("the codec and the reference parsers", () => {
       expect(result.failures.join("\n")).toBe("");
     },
   );
-});
+}
