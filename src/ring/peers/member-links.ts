@@ -254,7 +254,9 @@ export class MemberLinks {
 
   /** Announces this node's condition to all members. */
   sayCondition(condition: MemberCondition | undefined): void {
-    this.#table.say({ condition }, this.#moment().wallMs);
+    // Members reject a record from the future, so the report of a wrong clock keeps the earlier time.
+    const time = condition?.hasWrongClock ? this.#table.self.writtenAt : this.#moment().wallMs;
+    this.#table.say({ condition }, time);
     this.#flush();
   }
 

@@ -142,6 +142,16 @@ it("does not count a sole replica that runs no commands because of its clock", a
   expect(await observe(ring, first)).toMatchObject({ writes: "some", summary });
 });
 
+it("does not count a sole replica whose clock has jumped ahead", async () => {
+  const oneRack = THREE.map((place, i) => ({ ...place, rack: "r", tokens: `${i * 1.4e9}` }));
+  const ring = await SimulatedRing.start(oneRack, QUORUM);
+  const [first, , last] = ring.nodes as Three;
+  last.process!.clock.jump(ring.world.nowMs, 30_000);
+  await ring.settle(3000);
+  const summary = expect.stringMatching(/^Unavailable: .* has a wrong clock/);
+  expect(await observe(ring, first)).toMatchObject({ writes: "some", summary });
+});
+
 it.each(breadth([false], [false, true]))(
   "does not count a voter without its log (shards: %s)",
   async (strictShards) => {
