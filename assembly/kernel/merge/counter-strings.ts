@@ -125,7 +125,10 @@ function storeMerged(database: u32, slot: u32, hash: u32, key: u32, keyLength: u
   return outcome;
 }
 
-/** Applies what `other` removes from the record in a slot, if `result` cannot be stored. */
+/**
+ * Handles a merge whose result does not fit into memory. Deletes the local value if the incoming write
+ * has expired or replaced it, and skips a write that removes nothing. Otherwise the merge fails.
+ */
 function applyOnlyRemoval(database: u32, slot: u32): i32 {
   const record = slotRecord(slot);
   const isGone = !hasValue(result) || result.expiry - 1 < expiredUpTo;
@@ -135,8 +138,8 @@ function applyOnlyRemoval(database: u32, slot: u32): i32 {
 }
 
 /**
- * Drops a record that a frame removes, if the frame's own record does not fit below the ceiling. The
- * replica copies the key again when it has memory.
+ * Deletes an outdated key when there is no memory for its new value or tombstone. The replica fetches
+ * the key's current state when it catches up.
  */
 export function dropWithoutTombstone(database: u32, slot: u32): i32 {
   drop(database, slot);

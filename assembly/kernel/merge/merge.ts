@@ -269,7 +269,10 @@ function mergeFrame(
   return isStale ? MERGE_STALE : hasChanged ? MERGE_CHANGED : MERGE_EQUAL;
 }
 
-/** A field's expiry or a stream's metadata can enlarge a small collection, which then needs a new record. */
+/**
+ * Merges an element while ignoring the memory ceiling. Even a removal can enlarge a small collection,
+ * by adding a field's expiry or a stream's metadata.
+ */
 function mergeItemAboveCeiling(key: u32, keyLength: u32, isBuried: bool): i32 {
   const wasLifted = liftCeiling(1);
   const outcome = mergeItem(key, keyLength, isBuried);

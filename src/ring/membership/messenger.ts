@@ -74,9 +74,9 @@ export class TopologyMessenger implements AgreedTopology {
   readonly #visitors: VisitorFrames;
   /** The progress last sent to all members. */
   #told: Progress | undefined;
-  /** Its JSON, or empty if some members have received another progress since. */
+  /** The last broadcast report as JSON. Cleared when a single member is sent a different report. */
   #said = "";
-  /** The last time at which all members had the current progress. */
+  /** When the last broadcast report was last known to be up to date, in monotonic ms. */
   #saidAt = 0;
   /** The progress sent only to the leader since then. */
   #saidToLeader = "";
@@ -208,7 +208,7 @@ export class TopologyMessenger implements AgreedTopology {
   #sayTo(some: readonly Peer[]): void {
     const { requests, outboxes } = this.#parts;
     const { progress } = this.#keeper;
-    // The progress may change back before the next tick, and these members must then be corrected.
+    // Force another broadcast. If the progress reverts, these members would keep a stale report.
     if (JSON.stringify(progress) !== this.#said) this.#said = "";
     const message = encodeMessage({ type: "has", ...progress });
     for (const peer of some) {

@@ -7,7 +7,7 @@ import { testDirectory } from "../certificates.ts";
 import { places, startCluster } from "../cluster-harness.ts";
 import { startNode } from "../harness.ts";
 
-/** These hash tags have different owners. */
+/** Several hash tags, to spread the keys over the members. */
 const TAGS = ["{a}", "{b}", "{c}", "{user:1}"];
 
 function connect(port: number): Redis {
