@@ -17,6 +17,7 @@ import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
 import { CatchUp, type Copy, type Loss } from "./catch-up.ts";
 import { Copies, type RecordPages } from "./copies.ts";
+import { DepartedWriters } from "./departed-writers.ts";
 import { EmbeddedPages } from "./embedded-pages.ts";
 import { decodeMissed } from "./missed-message.ts";
 import { oldestOf } from "./oldest.ts";
@@ -77,6 +78,7 @@ export class CatchingUp {
   readonly #parts: CatchingUpParts;
   readonly #catchUp: CatchUp;
   readonly #copies: Copies;
+  readonly #departed: DepartedWriters;
   /** The source and destination of copied pages. */
   readonly pages: RecordPages;
   readonly comparisons: RemoteComparisons;
@@ -136,6 +138,11 @@ export class CatchingUp {
       awaitsPeers: () => this.#defersCopies,
       canCompare: (partner) => this.comparisons.supports(partner),
       isOwnTurn: () => this.turns.isOwnTurn,
+    });
+    this.#departed = new DepartedWriters({
+      ...parts,
+      catchUp: this.#catchUp,
+      stampAfterNow: () => this.#stampAfterNow(),
     });
     this.comparisons = new RemoteComparisons({ ...parts, timeoutMs: PATIENT_MS });
     this.turns = new RemoteTurns({
@@ -316,6 +323,7 @@ export class CatchingUp {
   /** Switches to the replica sets of a new topology. */
   setSets(sets: readonly ReplicaSet[]): void {
     this.#catchUp.setSets(sets);
+    this.#departed.update();
     this.#considerFence();
   }
 
@@ -594,6 +602,12 @@ export class CatchingUp {
   stampBefore(ageMs: number): bigint {
     const { store } = this.#parts;
     return this.#before(store.newestStamp - (BigInt(Math.ceil(ageMs)) << 16n));
+  }
+
+  #stampAfterNow(): bigint {
+    const { store, runtime } = this.#parts;
+    const now = BigInt(Math.ceil(runtime.now())) << 16n;
+    return (store.newestStamp > now ? store.newestStamp : now) + this.#slack;
   }
 
   /** Handles the possible loss of this node's data. */

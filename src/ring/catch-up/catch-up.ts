@@ -316,9 +316,17 @@ export class CatchUp {
     return since;
   }
 
+  /** If a peer is lost, schedules another copy of its writes up to a stamp from every partner. */
+  copyLostAgain(link: number, until: bigint): void {
+    const lost = this.#losses.get(link);
+    if (lost === undefined) return;
+    const { since, by, isRemote } = lost;
+    for (const { index } of this.#partners) this.#owe(index, { since, until, by }, isRemote);
+  }
+
   /**
-   * Forgets the members that have left the cluster. Nothing can be copied from them, and their own
-   * writes are complete once they have been copied from every partner.
+   * Forgets the members that have left the cluster. Nothing can be copied from them. Their own writes
+   * must first have been copied from every partner, and departed-writers.ts repeats that copy.
    */
   forgetDeparted(isMember: (link: number) => boolean): void {
     for (const [link, { copiedFrom }] of this.#losses) {

@@ -1,0 +1,50 @@
+/**
+ * Copies the last writes of members that have left the cluster while they were disconnected.
+ *
+ * A node copies a peer's writes once after their link has closed. If only that link has failed, the
+ * peer keeps writing to the other replicas, and stores hints for this node. The hints leave with the
+ * peer, so the copy must be repeated.
+ */
+import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { Member } from "../placement/topology.ts";
+import type { RingPort } from "../ring-api.ts";
+import type { CatchUp } from "./catch-up.ts";
+
+export interface DepartedWritersParts {
+  readonly ring: Pick<RingPort, "topology">;
+  readonly peers: Peers;
+  readonly catchUp: CatchUp;
+  /** Returns a stamp above those of all writes that any member has made so far. */
+  stampAfterNow(): bigint;
+}
+
+export class DepartedWriters {
+  readonly #parts: DepartedWritersParts;
+  #members: readonly Member[];
+  /**
+   * A stamp after the last write of each member that has stopped. Without it, the removal of a dead
+   * member would also copy what other members have written since its failure.
+   */
+  readonly #lastStamps = new WeakMap<Member, bigint>();
+
+  constructor(parts: DepartedWritersParts) {
+    this.#parts = parts;
+    this.#members = parts.ring.topology.members;
+    parts.peers.onChange(({ kind, member }) => {
+      if (kind === "dead" || kind === "left") this.#lastStamps.set(member, parts.stampAfterNow());
+      else if (kind === "alive" || kind === "up") this.#lastStamps.delete(member);
+    });
+  }
+
+  /** Schedules the copies for the members that a new topology no longer has. */
+  update(): void {
+    const { ring, catchUp } = this.#parts;
+    const staying = new Set(ring.topology.members);
+    for (const member of this.#members) {
+      if (staying.has(member)) continue;
+      catchUp.copyLostAgain(member.index, this.#lastStamps.get(member) ?? LATEST_STAMP);
+    }
+    this.#members = ring.topology.members;
+  }
+}
