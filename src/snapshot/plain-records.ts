@@ -7,18 +7,23 @@
 import { RingletError } from "../base/errors.ts";
 import { TAG } from "../base/layouts/records.ts";
 import type { Runtime } from "../base/runtime.ts";
-import { sameBytes } from "../base/same-bytes.ts";
-import { decodeWrite, encodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
+import { encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { applyFrame } from "../store/replication/apply.ts";
-import { hasElements } from "../store/replication/element-frames.ts";
 import {
   continuesFilter,
   filterFrames,
   isLargeFilter,
 } from "../store/replication/filter-frames.ts";
 import { elementFrame, recordStamp } from "../store/replication/record-frames.ts";
+import {
+  isMergeState,
+  isSameKey,
+  type KeyInDatabase,
+  sliceOf,
+  writeOf,
+} from "./collection-slices.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
 import { BODY_HEAD, badRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
 import { StagedBytes, type Staging } from "./staged-bytes.ts";
@@ -32,19 +37,23 @@ export interface PlainRecordsParts {
 
 /** The size at which the private table is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;
+/** A collection is complete if more counters follow it than one page of its sender can hold. */
+const MAX_BYTES_BETWEEN = 4 * 1024 * 1024;
 const MAX_VALUE_BYTES = 2 ** 30;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Turns a ring's records into plain records. The state frames of a key are merged in a private
- * table, so they must be consecutive.
+ * Turns a ring's records into plain records. The slices of a collection are merged in a private
+ * table. Releases up to 0.6.0 send strings and counters between them, but no other collection.
  */
 export class PlainRecords {
   readonly #parts: PlainRecordsParts;
   #kernel: KernelExports | undefined;
   #store: EmbeddedStore | undefined;
-  /** The key whose frames are being merged. */
-  #open: { readonly database: number; readonly key: Uint8Array } | undefined;
+  /** The collection whose slices are being merged. */
+  #open: KeyInDatabase | undefined;
+  /** The size of the counters that have been merged since the last call of end(). */
+  #counterBytes = 0;
 
   constructor(parts: PlainRecordsParts) {
     this.#parts = parts;
@@ -52,30 +61,42 @@ export class PlainRecords {
 
   /** Yields the plain frames that are complete after this frame. Throws RingletError. */
   *push(frame: Uint8Array): Generator<Uint8Array, void, void> {
-    const write = frameHead(frame).type === FRAME.write ? decodeWrite(frame) : undefined;
-    if (write === undefined || (write.flags & FRAME_FLAG.object) === 0 || hasElements(frame)) {
-      yield* this.end();
+    const slice = sliceOf(frame);
+    if (slice !== undefined) {
+      if (!isSameKey(this.#open, slice)) yield* this.end();
+      this.#open ??= { database: slice.database, key: slice.key.slice() };
+      this.#merge(frame, slice);
+      return;
+    }
+    const write = writeOf(frame);
+    if (write === undefined || isSameKey(this.#open, write)) yield* this.end();
+    if (write === undefined || !isMergeState(frame)) {
       yield frame;
       return;
     }
-    const { database, key, stamp } = write;
-    const isSameKey = this.#open?.database === database && sameBytes(this.#open.key, key);
-    if (!isSameKey) yield* this.end();
-    this.#open ??= { database, key: key.slice() };
+    yield* plainFrames(this.#merge(frame, write), write.database, write.key);
+    this.#counterBytes += frame.length;
+    if (this.#counterBytes > MAX_BYTES_BETWEEN) yield* this.end();
+  }
+
+  /** Yields the frames of the last collection, if they have not been yielded yet. */
+  *end(): Generator<Uint8Array, void, void> {
+    const [store, open] = [this.#store, this.#open];
+    if (store === undefined) return;
+    this.#open = undefined;
+    this.#counterBytes = 0;
+    if (open !== undefined) yield* plainFrames(store, open.database, open.key);
+    if (store.counter("usedBytes") > FULL_BYTES) this.#store = undefined;
+  }
+
+  /** Applies a merge state to the private table, and returns the table. */
+  #merge(frame: Uint8Array, { stamp }: WriteFrame): EmbeddedStore {
     this.#store ??= this.#emptyStore();
     // The receiver of the plain record decides whether its stamp is too far ahead.
     this.#store.kernel.observeStamp(stamp);
     if (applyFrame(this.#store, frame) === "noMemory") throw this.#store.outOfMemory();
     this.#store.afterCommand();
-  }
-
-  /** Yields the frames of the last key, if they have not been yielded yet. */
-  *end(): Generator<Uint8Array, void, void> {
-    const [store, open] = [this.#store, this.#open];
-    if (store === undefined || open === undefined) return;
-    this.#open = undefined;
-    yield* plainFrames(store, open.database, open.key);
-    if (store.counter("usedBytes") > FULL_BYTES) this.#store = undefined;
+    return this.#store;
   }
 
   #emptyStore(): EmbeddedStore {
@@ -123,7 +144,8 @@ export const plainSink = (
   parts: PlainRecordsParts & { readonly staging: Staging },
 ): StreamSink => ({
   async take(stream: StreamBytes, from: string): Promise<TakenStream> {
-    if (!(await hasMergeStates(stream))) return sink.take(stream, from);
+    const needsMerge = (await hasMergeStates(stream)) || (await hasChangingHash(stream, parts));
+    if (!needsMerge) return sink.take(stream, from);
     const plain = new StagedBytes(parts.staging);
     try {
       plain.add(BODY_HEAD);
@@ -139,6 +161,32 @@ export const plainSink = (
     }
   },
 });
+
+/**
+ * Returns true if the slices of a hash have different stamps. A ring that has not switched to all
+ * types sends such slices if the hash is written during the snapshot.
+ */
+async function hasChangingHash(
+  stream: StreamBytes,
+  { runtime }: PlainRecordsParts,
+): Promise<boolean> {
+  let last: WriteFrame | undefined;
+  for await (const frames of readFrames(stream)) {
+    try {
+      for (const frame of frames) {
+        const slice = sliceOf(frame);
+        if (slice === undefined) continue;
+        const isSameStamp = slice.stamp === last?.stamp && slice.node === last.node;
+        if (!isSameStamp && isSameKey(last, slice)) return true;
+        last = slice;
+      }
+    } catch (error) {
+      throw asBadRecord(error);
+    }
+    await nextTurn(runtime);
+  }
+  return false;
+}
 
 /** Converts batches of a ring's frames. A large Bloom filter is divided among many batches. */
 export async function* inPlainBatches(
@@ -164,7 +212,9 @@ function* convert(records: PlainRecords, frame: Uint8Array): Generator<Uint8Arra
   try {
     yield* records.push(frame);
   } catch (error) {
-    if (!(error instanceof RingletError)) throw error;
-    throw badRecord(error.message, error);
+    throw asBadRecord(error);
   }
 }
+
+const asBadRecord = (error: unknown): unknown =>
+  error instanceof RingletError ? badRecord(error.message, error) : error;

@@ -5,7 +5,6 @@
 import { RingletError } from "../base/errors.ts";
 import { FRAME_AT } from "../base/layouts/frames.ts";
 import type { Runtime } from "../base/runtime.ts";
-import { sameBytes } from "../base/same-bytes.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
@@ -13,6 +12,7 @@ import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { continuesFilter } from "../store/replication/filter-frames.ts";
 import { splitFrames } from "../store/replication/state-frames.ts";
 import { type PagePlace, TablePages } from "../store/replication/table-pages.ts";
+import { isSameKey, writeOf } from "./collection-slices.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { inStreams, type Unit } from "./in-streams.ts";
 import { applyRecord } from "./merge-states.ts";
@@ -108,8 +108,9 @@ export class TableSnapshot implements StreamSource, StreamSink {
       if (bytes.length === 0) continue;
       // A floor is always a part of its own.
       if (this.#parts.isShard && frameHead(bytes).type === FRAME.floor) continue;
-      const frames = start === BODY_HEAD ? [] : splitFrames(bytes);
-      yield { bytes, start, continues: continuesFilter(bytes) || isSameKey(last, frames[0]) };
+      const frames = this.#parts.store.hasRingKernel ? splitFrames(bytes) : [];
+      const continues = continuesFilter(bytes) || isSameKey(writeOf(last), writeOf(frames[0]));
+      yield { bytes, start, continues };
       last = frames.at(-1);
     }
   }
@@ -170,14 +171,6 @@ export async function* readTable(
   } finally {
     pages.release();
   }
-}
-
-function isSameKey(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
-  const [first, second] = [one, other].map((frame) =>
-    frame !== undefined && frameHead(frame).type === FRAME.write ? decodeWrite(frame) : undefined,
-  );
-  if (first === undefined || second === undefined) return false;
-  return first.database === second.database && sameBytes(first.key, second.key);
 }
 
 /** Returns true if this member should apply a frame. Floors apply to every member. */

@@ -28,6 +28,7 @@ import { countRecords } from "../../snapshot/count-records.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import { type SealOptions, sealStream } from "../../snapshot/seal-stream.ts";
 import type { StreamBytes, StreamSource, TakenStream } from "../../snapshot/snapshot.ts";
+import { withWholeKeys } from "../../snapshot/whole-keys.ts";
 
 const MAGIC = "RINGSNAP";
 const VERSION = 1;
@@ -120,6 +121,7 @@ export class SnapshotReader implements StreamSource {
   readonly #codec: Codec;
   readonly #opening: SnapshotOpenerOptions;
   readonly #file: number;
+  #wholeStreams: readonly StreamBytes[] | undefined;
 
   /** Opens the file. Throws file system errors. */
   constructor(path: string, codec: Codec, opening: SnapshotOpenerOptions) {
@@ -148,9 +150,10 @@ export class SnapshotReader implements StreamSource {
     return bytes;
   }
 
-  /** Yields the streams as they are stored in the file. Throws EntropyError ENTROPY_SOURCE. */
+  /** Yields the streams of a file that has passed check(). Throws EntropyError ENTROPY_SOURCE. */
   async *streams(): AsyncGenerator<StreamBytes> {
-    yield* this.#streams();
+    this.#wholeStreams ??= await withWholeKeys([...this.#streams()]);
+    yield* this.#wholeStreams;
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 // Reads the records and tombstones of a store page by page, as WRITE and FLOOR frames, for range
 // copies, repairs, snapshots and the table file. A large collection of a ring spans several pages,
-// and so does a large Bloom filter of any node.
+// and so does a large Bloom filter of any node. The frames of a key are always consecutive.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
@@ -39,6 +39,8 @@ interface Scan {
   readonly slice: Uint8Array;
   /** The remaining frames of a Bloom filter outside a ring. */
   readonly frames?: Frames;
+  /** A slice that has been read, and follows the other records of its step. */
+  pending?: Uint8Array | undefined;
 }
 
 export interface PageOptions {
@@ -164,6 +166,7 @@ export class TablePages {
     const walked = memory.bytes.subarray(this.#area, this.#area + (kernel.copiedBytes() >>> 0));
     const frames = options.isBrief === true ? this.#briefCopy(walked) : walked.slice();
     const { scans, stoppedAt } = this.#fillIn(frames, page, options);
+    addPendingSlice(page, scans);
     if (stoppedAt !== undefined) return { scans, after: { database, cursor: stoppedAt } };
     return { scans, after: { database: next === 0 ? database + 1 : database, cursor: next } };
   }
@@ -171,10 +174,11 @@ export class TablePages {
   #resume(database: number, within: Unfinished, page: Filling, options: PageOptions): Unfinished {
     const [first, ...others] = within.scans;
     const scans = [...this.#readSlice(database, first!, page, options), ...others];
+    addPendingSlice(page, scans);
     return { scans, after: within.after };
   }
 
-  /** Adds a record, or a slice of a ring's collection. Returns the scan if it is not finished. */
+  /** Adds a record, or reads a slice of a ring's collection. Returns the scan if it is not finished. */
   #readSlice(
     database: number,
     { key, slice, frames }: Scan,
@@ -205,9 +209,8 @@ export class TablePages {
       for (const part of read ? [read.bytes] : recordFrames(store, database, key)) add(page, part);
       return [];
     }
-    add(page, read.bytes);
     page.steps += SLICE_STEPS;
-    return [{ key: key.slice(), slice: read.next }];
+    return [{ key: key.slice(), slice: read.next, pending: read.bytes }];
   }
 
   #readFilter(key: Uint8Array, frames: Frames, page: Filling): Scan[] {
@@ -320,6 +323,13 @@ interface Filling {
 function add(page: Filling, part: Uint8Array): void {
   page.parts.push(part);
   page.bytes += part.length;
+}
+
+/** Adds the pending slice of the first scan. The other scans wait until the first has finished. */
+function addPendingSlice(page: Filling, [first]: readonly Scan[]): void {
+  if (first?.pending === undefined) return;
+  add(page, first.pending);
+  first.pending = undefined;
 }
 
 function isFull({ bytes, steps }: Filling, { pageBytes }: PageOptions): boolean {

@@ -17,6 +17,7 @@ import {
 } from "../migration/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
+import { STREAM_BYTES, writeSlicedKeys } from "./sliced-keys.ts";
 
 /** Small streams, so that a snapshot has several and the large keys exceed one. */
 const CHANNEL = { entropyListen: `${HOST}:0`, entropyAllowPlain: true, entropyStreamBytes: 20_000 };
@@ -103,6 +104,22 @@ it("a ring's snapshot loads into a ring, a standalone node and strict databases"
   await importTo(mixed.node(0), path);
   await expectEverywhere(mixed, contents);
 });
+
+it.each(["records", "commands"] as const)(
+  "a ring sends its large collections whole among many strings, as %s",
+  async (entropyFormat) => {
+    const ring = await startRing(2, { entropyFormat, entropyStreamBytes: STREAM_BYTES });
+    const source = clientOf(ring.node(0));
+    await writeSlicedKeys(source);
+    for (const key of ["a", "b", "c"]) {
+      await runLines(source, `BF.INSERT ${key} CAPACITY 30000 ITEMS ${numbers.join(" ")}`);
+    }
+    await ring.converged();
+    const target = await startNode();
+    await runLines(source, `RINGLET SNAPSHOT SEND ${HOST}:${target.entropyAddress!.port}`);
+    expect(await contentsOf(clientOf(target))).toEqual(await contentsOf(source));
+  },
+);
 
 it("a ring merges a snapshot with its own data element by element", async () => {
   const [source, target] = [await startRing(2), await startRing(2)];

@@ -1,8 +1,10 @@
 // Tests that paging through a table returns every key once, even when a long value ends a page.
 import { expect, it } from "vitest";
-import { frameHead } from "../../../../src/link/frame.ts";
+import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
+import { frameHead, frameKey } from "../../../../src/link/frame.ts";
 import { ANY_LINK, LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";
 import { applyFrame } from "../../../../src/store/replication/apply.ts";
+import { splitFrames } from "../../../../src/store/replication/state-frames.ts";
 import { TablePages } from "../../../../src/store/replication/table-pages.ts";
 import { Harness } from "../harness.ts";
 
@@ -35,4 +37,36 @@ it.each([
   }
   pages.release();
   expect([frames, to.database.size]).toEqual([800, 800]);
+});
+
+it("returns the slices of a collection consecutively, even if another has the same hash", () => {
+  const from = new Harness({ tombstones: true });
+  const keysByHash = new Map<number, string>();
+  let large: string[] = [];
+  for (let i = 0; large.length === 0; i++) {
+    const { pointer, length } = from.store.place(fromLatin1(`hash:${i}`));
+    const hash = from.store.types.hashOfKey(pointer, length);
+    if (keysByHash.has(hash)) large = [keysByHash.get(hash)!, `hash:${i}`, "alone"];
+    keysByHash.set(hash, `hash:${i}`);
+  }
+  for (let i = 0; i < 400; i++) {
+    from.run("set", `string:${i}`, i);
+    for (const key of large) from.run("hset", key, `field:${i}`, i);
+  }
+  const to = new Harness({ tombstones: true });
+  const pages = new TablePages(from.store, PAGE_BYTES);
+  const options = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: 4096 };
+  const keys: string[] = [];
+  for (let place = { database: 0, cursor: 0 }; place.database === 0; ) {
+    const { parts, next } = pages.read(place, options);
+    for (const frame of parts.flatMap(splitFrames)) {
+      keys.push(latin1(frameKey(frame)));
+      applyFrame(to.store, frame);
+    }
+    place = next;
+  }
+  pages.release();
+  expect(keys.length).toBeGreaterThan(406);
+  expect(keys.filter((key, i) => key !== keys[i - 1])).toHaveLength(403);
+  expect(large.map((key) => to.run("hlen", key))).toEqual([400, 400, 400]);
 });

@@ -1,0 +1,36 @@
+// Sends the snapshot of a ring member to a standalone node while a client writes.
+import { expect, it } from "vitest";
+import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
+import { plainSink } from "../../../src/snapshot/plain-records.ts";
+import { Staging } from "../../../src/snapshot/staged-bytes.ts";
+import { TableSnapshot } from "../../../src/snapshot/table-snapshot.ts";
+import { Harness } from "../store/harness.ts";
+import { openKernel, START_MS } from "../store/store-under-test.ts";
+
+it.each([
+  ["has switched to all types", true],
+  ["has only strings and hashes", false],
+])("keeps all fields of a hash that changes in a ring that %s", async (_, hasAllTypes) => {
+  const [from, to] = [new Harness({ tombstones: true }), new Harness()];
+  if (hasAllTypes) from.store.useRingFormat();
+  expect(from.store.hasAllTypes).toBe(hasAllTypes);
+  for (let i = 0; i < 1000; i++) from.run("hset", "hash", `field:${i}`, i);
+  for (let i = 0; i < 300; i++) from.run("set", `string:${i}`, i);
+  const runtime = {
+    ...nodeRuntime,
+    now: () => START_MS,
+    // The snapshot waits after each page.
+    after(ms: number, callback: () => void) {
+      from.run("hset", "hash", "field:0", 0);
+      return nodeRuntime.after(ms, callback);
+    },
+  };
+  const parts = { runtime, staging: new Staging({ limitBytes: () => Number.POSITIVE_INFINITY }) };
+  const table = new TableSnapshot({ ...parts, store: to.store });
+  const sink = plainSink(table, { ...parts, loadRingKernel: openKernel });
+
+  for await (const stream of new TableSnapshot({ ...parts, store: from.store }).streams(5000)) {
+    await sink.take(stream, "sender");
+  }
+  expect([to.run("hlen", "hash"), to.database.size]).toEqual([1000, 301]);
+});
