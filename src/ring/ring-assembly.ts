@@ -357,6 +357,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     ring,
     peers,
     runtime,
+    clock: parts.clock,
     settings,
     log,
     capabilities: hub.capabilities.names,

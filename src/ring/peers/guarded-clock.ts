@@ -50,7 +50,12 @@ export class GuardedClock {
    * that it would show if it had not jumped.
    */
   now(): number {
-    return this.#follow(this.#read() + this.#correctionMs);
+    return this.#follow(this.realNow());
+  }
+
+  /** Like now(), but without the fake time of a test. */
+  realNow(): number {
+    return this.#read() + this.#correctionMs;
   }
 
   /** The offset that now() adds to the wall clock to agree with the majority of members, in ms. */

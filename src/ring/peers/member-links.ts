@@ -20,6 +20,7 @@ import type { Persistence } from "../../store/persistence.ts";
 import { MAX_GONE, type TopologyDocument } from "../membership/document.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import type { RingPort } from "../ring-api.ts";
+import type { GuardedClock } from "./guarded-clock.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import type { Peer, Peers } from "./peers.ts";
 import { PersistedRecords } from "./persisted-records.ts";
@@ -30,6 +31,8 @@ export interface MemberLinksParts {
   readonly ring: Pick<RingPort, "topology" | "epoch" | "isFenced" | "refusal">;
   readonly peers: Peers;
   readonly runtime: Runtime;
+  /** Dates the records. Members reject records from the future, so it must not follow a jump. */
+  readonly clock: Pick<GuardedClock, "realNow">;
   readonly settings: Settings;
   readonly log: Logger;
   /** The capabilities that this build supports. */
@@ -197,7 +200,7 @@ export class MemberLinks {
       condition: record?.condition,
       finding: finding && {
         ...finding,
-        since: moment.wallMs - (moment.monotonicMs - finding.since),
+        since: Math.floor(this.#parts.runtime.now()) - (moment.monotonicMs - finding.since),
       },
     };
   }
@@ -254,9 +257,7 @@ export class MemberLinks {
 
   /** Announces this node's condition to all members. */
   sayCondition(condition: MemberCondition | undefined): void {
-    // Members reject a record from the future, so the report of a wrong clock keeps the earlier time.
-    const time = condition?.hasWrongClock ? this.#table.self.writtenAt : this.#moment().wallMs;
-    this.#table.say({ condition }, time);
+    this.#table.say({ condition }, this.#moment().wallMs);
     this.#flush();
   }
 
@@ -288,8 +289,8 @@ export class MemberLinks {
   }
 
   #moment(): Moment {
-    const { runtime } = this.#parts;
-    return { wallMs: Math.floor(runtime.now()), monotonicMs: runtime.monotonic() };
+    const { clock, runtime } = this.#parts;
+    return { wallMs: Math.floor(clock.realNow()), monotonicMs: runtime.monotonic() };
   }
 
   #up(member: Member): void {

@@ -152,6 +152,25 @@ it("does not count a sole replica whose clock has jumped ahead", async () => {
   expect(await observe(ring, first)).toMatchObject({ writes: "some", summary });
 });
 
+it.each([30_000, -30_000])(
+  "members announce a stop although a clock has jumped by %i ms",
+  async (ms) => {
+    const ring = await SimulatedRing.start(THREE, QUORUM);
+    const [first, , last] = ring.nodes as Three;
+    last.process!.clock.jump(ring.world.nowMs, ms);
+    await ring.settle(1000);
+    const rings = [first, last].map(({ served }) => served!.node.ring!);
+    for (const { members } of rings) members.say("leaving");
+    await ring.settle(2000);
+    for (const { members } of rings) {
+      expect(rings.map(({ topology }) => members.of(topology.self).life)).toEqual([
+        "leaving",
+        "leaving",
+      ]);
+    }
+  },
+);
+
 it.each(breadth([false], [false, true]))(
   "does not count a voter without its log (shards: %s)",
   async (strictShards) => {
