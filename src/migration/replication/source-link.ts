@@ -64,7 +64,8 @@ export class SourceLink {
   #connection: SourceConnection | undefined;
   /** Gives up the connection that is being opened. */
   #abandon: (() => void) | undefined;
-  #isRedirected = false;
+  /** True if this side has closed the connection in order to open another. */
+  #isReconnecting = false;
   #wasAccepted = false;
   #isClosed = false;
 
@@ -91,12 +92,13 @@ export class SourceLink {
   startOver(): void {
     if (this.#current === undefined || !this.#isTaken) return;
     this.#current = undefined;
+    this.#isReconnecting = true;
     this.#connection?.close();
   }
 
   /** Connects again, because the source has a new address. The stream continues if it can. */
   redirect(): void {
-    this.#isRedirected = true;
+    this.#isReconnecting = true;
     this.lastError = undefined;
     this.#abandon?.();
     this.#disconnect();
@@ -134,12 +136,12 @@ export class SourceLink {
     let reported = "";
     while (!this.#isClosed) {
       const acks = setInterval(() => this.acknowledge(), ACK_MS);
-      this.#isRedirected = false;
+      this.#isReconnecting = false;
       try {
         await this.#follow();
       } catch (error) {
         if (this.#isClosed) return;
-        if (this.#isRedirected) {
+        if (this.#isReconnecting) {
           [pauseMs, reported] = [FIRST_PAUSE_MS, ""];
           continue;
         }

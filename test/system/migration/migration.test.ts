@@ -163,6 +163,7 @@ describe("a migration", () => {
     to.cut();
     await run.shows("All data is copied again");
     await run.shows(FOLLOWING, 2);
+    expect(run.output()).not.toContain("the connection to the source");
     from.leadTo(target.port);
     from.cut();
     await runLines(source, "FLUSHDB", "INCR other");
