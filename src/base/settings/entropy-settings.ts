@@ -89,7 +89,7 @@ export const ENTROPY_SETTINGS = {
     flag: "entropy-stream",
     atRunTime: true,
     description:
-      "Maximum size of an outgoing snapshot stream. A larger snapshot is split into several streams.",
+      "Maximum size of an outgoing snapshot stream. A larger snapshot is split into several streams. One large key can exceed this size.",
   },
   entropyBufferBytes: {
     type: "bytes",
