@@ -4,7 +4,6 @@
  * has only the live elements, and the newest stamp. merge-states.ts converts the other way.
  */
 
-import { RingletError } from "../base/errors.ts";
 import { TAG } from "../base/layouts/records.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
@@ -25,7 +24,7 @@ import {
   writeOf,
 } from "./collection-slices.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
-import { BODY_HEAD, badRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
+import { asBadRecord, BODY_HEAD, hasMergeStates, readFrames } from "./snapshot-body.ts";
 import { StagedBytes, type Staging } from "./staged-bytes.ts";
 import { nextTurn } from "./turns.ts";
 
@@ -37,7 +36,7 @@ export interface PlainRecordsParts {
 
 /** The size at which the private table is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;
-/** A collection is complete if more counters follow it than one page of its sender can hold. */
+/** An upper bound on the bytes of counters that a sender puts between two slices of a collection. */
 const MAX_BYTES_BETWEEN = 4 * 1024 * 1024;
 const MAX_VALUE_BYTES = 2 ** 30;
 const NOTHING = new Uint8Array(0);
@@ -163,8 +162,8 @@ export const plainSink = (
 });
 
 /**
- * Returns true if the slices of a hash have different stamps. A ring that has not switched to all
- * types sends such slices if the hash is written during the snapshot.
+ * Returns true if a hash was modified while it was being exported, so that its parts have different
+ * timestamps. This detects rings of format 1, whose streams have the same header as a standalone node's.
  */
 async function hasChangingHash(
   stream: StreamBytes,
@@ -215,6 +214,3 @@ function* convert(records: PlainRecords, frame: Uint8Array): Generator<Uint8Arra
     throw asBadRecord(error);
   }
 }
-
-const asBadRecord = (error: unknown): unknown =>
-  error instanceof RingletError ? badRecord(error.message, error) : error;

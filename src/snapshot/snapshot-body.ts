@@ -85,8 +85,7 @@ function split(
   try {
     splitter.push(part, take);
   } catch (error) {
-    if (!(error instanceof RingletError)) throw error;
-    throw badRecord(error.message, error);
+    throw asBadRecord(error);
   }
 }
 
@@ -106,8 +105,7 @@ export function checkRecord(frame: Uint8Array, anyState = false): void {
   try {
     readRecord(frame, anyState);
   } catch (error) {
-    if (!(error instanceof RingletError)) throw error;
-    throw badRecord(error.message, error);
+    throw asBadRecord(error);
   }
 }
 
@@ -140,3 +138,7 @@ export function badRecord(reason: string, cause?: unknown): EntropyError {
     { cause },
   );
 }
+
+/** Wraps a RingletError in ENTROPY_BAD_RECORD, and returns any other error unchanged. */
+export const asBadRecord = (error: unknown): unknown =>
+  error instanceof RingletError ? badRecord(error.message, error) : error;

@@ -2,8 +2,8 @@
  * Copies the last writes of members that have left the cluster while they were disconnected.
  *
  * A node copies a peer's writes once after their link has closed. If only that link has failed, the
- * peer keeps writing to the other replicas, and stores hints for this node. The hints leave with the
- * peer, so the copy must be repeated.
+ * peer keeps writing to the other replicas, and stores hints for this node. Those hints are lost when
+ * the peer is removed, so this node must fetch the writes from the other replicas again.
  */
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -15,7 +15,7 @@ export interface DepartedWritersParts {
   readonly ring: Pick<RingPort, "topology">;
   readonly peers: Peers;
   readonly catchUp: CatchUp;
-  /** Returns a stamp above those of all writes that any member has made so far. */
+  /** Returns an upper bound on the timestamps of all writes so far, allowing for clock skew. */
   stampAfterNow(): bigint;
 }
 
@@ -23,8 +23,8 @@ export class DepartedWriters {
   readonly #parts: DepartedWritersParts;
   #members: readonly Member[];
   /**
-   * A stamp after the last write of each member that has stopped. Without it, the removal of a dead
-   * member would also copy what other members have written since its failure.
+   * For each dead or stopped member, an upper bound on the timestamps of its writes. It keeps the
+   * copy small if the member is removed long after it has failed.
    */
   readonly #lastStamps = new WeakMap<Member, bigint>();
 

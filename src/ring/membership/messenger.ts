@@ -76,7 +76,7 @@ export class TopologyMessenger implements AgreedTopology {
   #told: Progress | undefined;
   /** The last broadcast report as JSON. Cleared when a single member is sent a different report. */
   #said = "";
-  /** When the last broadcast report was last known to be up to date, in monotonic ms. */
+  /** The last time that the progress was broadcast or found unchanged, in monotonic ms. */
   #saidAt = 0;
   /** The progress sent only to the leader since then. */
   #saidToLeader = "";

@@ -4,7 +4,6 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { TAG } from "../../base/layouts/records.ts";
-import { sameBytes } from "../../base/same-bytes.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead, type WriteFrame } from "../../link/frame.ts";
 import { moduleFormatOf } from "../../rdb/module-values.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
@@ -13,6 +12,7 @@ import { continuesFilter } from "../../store/replication/filter-frames.ts";
 import { decodeHashState } from "../../store/replication/hash-state.ts";
 import { isNewer, stampFrom } from "../../store/replication/stamp.ts";
 import { plainElements, readElements } from "../collection-elements.ts";
+import { isSameKey, type KeyInDatabase } from "../collection-slices.ts";
 import { expiring, word } from "./command-words.ts";
 import { FilterRecords } from "./filter-records.ts";
 import { Additions, expiringField, type IsFull, replacing } from "./key-commands.ts";
@@ -36,7 +36,7 @@ export class RecordTranslator {
   readonly #now: () => number;
   readonly #filters = new FilterRecords();
   /** The key of the last hash record. A large hash spans several records. */
-  #last: { readonly database: number; readonly key: Uint8Array } | undefined;
+  #last: KeyInDatabase | undefined;
 
   /** `now` returns the time in ms since the epoch. */
   constructor(now: () => number) {
@@ -124,7 +124,7 @@ export class RecordTranslator {
       hset.add(fromLatin1(field), held);
     }
     if (hset.commands.length === 0) return undefined;
-    const continues = this.#last?.database === database && sameBytes(this.#last.key, key);
+    const continues = isSameKey(this.#last, write);
     this.#last = { database, key: key.slice() };
     const expires = expiring(key, hasExpired ? 0n : expiryTime(expiry));
     return {

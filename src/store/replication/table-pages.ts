@@ -149,6 +149,7 @@ export class TablePages {
         place.within === undefined
           ? this.#readRecords(place, page, pageOptions)
           : this.#resume(place.database, place.within, page, pageOptions);
+      addPendingSlice(page, scans);
       const [first] = scans;
       const { database } = place;
       place = first
@@ -166,7 +167,6 @@ export class TablePages {
     const walked = memory.bytes.subarray(this.#area, this.#area + (kernel.copiedBytes() >>> 0));
     const frames = options.isBrief === true ? this.#briefCopy(walked) : walked.slice();
     const { scans, stoppedAt } = this.#fillIn(frames, page, options);
-    addPendingSlice(page, scans);
     if (stoppedAt !== undefined) return { scans, after: { database, cursor: stoppedAt } };
     return { scans, after: { database: next === 0 ? database + 1 : database, cursor: next } };
   }
@@ -174,7 +174,6 @@ export class TablePages {
   #resume(database: number, within: Unfinished, page: Filling, options: PageOptions): Unfinished {
     const [first, ...others] = within.scans;
     const scans = [...this.#readSlice(database, first!, page, options), ...others];
-    addPendingSlice(page, scans);
     return { scans, after: within.after };
   }
 
