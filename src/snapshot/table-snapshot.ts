@@ -101,14 +101,14 @@ export class TableSnapshot implements StreamSource, StreamSink {
     return covers === undefined || covers(frameHead(frame).database);
   }
 
-  /** The frames of a key stay in one stream, because a standalone node needs them all at once. */
+  /** The frames of a key stay in one stream, because a receiver outside a ring needs them all at once. */
   async *#units(maxBytes: number, start: Uint8Array): AsyncGenerator<Unit> {
     let last: Uint8Array | undefined;
     for await (const bytes of readTable(this.#parts, maxBytes)) {
       if (bytes.length === 0) continue;
       // A floor is always a part of its own.
       if (this.#parts.isShard && frameHead(bytes).type === FRAME.floor) continue;
-      const frames = this.#parts.store.hasRingKernel ? splitFrames(bytes) : [];
+      const frames = splitFrames(bytes);
       const continues = continuesFilter(bytes) || isSameKey(writeOf(last), writeOf(frames[0]));
       yield { bytes, start, continues };
       last = frames.at(-1);

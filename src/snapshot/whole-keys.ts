@@ -1,9 +1,10 @@
-// Joins the streams of a snapshot file that divide a collection between them. In the files of rings up
-// to release 0.6.0, strings can follow the first slice of a collection, and a stream can end there.
+// Joins the streams of a snapshot file that divide a collection between them. Releases up to 0.6.0
+// can end a stream inside a collection, and their rings can put strings between its slices.
 
+import { sameBytes } from "../base/same-bytes.ts";
 import { isSameKey, type KeyInDatabase, sliceOf } from "./collection-slices.ts";
-import type { StreamBytes } from "./snapshot.ts";
-import { hasMergeStates, MERGE_STATES_HEAD, readFrames } from "./snapshot-body.ts";
+import { beginningOf, type StreamBytes } from "./snapshot.ts";
+import { BODY_HEAD, isRecordsHead, readFrames } from "./snapshot-body.ts";
 
 /** Returns the same records in streams that each have all slices of their keys. The streams must be valid. */
 export async function withWholeKeys(streams: readonly StreamBytes[]): Promise<StreamBytes[]> {
@@ -11,12 +12,13 @@ export async function withWholeKeys(streams: readonly StreamBytes[]): Promise<St
   const groups: StreamBytes[][] = [];
   /** The last collection so far, and the index of its group. */
   let open: { readonly key: KeyInDatabase; readonly group: number } | undefined;
+  let previousHead = BODY_HEAD;
   for (const stream of streams) {
     groups.push([stream]);
-    if (!(await hasMergeStates(stream))) {
-      open = undefined;
-      continue;
-    }
+    const head = await beginningOf(stream);
+    if (!sameBytes(head, previousHead)) open = undefined;
+    previousHead = head;
+    if (!isRecordsHead(head)) continue;
     const { first, last } = await outerCollections(stream);
     if (open !== undefined && isSameKey(open.key, first)) {
       groups.push(groups.splice(open.group).flat());
@@ -39,7 +41,7 @@ async function outerCollections(stream: StreamBytes) {
 }
 
 function joined(streams: readonly StreamBytes[]): StreamBytes {
-  const headBytes = MERGE_STATES_HEAD.length;
+  const headBytes = BODY_HEAD.length;
   return {
     size: streams.reduce((sum, { size }) => sum + size - headBytes, headBytes),
     async *pieces() {

@@ -259,3 +259,12 @@ it("a ring of backends imports a snapshot through one member, and each member ex
   await until(() => nodes[0]!.served.node.entropy!.streamsRefused === 1);
   expect(await contentsOf(clients[0]!)).toEqual(before);
 });
+
+it("a backend receives all fields of a hash that is larger than a stream", async (context) => {
+  const { node, client } = await nodeBefore(context);
+  const source = await channelNode({ entropyStreamBytes: 100_000 });
+  // A frame holds up to 16 MiB of a hash.
+  for (const field of "ab") await source.execute(["HSET", "hash", field, "v".repeat(9_000_000)]);
+  await source.execute(["RINGLET", "SNAPSHOT", "SEND", `${HOST}:${node.entropyAddress!.port}`]);
+  expect(await client.hlen("hash")).toBe(2);
+});

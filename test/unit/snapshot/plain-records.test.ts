@@ -2,15 +2,30 @@
 import { expect, it } from "vitest";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { plainSink } from "../../../src/snapshot/plain-records.ts";
+import { type StreamBytes, streamOf } from "../../../src/snapshot/snapshot.ts";
+import { BODY_HEAD, readFrames } from "../../../src/snapshot/snapshot-body.ts";
 import { Staging } from "../../../src/snapshot/staged-bytes.ts";
 import { TableSnapshot } from "../../../src/snapshot/table-snapshot.ts";
+import { withWholeKeys } from "../../../src/snapshot/whole-keys.ts";
 import { Harness } from "../store/harness.ts";
 import { openKernel, START_MS } from "../store/store-under-test.ts";
 
+const unchanged = async (stream: StreamBytes) => [stream];
+
+/** Ends a stream after every frame, as that release may, and reads the streams as an import does. */
+async function throughOldFile(stream: StreamBytes): Promise<StreamBytes[]> {
+  const streams: StreamBytes[] = [];
+  for await (const frames of readFrames(stream)) {
+    streams.push(...frames.map((frame) => streamOf([BODY_HEAD, frame])));
+  }
+  return withWholeKeys(streams);
+}
+
 it.each([
-  ["has switched to all types", true],
-  ["has only strings and hashes", false],
-])("keeps all fields of a hash that changes in a ring that %s", async (_, hasAllTypes) => {
+  ["has switched to all types", true, unchanged],
+  ["has only strings and hashes", false, unchanged],
+  ["has only strings and hashes, and runs release 0.6.0", false, throughOldFile],
+])("keeps all fields of a hash that changes in a ring that %s", async (_, hasAllTypes, carry) => {
   const [from, to] = [new Harness({ tombstones: true }), new Harness()];
   if (hasAllTypes) from.store.useRingFormat();
   expect(from.store.hasAllTypes).toBe(hasAllTypes);
@@ -30,7 +45,7 @@ it.each([
   const sink = plainSink(table, { ...parts, loadRingKernel: openKernel });
 
   for await (const stream of new TableSnapshot({ ...parts, store: from.store }).streams(5000)) {
-    await sink.take(stream, "sender");
+    for (const carried of await carry(stream)) await sink.take(carried, "sender");
   }
   expect([to.run("hlen", "hash"), to.database.size]).toEqual([1000, 301]);
 });
