@@ -8,16 +8,16 @@ import { splitFrames } from "../../store/replication/state-frames.ts";
 import { inStreams, type Unit } from "../in-streams.ts";
 import { inPlainBatches, type PlainRecordsParts } from "../plain-records.ts";
 import type { StreamBytes, StreamSource } from "../snapshot.ts";
-import { readTable, type TableSnapshotParts } from "../table-snapshot.ts";
+import { readTable, type TableSourceParts } from "../table-source.ts";
 import { nextTurn } from "../turns.ts";
 import { selecting } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { RecordTranslator } from "./record-commands.ts";
 
 export class TableCommands implements StreamSource {
-  readonly #parts: TableSnapshotParts & PlainRecordsParts;
+  readonly #parts: TableSourceParts & PlainRecordsParts;
 
-  constructor(parts: TableSnapshotParts & PlainRecordsParts) {
+  constructor(parts: TableSourceParts & PlainRecordsParts) {
     this.#parts = parts;
   }
 

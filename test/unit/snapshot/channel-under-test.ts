@@ -5,7 +5,8 @@ import { Settings as NodeSettings, type Settings } from "../../../src/base/setti
 import type { EntropyCipher } from "../../../src/codec/entropy-format.ts";
 import { EntropyChannel } from "../../../src/snapshot/channel.ts";
 import { Staging } from "../../../src/snapshot/staged-bytes.ts";
-import { type SnapshotRing, TableSnapshot } from "../../../src/snapshot/table-snapshot.ts";
+import { type SnapshotRing, TableSink } from "../../../src/snapshot/table-sink.ts";
+import { TableSource } from "../../../src/snapshot/table-source.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import { codec } from "../codec/codec-under-test.ts";
@@ -41,12 +42,12 @@ export class Channels {
   /** Starts a channel that listens on `host` at PORT. */
   async open(host: string, store: EmbeddedStore, options: ChannelOptions = {}) {
     const settings: Settings = new NodeSettings(options.settings ?? {});
-    const snapshot = new TableSnapshot({
+    const table = {
       store,
       runtime: this.world,
       ring: options.ring,
       staging: new Staging({ limitBytes: () => Number.POSITIVE_INFINITY }),
-    });
+    };
     const nothing = () => {};
     const channel = new EntropyChannel({
       runtime: this.world,
@@ -60,8 +61,8 @@ export class Channels {
       transport: this.network.transport(host),
       codec,
       cipher: "cipher" in options ? options.cipher : CIPHER,
-      source: snapshot,
-      sink: snapshot,
+      source: new TableSource(table),
+      sink: new TableSink(table),
       listen: { host, port: PORT },
     });
     await channel.start();

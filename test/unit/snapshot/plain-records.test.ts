@@ -5,7 +5,8 @@ import { plainSink } from "../../../src/snapshot/plain-records.ts";
 import { type StreamBytes, streamOf } from "../../../src/snapshot/snapshot.ts";
 import { BODY_HEAD, readFrames } from "../../../src/snapshot/snapshot-body.ts";
 import { Staging } from "../../../src/snapshot/staged-bytes.ts";
-import { TableSnapshot } from "../../../src/snapshot/table-snapshot.ts";
+import { TableSink } from "../../../src/snapshot/table-sink.ts";
+import { TableSource } from "../../../src/snapshot/table-source.ts";
 import { withWholeKeys } from "../../../src/snapshot/whole-keys.ts";
 import { Harness } from "../store/harness.ts";
 import { openKernel, START_MS } from "../store/store-under-test.ts";
@@ -41,10 +42,10 @@ it.each([
     },
   };
   const parts = { runtime, staging: new Staging({ limitBytes: () => Number.POSITIVE_INFINITY }) };
-  const table = new TableSnapshot({ ...parts, store: to.store });
+  const table = new TableSink({ ...parts, store: to.store });
   const sink = plainSink(table, { ...parts, loadRingKernel: openKernel });
 
-  for await (const stream of new TableSnapshot({ ...parts, store: from.store }).streams(5000)) {
+  for await (const stream of new TableSource({ ...parts, store: from.store }).streams(5000)) {
     for (const carried of await carry(stream)) await sink.take(carried, "sender");
   }
   expect([to.run("hlen", "hash"), to.database.size]).toEqual([1000, 301]);

@@ -5,7 +5,7 @@ import type { Runtime } from "../../../src/base/runtime.ts";
 import { frameHead } from "../../../src/link/frame.ts";
 import { RecordTranslator } from "../../../src/snapshot/commands/record-commands.ts";
 import { checkRecord } from "../../../src/snapshot/snapshot-body.ts";
-import { readTable } from "../../../src/snapshot/table-snapshot.ts";
+import { readTable } from "../../../src/snapshot/table-source.ts";
 import { Harness } from "../store/harness.ts";
 
 const runtime = {

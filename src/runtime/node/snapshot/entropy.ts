@@ -1,7 +1,8 @@
 /** Sets up the entropy channel on Node.js. This module is loaded only if a node uses snapshots. */
 import type { Settings } from "../../../base/settings/settings.ts";
 import type { Codec } from "../../../codec/codec.ts";
-import { type EntropyParts, entropyChannel } from "../../../node/snapshots.ts";
+import type { EntropyParts } from "../../../node/snapshot-parts.ts";
+import { entropyChannel } from "../../../node/snapshots.ts";
 import { readSendAddress } from "../../../snapshot/addresses.ts";
 import { scratchFiles } from "../disk/scratch-file.ts";
 import { tcpTransport } from "../net/tcp-transport.ts";

@@ -8,7 +8,7 @@ import { decodeWrite } from "../../../../src/link/frame.ts";
 import type { StoredShard } from "../../../../src/ring/membership/document.ts";
 import { nodeRuntime } from "../../../../src/runtime/node/node-runtime.ts";
 import type { SearchEngine } from "../../../../src/search/engine.ts";
-import { readTable } from "../../../../src/snapshot/table-snapshot.ts";
+import { readTable } from "../../../../src/snapshot/table-source.ts";
 import { isGap, readChange } from "../../../../src/store/changes/change.ts";
 import { ChangeStreams } from "../../../../src/store/changes/streams.ts";
 import { splitFrames } from "../../../../src/store/replication/state-frames.ts";

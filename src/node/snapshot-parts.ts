@@ -1,0 +1,61 @@
+// The dependencies of a node's snapshot source and sink.
+
+import { RingletError } from "../base/errors.ts";
+import type { HostPort } from "../base/host-port.ts";
+import type { EntropyFace } from "../codec/entropy.ts";
+import type { EntropyCipher } from "../codec/entropy-format.ts";
+import type { RespRequestFace } from "../codec/resp-request.ts";
+import type { CommandConnection } from "../snapshot/commands/command-runner.ts";
+import type { RecordsLog } from "../snapshot/log-snapshot.ts";
+import type { SnapshotSink, SnapshotSource } from "../snapshot/program-snapshots.ts";
+import type { StagingParts } from "../snapshot/staged-bytes.ts";
+import type { HomeParts } from "../snapshot/stored-snapshots.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
+import type { Transport } from "../transport/transport.ts";
+
+/** The dependencies that a runtime provides for snapshots. */
+export interface EntropyParts {
+  readonly transport: Transport;
+  readonly codec: EntropyFace & RespRequestFace;
+  /** Undefined if streams are not encrypted. */
+  readonly cipher: EntropyCipher | undefined;
+  /** The address for incoming snapshots. Undefined if the node does not receive any. */
+  readonly listen: HostPort | undefined;
+  /** Opens temporary storage for a large stream until it is complete. */
+  readonly openScratch: StagingParts["openScratch"];
+  /** Creates an instance of kernel.wasm, in which the records of a ring are converted. */
+  readonly loadRingKernel: () => KernelExports;
+  /** Opens a client connection to the node, in database 0. */
+  readonly connect: () => CommandConnection;
+  /** An application-defined source and sink, which replace the node's data. */
+  readonly source: SnapshotSource | undefined;
+  readonly sink: SnapshotSink | undefined;
+  /**
+   * Returns the strict databases, which have their own table. Returns undefined if there are none
+   * or they are not open yet.
+   */
+  readonly strict?: (() => OtherTables | undefined) | undefined;
+  /** Returns true while a database is being made strict. */
+  readonly isFenced?: ((database: number) => boolean) | undefined;
+  readonly home?: HomeParts["home"] | undefined;
+}
+
+/** Databases that are stored outside the node's main table. */
+export interface OtherTables extends RecordsLog {
+  /**
+   * Resolves when the tables include every write acknowledged before the call, or when they cannot
+   * catch up.
+   */
+  catchUp(): Promise<void>;
+  /** The table of these databases. Undefined while the member has no state yet. */
+  readonly store: EmbeddedStore | undefined;
+}
+
+export const ALL_DATABASES = Array.from({ length: DATABASES }, (_, database) => database);
+
+export const inMemcached = (option: string): RingletError =>
+  new RingletError(
+    "ENTROPY_BEHIND",
+    `snapshots are not supported with a memcached backend, because memcached cannot list its keys: remove --entropy-listen and --entropy-peers, or pass ${option} to createNode()`,
+  );
