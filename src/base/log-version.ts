@@ -37,10 +37,12 @@ export const LOG_VERSION = {
   watchIgnoresGroups: 7,
   /** Adds Bloom filters, DIGEST, INCREX, XNACK, CLAIM in XREADGROUP, and IFDEQ and IFDNE. */
   bloomFilters: 8,
+  /** Adds the digests of keys, and the reading of large values in parts. */
+  keyDigests: 9,
 } as const;
 
 /** The newest log version that this release can apply. */
-export const LATEST_LOG_VERSION: number = LOG_VERSION.bloomFilters;
+export const LATEST_LOG_VERSION: number = LOG_VERSION.keyDigests;
 
 /** The log version with which a shard begins. Every release that has shards supports it. */
 export const SHARD_LOG_VERSION: number = LOG_VERSION.trimPolicies;

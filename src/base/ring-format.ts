@@ -31,12 +31,14 @@ export const RING_FORMAT = {
   smallMessages: 6,
   /** Adds Bloom filters, DIGEST, INCREX, XNACK, CLAIM in XREADGROUP, and IFDEQ and IFDNE. */
   bloomFilters: 7,
+  /** Adds the digests of keys, and the reading of large values in parts. */
+  keyDigests: 8,
 } as const;
 
 export type RingFormatName = keyof typeof RING_FORMAT;
 
 /** The newest ring format that this release supports. */
-export const LATEST_RING_FORMAT: number = RING_FORMAT.bloomFilters;
+export const LATEST_RING_FORMAT: number = RING_FORMAT.keyDigests;
 
 /** Describes what a ring offers in a format, for operators. */
 export function featuresOf(format: number): string {
@@ -44,7 +46,9 @@ export function featuresOf(format: number): string {
   if (format === RING_FORMAT.allTypes) return "the core data types, without JSON and search";
   if (format === RING_FORMAT.jsonAndSearch)
     return "the core data types, JSON and search, without ordered quorum writes";
-  return format < RING_FORMAT.bloomFilters
-    ? "the core data types, JSON and search, without Bloom filters"
+  if (format < RING_FORMAT.bloomFilters)
+    return "the core data types, JSON and search, without Bloom filters";
+  return format < RING_FORMAT.keyDigests
+    ? "all data types and search, without verified backups"
     : "all data types and search";
 }
