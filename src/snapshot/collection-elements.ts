@@ -3,7 +3,6 @@
 
 import { RingletError } from "../base/errors.ts";
 import { ELEMENT_AT, LIST_RUN_AT } from "../base/layouts/collections.ts";
-import { FILTER } from "../base/layouts/filters.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
 import { FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { moduleFormatOf } from "../rdb/module-values.ts";
@@ -50,7 +49,7 @@ export function readElements(frame: Uint8Array, write: WriteFrame): CollectionEl
   return { type: typeOfKind(kind)!.name, items, expiring };
 }
 
-/** Yields the elements of a collection, or of a part of a Bloom filter. Throws RingletError BAD_FRAME. */
+/** Yields the elements of a collection, or of a part of one. Throws RingletError BAD_FRAME. */
 export function* plainElements(
   frame: Uint8Array,
   { flags, value }: WriteFrame,
@@ -58,7 +57,7 @@ export function* plainElements(
   const data = new DataView(value.buffer, value.byteOffset, value.length);
   const aux = new DataView(frame.buffer, frame.byteOffset).getUint16(FRAME_AT.aux, true);
   const kind = value[0]!;
-  check(aux === AUX.whole || (aux === AUX.changed && kind === FILTER.kind));
+  check(aux === AUX.whole || aux === AUX.changed);
   check((flags & FRAME_FLAG.object) !== 0 && value.length > ELEMENT_BYTES.head);
   check(kind !== KIND.string && typeOfKind(kind) !== undefined);
   let at: number = ELEMENT_BYTES.head;

@@ -6,6 +6,7 @@
  *
  * In version 1, the only merge states are hashes without expiring fields, which every node can read.
  * A ring that has switched to all types sends version 3. Version 2 is a size list (fit-check.ts).
+ * Versions 4 and 5 are versions 1 and 3 with marks (marks.ts), and with plain collections in parts.
  */
 import { RingletError } from "../base/errors.ts";
 import { sameBytes } from "../base/same-bytes.ts";
@@ -17,6 +18,7 @@ import { decodeHashState } from "../store/replication/hash-state.ts";
 import { stampFrom } from "../store/replication/stamp.ts";
 import { readElements } from "./collection-elements.ts";
 import { EntropyError } from "./entropy-error.ts";
+import { continuesValue, decodeMark, isMark, missingPart, PartCount } from "./marks.ts";
 import { checkState } from "./merge-states.ts";
 import { beginningOf, type StreamBytes } from "./snapshot.ts";
 import { TURN_BYTES } from "./turns.ts";
@@ -26,19 +28,38 @@ export const BODY_HEAD: Uint8Array = Uint8Array.of(...new TextEncoder().encode("
 /** The magic bytes of a stream that can have any merge state. */
 export const MERGE_STATES_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 3);
 
+/** The magic bytes of the same two kinds of streams with marks. */
+export const MARKED_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 4);
+export const MARKED_STATES_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 5);
+
+export const hasMarks = (head: Uint8Array): boolean =>
+  sameBytes(head, MARKED_HEAD) || sameBytes(head, MARKED_STATES_HEAD);
+
 export const isRecordsHead = (head: Uint8Array): boolean =>
-  sameBytes(head, BODY_HEAD) || sameBytes(head, MERGE_STATES_HEAD);
+  sameBytes(head, BODY_HEAD) || sameBytes(head, MERGE_STATES_HEAD) || hasMarks(head);
 
 /** Returns true if a stream comes from a ring that has switched to all types. */
 export async function hasMergeStates(stream: StreamBytes): Promise<boolean> {
-  return sameBytes(await beginningOf(stream), MERGE_STATES_HEAD);
+  const head = await beginningOf(stream);
+  return sameBytes(head, MERGE_STATES_HEAD) || sameBytes(head, MARKED_STATES_HEAD);
 }
 
 /**
- * Yields the frames of a stream in batches of about TURN_BYTES. An empty stream has no frames.
- * Throws EntropyError ENTROPY_NOT_A_SNAPSHOT, or ENTROPY_BAD_RECORD if the frame lengths are wrong.
+ * Yields the records of a stream in batches of about TURN_BYTES. An empty stream has no frames.
+ * Throws EntropyError ENTROPY_NOT_A_SNAPSHOT, or ENTROPY_BAD_RECORD if the frame lengths are wrong
+ * or a part of a value is missing.
  */
-export async function* readFrames(stream: StreamBytes): AsyncGenerator<readonly Uint8Array[]> {
+export const readFrames = (stream: StreamBytes): AsyncGenerator<readonly Uint8Array[]> =>
+  framesOf(stream, false);
+
+/** Like readFrames(), but also yields the marks, which are valid. */
+export const readMarkedFrames = (stream: StreamBytes): AsyncGenerator<readonly Uint8Array[]> =>
+  framesOf(stream, true);
+
+async function* framesOf(
+  stream: StreamBytes,
+  withMarks: boolean,
+): AsyncGenerator<readonly Uint8Array[]> {
   if (stream.size === 0) return;
   const head = new Uint8Array(BODY_HEAD.length);
   let held = 0;
@@ -48,8 +69,15 @@ export async function* readFrames(stream: StreamBytes): AsyncGenerator<readonly 
   // Limit frames to the stream's size, so that a false length cannot allocate more memory than
   // that.
   const splitter = new FrameSplitter(stream.size);
+  const parts = new PartCount();
+  let isMarked = false;
   const take = (frame: Uint8Array) => {
-    frames.push(frame);
+    const isRecord = !isMarked || !isMark(frame);
+    if (isRecord) parts.count();
+    else parts.take(decodeMark(frame));
+    if (isMarked && !parts.isInValue && continuesValue(frame))
+      throw missingPart(decodeWrite(frame), "its first mark is missing");
+    if (isRecord || withMarks) frames.push(frame);
     frameBytes += frame.length;
     return true;
   };
@@ -64,8 +92,9 @@ export async function* readFrames(stream: StreamBytes): AsyncGenerator<readonly 
         held += toHead.length;
         part = part.subarray(toHead.length);
         if (held === head.length) checkHead(head);
+        isMarked = hasMarks(head);
       }
-      split(splitter, part, take);
+      checkingRecords(() => splitter.push(part, take));
       if (pageBytes < TURN_BYTES) continue;
       yield frames;
       frames = [];
@@ -75,15 +104,13 @@ export async function* readFrames(stream: StreamBytes): AsyncGenerator<readonly 
   if (held < head.length) checkHead(head);
   yield frames;
   if (frameBytes !== stream.size - BODY_HEAD.length) throw badRecord("the last one is cut off");
+  checkingRecords(() => parts.end());
 }
 
-function split(
-  splitter: FrameSplitter,
-  part: Uint8Array,
-  take: (frame: Uint8Array) => boolean,
-): void {
+/** Runs `read`, and wraps a RingletError in ENTROPY_BAD_RECORD. */
+export function checkingRecords<T>(read: () => T): T {
   try {
-    splitter.push(part, take);
+    return read();
   } catch (error) {
     throw asBadRecord(error);
   }

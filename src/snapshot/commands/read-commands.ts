@@ -4,21 +4,47 @@
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespRequestFace } from "../../codec/resp-request.ts";
+import { type Mark, PartCount } from "../marks.ts";
 import type { StreamBytes } from "../snapshot.ts";
-import { badRecord } from "../snapshot-body.ts";
+import { badRecord, checkingRecords } from "../snapshot-body.ts";
 import { TURN_BYTES } from "../turns.ts";
+import { Annotations } from "./annotations.ts";
 
 /** A command's name, followed by its arguments. */
 export type Command = readonly Uint8Array[];
 
 /**
  * Yields the commands of a stream in batches of about TURN_BYTES. Throws EntropyError
- * ENTROPY_BAD_RECORD.
+ * ENTROPY_BAD_RECORD, also if a part of a value is missing.
  */
 export async function* readCommands(
   codec: Pick<RespRequestFace, "parseRequests">,
   stream: StreamBytes,
 ): AsyncGenerator<readonly Command[]> {
+  for await (const items of readMarkedCommands(codec, stream)) {
+    const commands = items.filter((item): item is Command => !("type" in item));
+    if (commands.length > 0) yield commands;
+  }
+}
+
+/** Like readCommands(), but also yields the marks. */
+export async function* readMarkedCommands(
+  codec: Pick<RespRequestFace, "parseRequests">,
+  stream: StreamBytes,
+): AsyncGenerator<readonly (Command | Mark)[]> {
+  const annotations = new Annotations();
+  const count = new PartCount();
+  const itemsOf = (lines: readonly Command[]) => {
+    const items: (Command | Mark)[] = [];
+    for (const line of lines) {
+      const item = line[0]![0] === REMARK ? annotations.read(line) : line;
+      if (item === undefined) continue;
+      if ("type" in item) count.take(item);
+      else count.count();
+      items.push(item);
+    }
+    return items;
+  };
   let parts: Uint8Array[] = [];
   let partBytes = 0;
   // Parse a long command again only when it may be complete.
@@ -35,11 +61,12 @@ export async function* readCommands(
     parts = rest.length === 0 ? [] : [rest];
     partBytes = rest.length;
     neededBytes = Math.max(rest.length + wanted, TURN_BYTES);
-    const withoutAnnotations = commands.filter(([name]) => name![0] !== REMARK);
-    if (withoutAnnotations.length > 0) yield withoutAnnotations;
+    const items = checkingRecords(() => itemsOf(commands));
+    if (items.length > 0) yield items;
     if (error !== null) throw badRecord(error.message, error);
   }
   if (partBytes > 0) throw badRecord("the last command is cut off");
+  checkingRecords(() => count.end());
 }
 
 const REMARK = "#".charCodeAt(0);
