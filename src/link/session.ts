@@ -84,6 +84,8 @@ export class OpenLinkSession implements LinkSession {
   /** The frames that inOneWrite() has collected. */
   readonly #joined = new GrowingBytes();
   #isJoining = false;
+  /** Frames that did not fit into `#joined`, while the joined frames are being written. */
+  #next: Uint8Array | undefined;
 
   constructor(options: SessionOptions) {
     const { link, hello, stream, dialledBy, attempt, runtime, limits } = options;
@@ -156,14 +158,25 @@ export class OpenLinkSession implements LinkSession {
   }
 
   send(frames: Uint8Array): void {
-    if (!this.#isJoining) this.#write(frames);
+    if (this.#next !== undefined) {
+      // A listener of the running write sends these frames, so the waiting frames go first.
+      const own = frames.slice();
+      this.#writeNext();
+      this.send(own);
+    } else if (!this.#isJoining) this.#write(frames);
     else if (this.#joined.length + frames.length <= MAX_JOINED_BYTES) this.#joined.add(frames);
     else {
       // A write can grow the kernel's memory, of which `frames` may be a view.
-      const own = this.#joined.length === 0 ? frames : frames.slice();
+      this.#next = this.#joined.length === 0 ? frames : frames.slice();
       this.#endJoining();
-      this.#write(own);
+      this.#writeNext();
     }
+  }
+
+  #writeNext(): void {
+    const next = this.#next;
+    this.#next = undefined;
+    if (next !== undefined) this.#write(next);
   }
 
   inOneWrite(task: () => void): void {

@@ -270,7 +270,10 @@ export class RespConnection
   }
 
   #sendHeldPushes(): void {
-    if (!this.#holdsMessages) for (const push of this.#pushes.take()) this.#sendPush(push);
+    if (this.#holdsMessages) return;
+    const pushes = this.#pushes.take();
+    // A write can cause new pushes, which must not get between these.
+    if (pushes.length > 0) this.#sendPush(joined(pushes));
   }
 
   /** The stream lets output pass while a script is suspended, so that BUSY errors can leave. */

@@ -16,12 +16,19 @@ export interface Settling {
   whenSettled(task: WaitingTask): number;
 }
 
+interface HeldPart {
+  /** The round that releases the part. Infinity while its write is still running. */
+  round: number;
+  readonly bytes: Uint8Array;
+}
+
 export class HeldStream extends ForwardingStream {
   readonly #settling: Settling;
   readonly #isAtOnce: boolean;
   #handler: StreamHandler | undefined;
-  #held: { readonly round: number; readonly bytes: Uint8Array }[] = [];
+  #held: HeldPart[] = [];
   #heldBytes = 0;
+  #isFlushing = false;
   /** Ends the stream once the held bytes have been written. */
   #ending: (() => void) | undefined;
   readonly #letGo = (round: number, isKept: boolean) => {
@@ -55,15 +62,22 @@ export class HeldStream extends ForwardingStream {
       return;
     }
     if (bytes.length === 0) return;
-    // The bytes can be a view of the kernel's memory, which is empty after flush() has grown it.
-    const copy = bytes.slice();
-    if (this.#isAtOnce && this.#flush()) {
-      this.inner.write(copy);
+    const isFirst = this.#heldBytes === 0;
+    // The bytes are queued before the flush, whose listeners may write to this stream or end it.
+    // They are copied, because a view of the kernel's memory is empty after the flush has grown it.
+    this.#held.push({ round: Number.POSITIVE_INFINITY, bytes: bytes.slice() });
+    this.#heldBytes += bytes.length;
+    // The write that started the flush also sends the bytes of the listeners.
+    if (this.#isFlushing) return;
+    if (this.#isAtOnce) this.#flush();
+    if (this.#isAtOnce && isFirst && this.#settling.isSettled) {
+      this.#send(this.#held.splice(0));
       return;
     }
     const round = this.#settling.whenSettled(this.#letGo);
-    this.#held.push({ round, bytes: copy });
-    this.#heldBytes += copy.length;
+    const held = this.#held;
+    for (let at = held.length - 1; at >= 0 && held[at]!.round > round; at--)
+      held[at]!.round = round;
   }
 
   /** True if output need not wait, neither for the disk nor for earlier output. */
@@ -71,10 +85,13 @@ export class HeldStream extends ForwardingStream {
     return this.#heldBytes === 0 && this.#settling.isSettled;
   }
 
-  /** Writes the pending changes, and returns true if output need not wait any longer. */
-  #flush(): boolean {
-    this.#settling.flush();
-    return this.#isClear;
+  #flush(): void {
+    this.#isFlushing = true;
+    try {
+      this.#settling.flush();
+    } finally {
+      this.#isFlushing = false;
+    }
   }
 
   writeUnheld(bytes: Uint8Array): void {
@@ -86,15 +103,19 @@ export class HeldStream extends ForwardingStream {
     const held = this.#held;
     const later = held.findIndex((part) => part.round > round);
     this.#held = later === -1 ? [] : held.splice(later);
-    for (const { bytes } of held) {
-      this.#heldBytes -= bytes.length;
-      this.inner.write(bytes);
-    }
+    this.#send(held);
     if (this.#heldBytes !== 0) return;
-    this.#ending?.();
     // The inner stream calls drained() only if it had to buffer the bytes, so call it here
     // otherwise.
     if (held.length !== 0 && this.inner.bufferedBytes === 0) this.#handler?.drained();
+  }
+
+  #send(parts: readonly HeldPart[]): void {
+    for (const { bytes } of parts) {
+      this.#heldBytes -= bytes.length;
+      this.inner.write(bytes);
+    }
+    if (this.#heldBytes === 0) this.#ending?.();
   }
 
   override end(graceMs?: number): void {

@@ -57,6 +57,25 @@ test("frames after the handshake are encrypted, and decrypt however they are spl
   expect(session.rttMs).toBeDefined();
 });
 
+test("a frame that is sent during a write follows all frames that were sent before", async () => {
+  const { world, one, other, dialler } = await secured();
+  const session = one.hub.session(1)!;
+  const frames = ["joined", "x".repeat(70_000), "nested"].map((text) => encodeStatus({ text }));
+  const write = dialler.write.bind(dialler);
+  dialler.write = (bytes) => {
+    dialler.write = write;
+    write(bytes);
+    session.send(frames[2]!);
+  };
+  session.inOneWrite(() => {
+    session.send(frames[0]!);
+    session.send(frames[1]!);
+  });
+  await world.advance(100);
+  const received = other.frames.get(other.hub.session(0)!)!;
+  expect(received.map(({ length }) => length)).toEqual(frames.map(({ length }) => length));
+});
+
 test("frames are sent in plaintext without a secret", async () => {
   const { world, network, nodes } = await startNodes([{}, {}]);
   await world.advance(900);

@@ -35,3 +35,43 @@ describe("a stream that waits for the disk", () => {
     },
   );
 });
+
+describe("a listener that uses the stream while a write stores the changes", () => {
+  function writeWithListener(settlesAtOnce: boolean, listener: (stream: HeldStream) => void) {
+    const sent: (number | "end")[] = [];
+    const inner = {
+      bufferedBytes: 0,
+      write: (bytes: Uint8Array) => sent.push(...bytes),
+      end: () => sent.push("end"),
+    };
+    const tasks: ((round: number, isKept: boolean) => void)[] = [];
+    let hasReported = false;
+    const settling = {
+      isSettled: false,
+      flush() {
+        if (!hasReported) {
+          hasReported = true;
+          listener(stream);
+        }
+        this.isSettled = settlesAtOnce;
+        return true;
+      },
+      whenSettled: (task: (typeof tasks)[number]) => tasks.push(task),
+    };
+    const stream = new HeldStream(inner as unknown as ByteStream, settling, "at once");
+    stream.write(Uint8Array.of(1));
+    if (!settlesAtOnce) expect(sent).toEqual([]);
+    for (const [index, task] of tasks.entries()) task(index + 1, true);
+    expect(stream.bufferedBytes).toBe(0);
+    return sent;
+  }
+
+  it.each([true, false])("writes after that write (settled at once: %s)", (settlesAtOnce) => {
+    const listener = (stream: HeldStream) => stream.write(Uint8Array.of(2));
+    expect(writeWithListener(settlesAtOnce, listener)).toEqual([1, 2]);
+  });
+
+  it.each([true, false])("ends it after that write (settled at once: %s)", (settlesAtOnce) => {
+    expect(writeWithListener(settlesAtOnce, (stream) => stream.end())).toEqual([1, "end"]);
+  });
+});
