@@ -14,7 +14,7 @@ export {
   collectionStep,
   collectionStepped,
 } from "./types/host";
-export { endReading as collectionRelease } from "./collections/readers";
+export { allowKept as collectionAllow, endReading as collectionRelease } from "./collections/readers";
 export { tell as collectionTell, tellingOf, toldEnd } from "./commands/elements";
 export { bytesOf as collectionBytes, collectionCopy, copyDrop, copyEnd, copyLeaves, copyNodes } from "./types/copy";
 export { forgetOpen as collectionForget } from "./types/gone-members";

@@ -26,6 +26,8 @@ let oldest: u32 = 0;
 /** Retained trees, linked at offset 4, with the height at offset 12. */
 let trees: u32 = 0;
 let keptBytes: u64 = 0;
+/** The bytes that the current readers may retain in addition to MOST_KEPT. */
+let allowance: u64 = 0;
 /** Formerly retained blocks and trees that can now be freed. */
 let loose: u32 = 0;
 let looseTrees: u32 = 0;
@@ -38,6 +40,7 @@ export function readersInit(): void {
   kept = 0;
   trees = 0;
   keptBytes = 0;
+  allowance = 0;
   loose = 0;
   looseTrees = 0;
 }
@@ -72,13 +75,18 @@ export function endReading(after: u32): void {
   if (after == losses && --readers == 0) letGo();
 }
 
+/** Raises the limit on retained bytes for a current reader, or lowers it again if `bytes` is negative. */
+export function allowKept(bytes: f64): void {
+  allowance += <u64>(<i64>bytes);
+}
+
 /** Retains a freed block for the readers. */
 export function keepBlock(block: u32): void {
   if (kept == 0) oldest = block;
   store<u32>(block, kept, 4);
   kept = block;
   keptBytes += load<u32>(block);
-  if (keptBytes > MOST_KEPT) forgetReaders();
+  if (keptBytes > MOST_KEPT + allowance) forgetReaders();
 }
 
 /** Retains a deleted tree if its collection has a mark. Returns true if the tree was retained. */
@@ -88,7 +96,7 @@ export function keepTree(block: u32, height: u32, elements: u32, markOf: u32): b
   store<u32>(block, height, 12);
   trees = block;
   keptBytes += <u64>elements * ELEMENT_BYTES;
-  if (keptBytes > MOST_KEPT) forgetReaders();
+  if (keptBytes > MOST_KEPT + allowance) forgetReaders();
   return true;
 }
 
@@ -113,6 +121,7 @@ function letGo(): void {
   readingPeriods++;
   mark = 0;
   keptBytes = 0;
+  allowance = 0;
   if (kept != 0) {
     store<u32>(oldest, loose, 4);
     loose = kept;

@@ -129,13 +129,19 @@ export function collectionLosses(): u32 {
   return losses;
 }
 
+/** Holds the reopened root of a large collection, so that the host can reuse its own area. */
+const REOPENED_BYTES: u32 = 64;
+const reopened: u32 = <u32>memory.data(REOPENED_BYTES, 8);
+
 /**
  * Reopens a copied root for reading. Returns 0 if the snapshot has been lost. `after` is the value
  * of collectionLosses() when the snapshot was taken.
  */
 export function collectionReopen(at: u32, bytes: u32, after: u32): u32 {
   if (after != losses) return 0;
-  openRoot(at, bytes);
+  const fits = bytes <= REOPENED_BYTES;
+  if (fits) memory.copy(reopened, at, bytes);
+  openRoot(fits ? reopened : at, bytes);
   return 1;
 }
 

@@ -126,6 +126,8 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
    */
   collectionReopen(root: number, bytes: number, after: number): number;
   collectionRelease(after: number): void;
+  /** Changes how many bytes the kernel may retain for its current readers. */
+  collectionAllow(bytes: number): void;
   /** Completes a change to the open collection. */
   collectionSettle(): void;
   /** Returns the address of the value of a module type's element, or 0 if it is missing. */

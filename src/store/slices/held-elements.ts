@@ -10,6 +10,8 @@ export { TELL } from "../../base/layouts/collections.ts";
 const PAGE_BYTES = 65536;
 /** The number of pages that one step fills, unless an element is larger. */
 const STEP_PAGES = 1;
+/** What the kernel charges for an element of a deleted collection, which has up to three trees. */
+const DELETED_ELEMENT_BYTES = 96;
 
 /** A snapshot of the collection that was open in the kernel at creation. It must be released. */
 export class HeldElements {
@@ -17,22 +19,26 @@ export class HeldElements {
   readonly #table: Table;
   readonly #root: Uint8Array;
   readonly #losses: number;
+  readonly #allowanceBytes: number;
 
-  private constructor(table: Table, root: number) {
+  private constructor(table: Table, root: number, allowanceBytes: number) {
     const types = table.types;
     this.#table = table;
     this.#root = table.memory.bytes.slice(root, root + types.collectionRootBytes());
     this.#losses = types.collectionLosses();
     this.size = types.collectionSize() >>> 0;
+    this.#allowanceBytes = allowanceBytes && allowanceBytes + this.size * DELETED_ELEMENT_BYTES;
+    types.collectionAllow(this.#allowanceBytes);
   }
 
   /**
    * Holds the open collection. Returns undefined if it cannot be held, as with a collection of a
-   * few long elements.
+   * few long elements. The kernel drops all snapshots when they retain about 64 MiB. With the size
+   * of the collection as `allowanceBytes`, the snapshot outlasts a change of every element.
    */
-  static hold(table: Table): HeldElements | undefined {
+  static hold(table: Table, allowanceBytes = 0): HeldElements | undefined {
     const root = table.types.collectionHold() >>> 0;
-    return root === 0 ? undefined : new HeldElements(table, root);
+    return root === 0 ? undefined : new HeldElements(table, root, allowanceBytes);
   }
 
   /**
@@ -57,6 +63,7 @@ export class HeldElements {
   }
 
   release(): void {
+    if (!this.isLost) this.#table.types.collectionAllow(-this.#allowanceBytes);
     this.#table.types.collectionRelease(this.#losses);
   }
 }
