@@ -2,18 +2,20 @@
  * Marks describe the records or commands of a stream, so that a receiver can check them. A mark has
  * the header of a frame (link/frame.ts), with a type that only snapshots use:
  *
- *   FIRST       0x40   8 key
- *   LAST        0x41   8 u32 number of frames or commands since FIRST   12 key
- *   DIGESTS     0x42   8 for each key: u64 digest, u64 expiry, u32 key length, key
+ *   FIRST       0x40   8 f64 time   16 key
+ *   LAST        0x41   8 f64 number of frames or commands since FIRST   16 key
+ *   DIGESTS     0x42   8 f64 time   16 for each key: u64 digest, u32 key length and two flags,
+ *                      u64 expiry if flagged, f64 earliest expiry of a field if flagged, key
  *   INCOMPLETE  0x43   8 the reason in UTF-8
  *
  * FIRST and LAST enclose a value that travels in parts. DIGESTS follows the keys that it describes
- * in the same stream, and lists every live key since the previous DIGESTS.
+ * in the same stream, and lists every live key since the previous DIGESTS. Keys and fields that
+ * had expired at the sender's `time` have no part in a digest.
  */
 
 import { RingletError } from "../base/errors.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
-import { setU32, u32At } from "../base/little-endian.ts";
+import { u32At } from "../base/little-endian.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import { FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
 import { shownKey } from "../rdb/shown-key.ts";
@@ -26,26 +28,32 @@ interface OfKey {
 export interface DigestsMark {
   readonly type: "digests";
   readonly database: number;
-  /** The output of encodeDigests(), which digestsIn() reads. */
+  readonly time: number;
+  /** The output of DigestList, which digestsIn() reads. */
   readonly entries: Uint8Array;
 }
 
 export type Mark =
-  | ({ readonly type: "first" } & OfKey)
+  | ({ readonly type: "first"; readonly time: number } & OfKey)
   | ({ readonly type: "last"; readonly parts: number } & OfKey)
   | DigestsMark
   | { readonly type: "incomplete"; readonly reason: string };
 
-export interface KeyDigest {
+/** The digest of a key. Times are in ms since the epoch, or 0 for none. */
+export interface DigestEntry {
   readonly key: Uint8Array;
   readonly digest: bigint;
-  /** The earliest expiry of the key and its hash fields in ms since the epoch, or 0 for none. */
-  readonly expiry: number;
+  readonly expiry: bigint;
+  readonly fieldExpiry: number;
 }
 
 const MARK = { first: 0x40, last: 0x41, digests: 0x42, incomplete: 0x43 } as const;
-const ENTRY_AT = { expiry: 8, keyLength: 16, key: 20 } as const;
-const COUNT_BYTES = 4;
+/** The offset of a mark's key or entries. */
+const BODY_AT = FRAME_BYTES.header + 8;
+const ENTRY_AT = { keyLength: 8, rest: 12 } as const;
+const ENTRY_FLAG = { hasExpiry: 1 << 31, hasFieldExpiry: 1 << 30 } as const;
+const KEY_LENGTH_MASK = ENTRY_FLAG.hasFieldExpiry - 1;
+const TIME_BYTES = 8;
 
 export const isMark = (frame: Uint8Array): boolean =>
   frame[FRAME_AT.type]! >= MARK.first && frame[FRAME_AT.type]! <= MARK.incomplete;
@@ -55,63 +63,95 @@ export const continuesValue = (frame: Uint8Array): boolean =>
   frame[FRAME_AT.type] === FRAME.write && frame[FRAME_AT.aux] === AUX.changed;
 
 export function encodeMark(mark: Mark): Uint8Array {
-  const body =
-    mark.type === "incomplete"
-      ? new TextEncoder().encode(mark.reason)
-      : mark.type === "digests"
-        ? mark.entries
-        : mark.key;
-  const at = FRAME_BYTES.header + (mark.type === "last" ? COUNT_BYTES : 0);
-  const frame = newFrame(at + body.length, MARK[mark.type], "database" in mark ? mark.database : 0);
-  if (mark.type === "last") setU32(frame, FRAME_BYTES.header, mark.parts);
-  frame.set(body, at);
+  if (mark.type === "incomplete") {
+    const reason = new TextEncoder().encode(mark.reason);
+    const frame = newFrame(FRAME_BYTES.header + reason.length, MARK.incomplete);
+    frame.set(reason, FRAME_BYTES.header);
+    return frame;
+  }
+  const body = mark.type === "digests" ? mark.entries : mark.key;
+  const frame = newFrame(BODY_AT + body.length, MARK[mark.type], mark.database);
+  view(frame).setFloat64(FRAME_BYTES.header, mark.type === "last" ? mark.parts : mark.time, true);
+  frame.set(body, BODY_AT);
   return frame;
 }
 
 /** Decodes a mark, whose bytes are views of the frame. Throws RingletError BAD_FRAME. */
 export function decodeMark(frame: Uint8Array): Mark {
-  if (frame.length < FRAME_BYTES.header) throw badMark();
+  if (frame.length < FRAME_BYTES.header || !isMark(frame)) throw badMark();
   const { type, database, length } = frameHead(frame);
-  const body = frame.subarray(FRAME_BYTES.header);
   if (length !== frame.length) throw badMark();
-  if (type === MARK.first) return { type: "first", database, key: body };
-  if (type === MARK.incomplete)
-    return { type: "incomplete", reason: new TextDecoder().decode(body) };
-  if (type === MARK.last && body.length >= COUNT_BYTES)
-    return { type: "last", database, parts: u32At(body, 0), key: body.subarray(COUNT_BYTES) };
-  if (type !== MARK.digests) throw badMark();
+  if (type === MARK.incomplete) {
+    const reason = new TextDecoder().decode(frame.subarray(FRAME_BYTES.header));
+    return { type: "incomplete", reason };
+  }
+  if (length < BODY_AT) throw badMark();
+  const number = view(frame).getFloat64(FRAME_BYTES.header, true);
+  const body = frame.subarray(BODY_AT);
+  if (type === MARK.first) return { type: "first", database, time: number, key: body };
+  if (type === MARK.last) return { type: "last", database, parts: number, key: body };
   let at = 0;
-  while (at + ENTRY_AT.key <= body.length)
-    at += ENTRY_AT.key + u32At(body, at + ENTRY_AT.keyLength);
+  while (at + ENTRY_AT.rest <= body.length) at += entryBytes(u32At(body, at + ENTRY_AT.keyLength));
   if (at !== body.length) throw badMark();
-  return { type: "digests", database, entries: body };
+  return { type: "digests", database, time: number, entries: body };
 }
 
-export function encodeDigests(digests: readonly KeyDigest[]): Uint8Array {
-  const length = digests.reduce((sum, { key }) => sum + ENTRY_AT.key + key.length, 0);
-  const entries = new Uint8Array(length);
-  const data = view(entries);
-  let at = 0;
-  for (const { key, digest, expiry } of digests) {
-    data.setBigUint64(at, digest, true);
-    data.setBigUint64(at + ENTRY_AT.expiry, BigInt(expiry), true);
-    data.setUint32(at + ENTRY_AT.keyLength, key.length, true);
-    entries.set(key, at + ENTRY_AT.key);
-    at += ENTRY_AT.key + key.length;
+const entryBytes = (lengthAndFlags: number): number =>
+  ENTRY_AT.rest +
+  (lengthAndFlags & ENTRY_FLAG.hasExpiry ? TIME_BYTES : 0) +
+  (lengthAndFlags & ENTRY_FLAG.hasFieldExpiry ? TIME_BYTES : 0) +
+  (lengthAndFlags & KEY_LENGTH_MASK);
+
+/** Collects the entries of a DIGESTS mark. */
+export class DigestList {
+  #bytes = new Uint8Array(1024);
+  #data = view(this.#bytes);
+  #length = 0;
+
+  /** Copies the key. */
+  add(key: Uint8Array, { digest, expiry, fieldExpiry }: Omit<DigestEntry, "key">): void {
+    const lengthAndFlags =
+      key.length |
+      (expiry === 0n ? 0 : ENTRY_FLAG.hasExpiry) |
+      (fieldExpiry === 0 ? 0 : ENTRY_FLAG.hasFieldExpiry);
+    const at = this.#length;
+    this.#length += entryBytes(lengthAndFlags);
+    if (this.#length > this.#bytes.length) {
+      const larger = new Uint8Array(2 * this.#length);
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+      this.#data = view(larger);
+    }
+    const keyAt = this.#length - key.length;
+    this.#data.setBigUint64(at, digest, true);
+    this.#data.setInt32(at + ENTRY_AT.keyLength, lengthAndFlags, true);
+    if (expiry !== 0n) this.#data.setBigUint64(at + ENTRY_AT.rest, expiry, true);
+    if (fieldExpiry !== 0) this.#data.setFloat64(keyAt - TIME_BYTES, fieldExpiry, true);
+    this.#bytes.set(key, keyAt);
   }
-  return entries;
+
+  /** Returns a mark with the entries so far, and empties the list. */
+  take(database: number, time: number): DigestsMark {
+    const entries = this.#bytes.slice(0, this.#length);
+    this.#length = 0;
+    return { type: "digests", database, time, entries };
+  }
 }
 
 /** Yields the entries of a mark. The keys are views of it. */
-export function* digestsIn({ entries }: DigestsMark): Generator<KeyDigest, void, void> {
+export function* digestsIn({ entries }: DigestsMark): Generator<DigestEntry, void, void> {
   const data = view(entries);
   for (let at = 0; at < entries.length; ) {
-    const end = at + ENTRY_AT.key + data.getUint32(at + ENTRY_AT.keyLength, true);
+    const lengthAndFlags = data.getInt32(at + ENTRY_AT.keyLength, true);
+    const end = at + entryBytes(lengthAndFlags);
+    const keyAt = end - (lengthAndFlags & KEY_LENGTH_MASK);
+    const hasExpiry = lengthAndFlags & ENTRY_FLAG.hasExpiry;
+    const hasFieldExpiry = lengthAndFlags & ENTRY_FLAG.hasFieldExpiry;
     yield {
-      key: entries.subarray(at + ENTRY_AT.key, end),
+      key: entries.subarray(keyAt, end),
       digest: data.getBigUint64(at, true),
-      expiry:
-        u32At(entries, at + ENTRY_AT.expiry) + u32At(entries, at + ENTRY_AT.expiry + 4) * 2 ** 32,
+      expiry: hasExpiry ? data.getBigUint64(at + ENTRY_AT.rest, true) : 0n,
+      fieldExpiry: hasFieldExpiry ? data.getFloat64(keyAt - TIME_BYTES, true) : 0,
     };
     at = end;
   }
