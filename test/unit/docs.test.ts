@@ -107,9 +107,9 @@ it.each(guides)("%s names only metrics that exist", (name) => {
 });
 
 it.each(guides)("%s shows only configuration files that are valid", (name) => {
-  // Those of Kubernetes begin with apiVersion, and those of OpenTelemetry with receivers.
+  // The files of Kubernetes, OpenTelemetry and Compose are recognized by their first key.
   for (const [, text] of read(name).matchAll(
-    /^```ya?ml\n(?!apiVersion|receivers:)([\s\S]*?)^```$/gm,
+    /^```ya?ml\n(?!apiVersion|receivers:|services:)([\s\S]*?)^```$/gm,
   )) {
     expect(readConfiguration(text!).diagnostics).toEqual([]);
   }
