@@ -24,6 +24,7 @@ import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields"
 import { fieldEventsInit } from "./kernel/table/field-events";
 import { hits, misses } from "./kernel/table/lookups";
 import { floorsInit } from "./kernel/records/floors";
+import { overfilledInit } from "./kernel/merge/overfilled-filters";
 import { revivedInit } from "./kernel/merge/revived";
 import { evictionsInit } from "./kernel/table/evictions";
 import { readKeysInit } from "./kernel/table/read-keys";
@@ -196,6 +197,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   evictionsInit();
   readKeysInit();
   revivedInit();
+  overfilledInit();
   tombstonesInit(tombstones != 0);
   entriesInit();
   awaitedInit();

@@ -3,6 +3,7 @@ import { despiteTrap } from "../base/despite-trap.ts";
 import type { Timer } from "../base/runtime.ts";
 import { settingNames } from "../base/settings/setting-table.ts";
 import type { Listener } from "../transport/stream.ts";
+import { OverfilledFilters } from "./report/overfilled-filters.ts";
 import { Rest } from "./rest.ts";
 import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
 import type { RingParts } from "./ring-parts.ts";
@@ -30,6 +31,7 @@ export class RingLife {
   readonly #ring: Pick<RingDriver, "claims" | "epoch" | "topology">;
   readonly #parts: RingParts;
   readonly #own: RingAssembly;
+  readonly #overfilledFilters: OverfilledFilters;
   readonly #timers: Timer[] = [];
   #listener: Listener | undefined;
   #isClosed = false;
@@ -43,6 +45,7 @@ export class RingLife {
     this.#ring = ring;
     this.#parts = parts;
     this.#own = own;
+    this.#overfilledFilters = new OverfilledFilters(parts);
     const { rest } = this;
     rest.requires(() => this.#isIdle);
     rest.watches(() => parts.store.newestStamp);
@@ -158,6 +161,7 @@ export class RingLife {
     if (!rest.isOn) catchingUp.begin();
     repairs.tick();
     this.#own.rollback.tick();
+    if (!rest.isOn) this.#overfilledFilters.tick();
   }
 
   /** Persists the state from which this node resumes after a restart. */

@@ -9,6 +9,7 @@ import {
 } from "../../generated/filters";
 import { elementNode, elementStamp, valueAt, valueLength } from "../collections/element";
 import { changesOn } from "../disk/changes";
+import { RING } from "../features";
 import { sameBytes } from "../memory/bytes";
 import { ENTRY_NAME, journalElement, journalKey } from "../records/journal";
 import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY, MERGE_STALE } from "../records/merge-results";
@@ -25,6 +26,7 @@ import {
   recordPatch,
 } from "../types/filters/patches";
 import { find } from "../types/named";
+import { isOverfilled, noteOverfilled } from "./overfilled-filters";
 import {
   itemName,
   itemNameLength,
@@ -49,6 +51,8 @@ export function mergeFilterItem(): i32 {
   if (merged == 0) return MERGE_NO_MEMORY;
   const bytes = isHeader ? uniteHeaders(merged) : uniteBlocks(merged);
   if (!isLater && bytes == valueLength && sameBytes(merged, valueAt, bytes)) return MERGE_EQUAL;
+  if (RING && isHeader && isOverfilled(merged, bytes) && !isOverfilled(valueAt, valueLength))
+    noteOverfilled(record);
   return storeMerged(merged, bytes, isLater);
 }
 

@@ -6,5 +6,6 @@ export { listReads, noteRead, readKeysStart, readKeysTake } from "../table/read-
 export { evictConfirmed } from "../table/region-cache";
 export { insistOnRemovals } from "../table/room";
 export { freeRemoved, freeRemovedAt } from "./freeing";
+export { overfilledStart, overfilledTake } from "./overfilled-filters";
 export { revivedStart, revivedTake } from "./revived";
 export { encodeBuried, scanSelect, scanState } from "./scan";

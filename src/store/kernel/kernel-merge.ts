@@ -92,6 +92,10 @@ export interface MergeKernelExports {
   /** The address and the length of the list in assembly/kernel/merge/revived.ts, which is emptied. */
   revivedStart(): number;
   revivedTake(): number;
+  /** The address of the keys of Bloom filters that a merge has filled beyond their capacity. */
+  overfilledStart(): number;
+  /** Returns the length of that list in bytes, and empties it. */
+  overfilledTake(): number;
   /** Assumes that any key that has been written so far may have been evicted. */
   assumeEvictions(): void;
   /** Sets the two flags, 0 or 1, of assembly/kernel/table/evictions.ts. */

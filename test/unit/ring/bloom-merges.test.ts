@@ -58,6 +58,40 @@ it.for([
   },
 );
 
+const warningsOf = ({ cluster }: Awaited<ReturnType<typeof start>>) =>
+  cluster.log.filter(({ message }) => message.includes("Bloom filter beyond its capacity"));
+
+it("warns once on each member when a merge overfills a filter", async () => {
+  const ring = await start();
+  await ring.split([`BF.MADD f ${items("a", 250)}`], [`BF.MADD f ${items("b", 250)}`]);
+  await ring.world.advance(1000);
+  const warning = { level: "warn", fields: { database: 0, key: "f", filters: 1 } };
+  expect(warningsOf(ring)).toMatchObject([warning, warning, warning]);
+
+  // The next warning is due in ten minutes, so the kernels still hold what they have listed.
+  await ring.run(ring.one, "BF.ADD f later");
+  await ring.until(ring.areEqual);
+  expect(ring.nodes.map(({ served }) => served!.node.store.kernel.overfilledTake())).toEqual([
+    0, 0, 0,
+  ]);
+
+  await ring.split(
+    [`BF.MADD g ${items("a", 250)}`],
+    [`BF.MADD g ${items("b", 250)}`, "BF.ADD f last"],
+  );
+  await ring.world.advance(1000);
+  expect(warningsOf(ring)).toHaveLength(3);
+});
+
+it("does not warn of a filter that has grown, or has the capacity for both sides", async () => {
+  const ring = await start();
+  // The first layer is full, and the second has room for 200 items.
+  await ring.run(ring.one, `BF.MADD f ${items("old", 110)}`);
+  await ring.split([`BF.MADD f ${items("a", 95)}`], [`BF.MADD f ${items("b", 95)}`]);
+  await ring.world.advance(1000);
+  expect(warningsOf(ring)).toEqual([]);
+});
+
 it("lets the later of two filters with different parameters win", async () => {
   const { split, expectEverywhere } = await start();
   await split(["BF.INSERT f CAPACITY 100 EXPANSION 3 ITEMS a"], ["BF.ADD f b"]);
