@@ -117,6 +117,17 @@ it.each([
   expect(expectSame(output.u8(255).u64(0n).done()).text).toMatch(/^RDB_BROKEN/);
 });
 
+it.each([0xffff_fff0, 0xffff_fffa, 0xffff_ffff])(
+  "refuses a listpack item whose length of %i bytes wraps around the address space",
+  (length) => {
+    const pack = Buffer.from([15, 0, 0, 0, 1, 0, 0xf0, 0, 0, 0, 0, 1, 1, 1, 0xff]);
+    pack.writeUInt32LE(length, 7);
+    const output = new RdbOutput().raw(Buffer.from("REDIS0011"));
+    output.u8(TYPE.setListpack).string(Buffer.from("set")).length(pack.length).raw(pack);
+    expect(expectSame(output.u8(255).u64(0n).done()).text).toMatch(/^RDB_BROKEN/);
+  },
+);
+
 it.each([
   ["Redis 7", 16_378, [0, 0xff, 0xff]],
   ["Valkey 9.1", 16_378, [0x7f, 0xff]],

@@ -56,3 +56,12 @@ it("stores the newest received mark before it sleeps", () => {
   expect(disk.saves).toBe(2);
   expect(open().received("weur")).toBe(3n);
 });
+
+it("remembers the eviction of an undelivered write after a crash", () => {
+  const { open } = setUp();
+  const ledger = open();
+  ledger.noteWrite(5n);
+  expect(open(5n).hasEvictedFor("weur")).toBe(false);
+  ledger.noteEvicted(5n, 0n);
+  expect(open(5n).hasEvictedFor("weur")).toBe(true);
+});
