@@ -4,6 +4,7 @@
  */
 import { itemsOf, type KeyContents, pairsOf } from "../checkers/types/contents.ts";
 import type { Reply } from "../client/replies.ts";
+import { FILTER_TYPE } from "../workload/filter-commands.ts";
 
 export interface Outcome {
   readonly replies: readonly Reply[];
@@ -48,6 +49,33 @@ export function brokenRule(found: Outcome, references: References): string | und
       return "the last expiry wins";
   }
   return undefined;
+}
+
+/** A request that adds items to the key with the index `at`, and its rival. */
+export interface AddedFilter {
+  readonly at: number;
+  readonly before: readonly KeyContents[];
+  /** The keys after the rival has run alone. */
+  readonly afterRival: readonly KeyContents[];
+}
+
+/**
+ * Returns true if two datacenters differ only in the older items of a Bloom filter that one request
+ * has deleted or overwritten while the other added to it. Such items survive on the replicas of the
+ * addition, and only a repair spreads them.
+ */
+export function differByDeletedItems(
+  here: readonly KeyContents[],
+  there: readonly KeyContents[],
+  { at, before, afterRival }: AddedFilter,
+): boolean {
+  if (before[at]?.type !== FILTER_TYPE || afterRival[at]!.type === FILTER_TYPE) return false;
+  const older = itemsOf(before[at].value);
+  const withoutOlder = (key: KeyContents, index: number) =>
+    index === at && key.type === FILTER_TYPE
+      ? { ...key, value: itemsOf(key.value).filter((item) => !older.includes(item)) }
+      : key;
+  return isEqual(here.map(withoutOlder), there.map(withoutOlder));
 }
 
 const isEqual = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);

@@ -14,7 +14,6 @@ import { isError, type Reply } from "../client/replies.ts";
 import { START_MS } from "../process.ts";
 import type { Random } from "../random.ts";
 import { readContents } from "../typed-audit.ts";
-import { FILTER_TYPE } from "../workload/filter-commands.ts";
 import {
   EXPIRY_STEP_MS,
   ITEMS,
@@ -25,7 +24,7 @@ import {
 } from "./arguments.ts";
 import type { Connection, Words } from "./connection.ts";
 import { FAR_MS, HealthyRing, type RaceOptions, type RaceReport } from "./healthy-ring.ts";
-import { brokenRule, type Outcome, type References } from "./merge-rules.ts";
+import { brokenRule, differByDeletedItems, type Outcome, type References } from "./merge-rules.ts";
 import {
   allRacers,
   isExpiry,
@@ -262,8 +261,9 @@ class PairRun {
     if (this.#needsNewerFormat(replies)) return;
     const read = () => Promise.all(clients.map((client) => contentsOf(client, race)));
     let [here, there] = await read();
-    if (mayReviveItems(race, before) && outcomeOf([], here!) !== outcomeOf([], there!)) {
-      for (const { main } of clients) await main.ask("RINGLET", "REPAIR");
+    if (await this.#differByDeletedItems(race, before, [here!, there!])) {
+      // A member repairs only its own ranges.
+      for (const { main } of this.#members) await main.ask("RINGLET", "REPAIR");
       [here, there] = await read();
     }
     const [found, other] = [outcomeOf(replies, here!), outcomeOf(replies, there!)];
@@ -274,6 +274,24 @@ class PairRun {
     if (rule === undefined) return;
     const lines = [setUpOf(race), ...race.requests.map(({ text }) => text), `ring: ${found}`];
     ring.report("pairs", `this outcome breaks the rule that ${rule}:\n    ${lines.join("\n    ")}`);
+  }
+
+  /** Returns true if the datacenters disagree only in a way that a repair is meant to settle. */
+  async #differByDeletedItems(
+    race: Race,
+    before: readonly KeyContents[],
+    found: readonly [readonly KeyContents[], readonly KeyContents[]],
+  ): Promise<boolean> {
+    const keysOf = (contents: readonly KeyContents[]) => parse(outcomeOf([], contents)).keys;
+    if (outcomeOf([], found[0]) === outcomeOf([], found[1])) return false;
+    for (const [index, { commands }] of race.requests.entries()) {
+      const [name = "", key = ""] = commands[0] ?? [];
+      if (!ADDS_ITEMS.test(name)) continue;
+      const afterRival = parse(await this.#serially(race, 1 - index, true)).keys;
+      const filter = { at: race.keys.indexOf(key), before: keysOf(before), afterRival };
+      if (differByDeletedItems(keysOf(found[0]), keysOf(found[1]), filter)) return true;
+    }
+    return false;
   }
 
   async #brokenRule(
@@ -333,13 +351,7 @@ class PairRun {
   }
 }
 
-/**
- * Returns true if a write to a Bloom filter races against another kind of command. If that command
- * deletes the filter, older items can survive on the writer, and only a repair spreads them.
- */
-const mayReviveItems = ({ requests }: Race, before: readonly KeyContents[]): boolean =>
-  before.some(({ type }) => type === FILTER_TYPE) &&
-  requests.filter(({ text }) => text.startsWith("BF.")).length === 1;
+const ADDS_ITEMS = /^BF\.(ADD|MADD|INSERT)$/;
 
 const hasOtherType = (before: KeyContents, after: KeyContents): boolean =>
   before.type !== "none" && after.type !== "none" && before.type !== after.type;
