@@ -12,8 +12,9 @@ import { packagedFiles } from "./package/installed.ts";
 import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
 
 /**
- * The budgets, in bytes after gzip unless the name gives another unit. They detect accidents, such
- * as an import that pulls in a whole feature. Each release resets them to the size plus HEADROOM.
+ * The budgets, in bytes after gzip unless the name gives another unit. They limit growth, and detect
+ * accidents such as an import that pulls in a whole feature. A release does not reset them. A commit
+ * that raises one must say what has grown, and why that code cannot be loaded on first use.
  */
 const BUDGETS = {
   "codec.wasm": 10_900,
@@ -27,7 +28,7 @@ const BUDGETS = {
   "a node with search in a Durable Object": 677_000,
   "a member in a Durable Object": 1_060_000,
   "a store in several regions": 1_030_000,
-  // The manual promises this size, so a release must not raise it.
+  // The manual promises this size, so it must not be raised.
   "ringlet/workers/client": 25 * 1024,
   "ringlet/offline": 219_000,
   "ringlet/local with persistence": 373_000,
@@ -36,7 +37,6 @@ const BUDGETS = {
   "the package, in bytes on disk": 19_000_000,
 };
 
-const HEADROOM = 0.05;
 const DISK_BLOCK_BYTES = 4096;
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -80,11 +80,11 @@ const MEASURES: Record<Name, (context: TestContext) => number | Promise<number>>
 
 it.for(Object.keys(BUDGETS) as Name[])("the size budget holds for %s", async (name, context) => {
   const size = await MEASURES[name](context);
-  const row = `"${name}": ${literal(Number((size * (1 + HEADROOM)).toPrecision(3)))},`;
-  console.log(`${row} // measured: ${literal(size)}`);
+  console.log(`${name}: ${literal(size)} of ${literal(BUDGETS[name])}`);
   const advice =
-    `The measured size is ${literal(size)}. If the growth is intended, put this row into BUDGETS ` +
-    `in test/long/sizes.test.ts:\n  ${row}\nNever shorten a message to fit a budget`;
+    `The measured size is ${literal(size)}. Find what has grown, and load it on first use if you can. ` +
+    "Otherwise raise its budget in test/long/sizes.test.ts, and give the reason in the commit message. " +
+    "Never shorten a message to fit a budget";
   expect(size, advice).toBeLessThanOrEqual(BUDGETS[name]);
 });
 
