@@ -105,8 +105,11 @@ groups:
           summary: "Some or all commands fail at {{ $labels.instance }}. See ringlet status."
       # Also covers members that Prometheus does not scrape, such as Durable Objects.
       - alert: RingletClusterDegraded
-        # The window bridges short outages, during which the status is "unavailable".
-        expr: max_over_time(ringlet_cluster_health{status="degraded"}[90s]) == 1
+        # The window bridges short outages, during which the status is "unavailable". The instant
+        # value bridges the time between scrapes that are further apart than the window.
+        expr: >-
+          max_over_time(ringlet_cluster_health{status="degraded"}[90s]) == 1
+          or ringlet_cluster_health{status="degraded"} == 1
         for: 10m
         labels:
           severity: warning

@@ -12,6 +12,9 @@ import { startMachine, untilReady } from "./members/machine.ts";
 import { requireProgram } from "./programs.ts";
 
 const RULES = fileURLToPath(new URL("../../deploy/prometheus-alerts.yaml", import.meta.url));
+const ALERTS: { alert: string; expr: string }[] = parse(readFileSync(RULES, "utf8")).groups.flatMap(
+  (group: { rules: unknown[] }) => group.rules,
+);
 
 /** The values of each series in promtool's notation, one every 15 s for 70 minutes. */
 type Series = Readonly<Record<string, string>>;
@@ -97,6 +100,7 @@ const CASES: readonly [
     always(0),
     { [health("unavailable")]: repeating("0 0 0 1") },
   ],
+  ["ClusterDegraded", health("degraded"), always(1), always(0)],
   ["QuorumLost", tolerance("members"), always(-1), always(0)],
   ["NoFailureTolerance", tolerance("machines"), always(0), always(1)],
   [
@@ -154,9 +158,14 @@ function complaints(context: TestContext, args: readonly string[], input = ""): 
 }
 
 /** Checks that only the given alert fires, once and at each evaluation of the 66th minute. */
-function checkAlerts(context: TestContext, input: Series, alert?: string): string {
+function checkAlerts(
+  context: TestContext,
+  input: Series,
+  alert?: string,
+  interval = "15s",
+): string {
   const test = {
-    interval: "15s",
+    interval,
     input_series: Object.entries(input).map(([series, values]) => ({ series, values })),
     promql_expr_test: [0, 15, 30, 45].map((seconds) => ({
       expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
@@ -174,8 +183,7 @@ function checkAlerts(context: TestContext, input: Series, alert?: string): strin
 
 it("has valid rules, and a case for each", (context) => {
   expect(complaints(context, ["check", "rules", RULES])).toBe("");
-  const groups: { rules: { alert: string }[] }[] = parse(readFileSync(RULES, "utf8")).groups;
-  const alerts = groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
+  const alerts = ALERTS.map(({ alert }) => alert);
   expect(new Set(CASES.map(([alert]) => `Ringlet${alert}`))).toEqual(new Set(alerts));
 });
 
@@ -183,6 +191,20 @@ it.for(CASES)("Ringlet%s depends on %s", ([alert, series, bad, good, others], co
   expect(checkAlerts(context, { ...others, [series]: bad }, alert)).toBe("");
   expect(checkAlerts(context, { ...others, [series]: good })).toBe("");
 });
+
+/** The lasting problems of the rules that look at a range of samples. */
+const STEADY = CASES.filter(
+  ([alert, , bad, , others = {}]) =>
+    ALERTS.some((rule) => rule.alert === `Ringlet${alert}` && rule.expr.includes("[")) &&
+    [bad, ...Object.values(others)].every((values) => values.endsWith(`+0x${SCRAPES}`)),
+);
+
+it.for(STEADY)(
+  "Ringlet%s fires for a lasting %s with scrapes every two minutes",
+  ([alert, series, bad, , others], context) => {
+    expect(checkAlerts(context, { ...others, [series]: bad }, alert, "2m")).toBe("");
+  },
+);
 
 it("notices a missing alert, an unexpected alert and invalid metrics", (context) => {
   expect(checkAlerts(context, { [OOM]: always(0) }, "OutOfMemory")).toContain("got:");
