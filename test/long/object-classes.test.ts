@@ -273,16 +273,37 @@ describe("a standalone object", () => {
     expect(await response.json()).toEqual([{ result: "OK" }, { result: "PONG" }]);
   });
 
+  it("answers a login without credentials alike when it sleeps and when it runs", async () => {
+    await define("standalone");
+    const login = ["AUTH", "secret"];
+    for (const [method, path, commands] of [
+      ["PUT", "/pipeline", [login, ["PING"]]],
+      ["POST", "/", login],
+      ["PUT", "/", ["hello", "2", "auth", "default", "secret"]],
+      ["GET", "/auth/secret", undefined],
+    ] as const) {
+      await inObject("restart");
+      const options = { method, headers: NO_KEEP_ALIVE, body: JSON.stringify(commands) };
+      const status = async () => (await fetch(`http://${address}${path}`, options)).status;
+      expect([await status(), await status()], `${method} ${path}`).toEqual([200, 200]);
+    }
+  });
+
   it("waits for a slow body only with the password", async () => {
     await create("standalone");
-    const upload = (headers: Record<string, string | number>) => {
-      const sent = request(`http://${address}/set/key`, { method: "POST", headers, agent: false });
+    const upload = (headers: Record<string, string | number>, path = "/set/key") => {
+      const sent = request(`http://${address}${path}`, { method: "POST", headers, agent: false });
       sent.on("error", () => {}).write("slow");
       onTestFinished(() => void sent.destroy());
       return { sent, status: once(sent, "response").then(([response]) => response.statusCode) };
     };
+    for (const headers of [{}, { "content-length": 10 }]) {
+      expect(await upload(headers, "/").status, "asleep").toBe(401);
+    }
     const client = upload({ authorization: "Bearer secret" });
-    const strangers = [{}, { "content-length": 10 }, { "content-length": 15e6 }].map(upload);
+    const strangers = [{}, { "content-length": 10 }, { "content-length": 15e6 }].flatMap(
+      (headers) => [upload(headers), upload(headers, "/")],
+    );
     for (const { status } of strangers) expect(await status).toBe(401);
     client.sent.end();
     expect(await client.status).toBe(200);

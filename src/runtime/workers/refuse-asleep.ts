@@ -2,6 +2,10 @@
 import { latin1 } from "../../base/latin1.ts";
 import { SILENT } from "../../base/logger.ts";
 import { refuseLogin, secretOf } from "../../doors/web/door.ts";
+import { endpointAt, takesJson } from "../../doors/web/endpoints.ts";
+import type { JsonCommand } from "../../doors/web/json-command.ts";
+import { readTarget } from "../../doors/web/path-command.ts";
+import { lowerCaseArgument } from "../../doors/web/unanswerable.ts";
 import { loginError } from "../../regions/login-check.ts";
 import { looksLikeTicket } from "../../server/tickets/tickets.ts";
 import { hasStoredUsers } from "../../server/users/users.ts";
@@ -12,7 +16,7 @@ import type { NodeStorage } from "./node-storage.ts";
 import { type ObjectParts, ticketsOf } from "./object-node.ts";
 import { readObjectOptions } from "./object-options.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
-import { discardBody } from "./stranger-limits.ts";
+import { discardBody, peekBody } from "./stranger-limits.ts";
 
 /** Resolves to the refusal of a request, or to undefined if the node has to decide. */
 export async function refuseAsleep(
@@ -22,7 +26,7 @@ export async function refuseAsleep(
 ): Promise<Response | undefined> {
   const { settings, ticketKeys } = readObjectOptions(options);
   const { password = "", protectedMode = true, webOrigins = "", aclUsers } = settings;
-  if (aclUsers || mayLogInWithCommand(request)) return undefined;
+  if (aclUsers || request.headers.has("upgrade")) return undefined;
   if (member !== undefined) {
     // Any request starts a new member, or one that has no credentials with which to start it.
     const hasCredentials = password !== "" || ticketKeys !== undefined;
@@ -33,16 +37,28 @@ export async function refuseAsleep(
   const rules = { password, protectedMode, tickets, advice: OBJECT_ADVICE };
   const error = await loginError(request, rules, webRuntime.now());
   if (error === undefined || (await hasStoredRules(storage))) return undefined;
+  if (secretOf(request) === undefined && (await mayLogInWithCommand(request))) return undefined;
   await discardBody(request, webRuntime);
   return refuseLogin(request, error, webOrigins, OBJECT_ADVICE);
 }
 
-function mayLogInWithCommand(request: Request): boolean {
-  if (request.headers.has("upgrade")) return true;
-  const isPipeline =
-    request.method === "POST" && /^\/pipeline/i.test(new URL(request.url).pathname);
-  return isPipeline && secretOf(request) === undefined;
+/** Resolves to true for a pipeline, and for another request whose commands include a login. */
+async function mayLogInWithCommand(request: Request): Promise<boolean> {
+  const { pathname, search } = new URL(request.url);
+  const target = readTarget(pathname + search);
+  const { name, methods, read } = endpointAt(target);
+  if (!methods.includes(request.method)) return false;
+  if (name === "pipeline") return true;
+  try {
+    const body = takesJson(target) ? await peekBody(request, webRuntime) : new Uint8Array(0);
+    return body !== undefined && read(target, body).some(isLogin);
+  } catch {
+    // The body is malformed, or the client has disconnected.
+    return false;
+  }
 }
+
+const isLogin = ([name]: JsonCommand): boolean => /^(auth|hello)$/.test(lowerCaseArgument(name));
 
 /**
  * Returns true for a ticket, whose audience is the cluster's name, and for a named user, which the

@@ -2,6 +2,7 @@
 import type { Runtime } from "../../base/runtime.ts";
 import type { HttpClient } from "../../doors/http/stats.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
+import { readBody } from "../../doors/web/body.ts";
 import { failure, pageAt, reply, type WebPage } from "../../doors/web/commands.ts";
 import type { WebDoor } from "../../doors/web/door.ts";
 import { readTarget } from "../../doors/web/path-command.ts";
@@ -81,6 +82,22 @@ export async function answerWithBodyLimits(
     };
     door
       .answer(request, { ...client, chargeBody }, { ...page, read })
+      .finally(() => timer.cancel())
+      .then(resolve, reject);
+  });
+}
+
+/**
+ * Resolves to a copy of the body, or to undefined if it is too large or too slow for a client that has
+ * not logged in.
+ */
+export function peekBody(request: Request, timers: Timers): Promise<Uint8Array | undefined> {
+  if (Number(request.headers.get("content-length")) > UNCHECKED_BODY_BYTES) {
+    return Promise.resolve(undefined);
+  }
+  return new Promise((resolve, reject) => {
+    const timer = timers.after(UNCHECKED_BODY_MS, () => resolve(undefined));
+    readBody(request.clone(), UNCHECKED_BODY_BYTES)
       .finally(() => timer.cancel())
       .then(resolve, reject);
   });
