@@ -39,6 +39,8 @@ export const LOG_VERSION = {
   bloomFilters: 8,
   /** Adds the digests of keys, and the reading of large values in parts. */
   keyDigests: 9,
+  /** The ACL rules of scripts give the BF.* commands the categories of Redis. */
+  bloomCategories: 9,
 } as const;
 
 /** The newest log version that this release can apply. */

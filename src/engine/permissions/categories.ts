@@ -68,8 +68,20 @@ const SPECIAL_CATEGORIES: Readonly<Record<string, string>> = {
   waitaof: "connection",
 };
 
+/** In Redis, only these BF.* commands are in @fast, whatever their flags, and none is in @slow. */
+const FAST_FILTER_COMMANDS: readonly string[] = ["bf.card", "bf.info", "bf.reserve"];
+
+type Categorized = CommandRow & { readonly isAlwaysFastOrSlow?: boolean };
+
+/**
+ * Returns a row with the categories that apply before LOG_VERSION.bloomCategories, where every command
+ * is in @fast or @slow. They include the command's current categories.
+ */
+export const withEarlierCategories = (row: CommandRow): Categorized =>
+  row.facts.group === "bf" ? { ...row, isAlwaysFastOrSlow: true } : row;
+
 /** Returns the categories of a command, without the "@" prefix. */
-export function categoriesOf({ facts, fullName }: CommandRow): string[] {
+export function categoriesOf({ facts, fullName, isAlwaysFastOrSlow }: Categorized): string[] {
   const has = (flag: CommandFlag) => facts.flags.includes(flag);
   const isScript = runsScripts(facts);
   const special = SPECIAL_CATEGORIES[fullName.replace(/\|.*/, "")];
@@ -80,6 +92,8 @@ export function categoriesOf({ facts, fullName }: CommandRow): string[] {
   if (has("admin")) categories.push("admin");
   if (has("blocking")) categories.push("blocking");
   if (has("admin") || facts.dangerous) categories.push("dangerous");
-  categories.push(has("fast") ? "fast" : "slow");
+  if (facts.group !== "bf" || isAlwaysFastOrSlow || FAST_FILTER_COMMANDS.includes(fullName)) {
+    categories.push(has("fast") ? "fast" : "slow");
+  }
   return CATEGORIES.filter((category) => categories.includes(category));
 }

@@ -10,7 +10,7 @@
 import type { ArgumentReader } from "../../store/arguments.ts";
 import type { Need } from "../../store/needs.ts";
 import type { CommandRow } from "../command-table.ts";
-import { categoriesOf } from "./categories.ts";
+import { categoriesOf, withEarlierCategories } from "./categories.ts";
 import { KeyNames } from "./key-names.ts";
 import { keyIndexesOf } from "./needs-of.ts";
 import { type Denial, meetsKeyNeed, Permissions, type Selector } from "./permissions.ts";
@@ -57,7 +57,9 @@ export class Grant extends Permissions implements Selector {
     const isAllowed = (row: CommandRow) =>
       !names.has(row.fullName.replace(/\|.*/, "")) &&
       (this.commands === undefined || isNamed(this.commands, row));
-    const partial = new Set(callable.filter((row) => !isAllowed(row)).flatMap(categoriesOf));
+    // The member that runs the script may still use the earlier categories.
+    const denied = callable.filter((row) => !isAllowed(row)).map(withEarlierCategories);
+    const partial = new Set(denied.flatMap(categoriesOf));
     const entries = callable.filter(isAllowed).map((row) => {
       const whole = categoriesOf(row).find((category) => !partial.has(category));
       return whole === undefined ? row.fullName : `@${whole}`;

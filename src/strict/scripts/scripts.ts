@@ -28,6 +28,7 @@ import {
 } from "../../engine/connection-commands.ts";
 import type { CrossDatabaseGuard } from "../../engine/cross-database-guard.ts";
 import { encodeRequest } from "../../engine/kernel-driver.ts";
+import { withEarlierCategories } from "../../engine/permissions/categories.ts";
 import { ScriptPermissions } from "../../engine/permissions/script-permissions.ts";
 import { REDIS_VERSION } from "../../engine/versions.ts";
 import {
@@ -310,9 +311,10 @@ class LogCommands implements ScriptHost {
       supervisor.note("seed", fromLatin1(String(this.#store.types.randomState())));
     }
     try {
-      this.#permissions.require(permissionsOf(client), row, args);
-      // The search engine refuses its newer commands itself, with the error of earlier releases.
       const { logVersion } = this.#store;
+      const checked = logVersion < LOG_VERSION.bloomCategories ? withEarlierCategories(row) : row;
+      this.#permissions.require(permissionsOf(client), checked, args);
+      // The search engine refuses its newer commands itself, with the error of earlier releases.
       if (facts.group !== "search" || logVersion < LOG_VERSION.jsonAndSearch) {
         requireLogVersion({ fullName, facts }, logVersion);
       }
