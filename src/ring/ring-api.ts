@@ -175,6 +175,8 @@ export interface FormatView {
   readonly pending: string | undefined;
   /** True if the switch is only waiting for members that this node has not seen yet. */
   readonly awaitsUnseen: boolean;
+  /** True if members prevent the switch, unless the members of a new cluster are only connecting. */
+  readonly isHeldBack: boolean;
 }
 
 /** The claims that let only one executor be acknowledged. See commands/claims.ts. */

@@ -300,6 +300,14 @@ export class StrictKeyspace implements Keyspace {
     return new StrictDriver(this.#proposals, driver, this.scanner);
   }
 
+  /** Returns true if the log is known to remain below a version until a member changes. */
+  withholds(logVersion: number): boolean {
+    const { machine, member } = this.#parts;
+    return (
+      machine.store !== undefined && machine.logVersion < logVersion && !member.isVersionPending
+    );
+  }
+
   admit(session: Client, row: CommandRow, args: Arguments): void {
     const { fullName, facts, session: ofSession } = row;
     this.#requireNotBusy(session, row);

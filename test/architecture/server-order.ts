@@ -76,6 +76,7 @@ export const SERVER_ORDER: FolderOrder = {
     "users",
     "archived-values.ts",
     "client-line.ts",
+    "withheld.ts",
     "modules.ts",
     "storage-faults.ts",
     "until-held.ts",

@@ -107,6 +107,10 @@ export class FormatSwitch implements FormatView {
     return blockers.length > 0 && blockers.every(({ reason }) => reason === "unseen");
   }
 
+  get isHeldBack(): boolean {
+    return this.blockers.some(({ reason }) => reason !== "unseen" || this.#hasUsedOlderFormat);
+  }
+
   /** Allows the switch from now on. Must be called after the data files have been opened. */
   start(): void {
     this.#startedAt = this.#parts.runtime.monotonic();
