@@ -1,5 +1,6 @@
 /** Implements the `Requester` of @upstash/redis with the node's HTTP API. */
 import { RingletError } from "../base/errors.ts";
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import { readOptions } from "../base/options/options.ts";
 import { truth } from "../base/options/readers.ts";
 import { ClientToken, NO_TOKEN_HEADER, withToken } from "../regions/client-token.ts";
@@ -119,7 +120,7 @@ async function follow(
 ): Promise<Reply> {
   const reader = response.body!.getReader();
   const cancel = () => void reader.cancel().catch(() => {});
-  signal?.addEventListener("abort", cancel);
+  onAbort(signal, cancel);
   const decoder = new TextDecoder();
   let partialLine = "";
   let cause: unknown;
@@ -137,7 +138,7 @@ async function follow(
   } catch (error) {
     cause = error;
   }
-  signal?.removeEventListener("abort", cancel);
+  offAbort(signal, cancel);
   cancel();
   if (signal?.aborted) return { result: 1 };
   throw new RingletError("CLOSED", "the subscription has ended: subscribe again", { cause });

@@ -1,3 +1,5 @@
+import { offAbort, onAbort } from "./on-abort.ts";
+
 /**
  * Settles like `promise`, but rejects with the signal's reason as soon as the signal is aborted.
  */
@@ -6,7 +8,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | unde
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason);
     if (signal.aborted) abort();
-    signal.addEventListener("abort", abort, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+    onAbort(signal, abort);
+    promise.then(resolve, reject).finally(() => offAbort(signal, abort));
   });
 }

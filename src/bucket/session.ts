@@ -1,6 +1,7 @@
 // Requests to a bucket that are counted, repeated after failures, and cancelled together.
 import { hasCode } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { Bucket } from "./bucket.ts";
 import { damaged, stopped } from "./errors.ts";
@@ -21,11 +22,11 @@ export async function withSession<T>(
   signal?.throwIfAborted();
   const session = new Session(bucket, "temporary errors");
   const abort = () => session.cancel(signal?.reason);
-  signal?.addEventListener("abort", abort);
+  onAbort(signal, abort);
   try {
     return await task(session);
   } finally {
-    signal?.removeEventListener("abort", abort);
+    offAbort(signal, abort);
     session.cancel();
   }
 }

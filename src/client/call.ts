@@ -1,6 +1,7 @@
 /** A call of the client API, from sending its commands until its promise is settled. */
 import { afterTimeout, type TimeoutRuntime } from "../base/application-time.ts";
 import { RingletError } from "../base/errors.ts";
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { AnySetOptions, ExecuteOptions } from "./call-options.ts";
@@ -60,8 +61,8 @@ export class Call implements Waiter, LongReplyTaker {
         const text = "the command was aborted; it may have been run";
         this.failed(new RingletError("ABORTED", text, { cause: signal.reason }));
       };
-      signal.addEventListener("abort", abort);
-      this.#removeListener = () => signal.removeEventListener("abort", abort);
+      onAbort(signal, abort);
+      this.#removeListener = () => offAbort(signal, abort);
     }
     if (timeoutMs === undefined) return;
     this.#timer = afterTimeout(runtime, timeoutMs, () => {

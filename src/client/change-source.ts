@@ -4,6 +4,7 @@
  * the node retains the rest.
  */
 import type { RingletError } from "../base/errors.ts";
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { CHANGES_TOPIC, type Change, type FollowedChanges } from "./changes.ts";
@@ -59,7 +60,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
       lost: (error) => this.#lost(error),
       failed: (error) => this.#end(error),
     });
-    options.signal?.addEventListener("abort", this.#abort);
+    onAbort(options.signal, this.#abort);
     if (options.signal?.aborted) this.#close();
   }
 
@@ -99,7 +100,7 @@ export class ChangeSource implements AsyncIterableIterator<Change> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#failure = failure;
-    this.#options.signal?.removeEventListener("abort", this.#abort);
+    offAbort(this.#options.signal, this.#abort);
     this.#parts.closed(this);
     this.#connection.hangUp();
     this.#settleReaders();

@@ -4,6 +4,7 @@
  */
 import { callEach } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { Message, Subscriptions } from "./messages.ts";
@@ -61,7 +62,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
     // Avoid an unhandled rejection. Callers that do not await `ready` get the error from the
     // iterator.
     this.ready.catch(() => {});
-    wanted.signal?.addEventListener("abort", this.#abort);
+    onAbort(wanted.signal, this.#abort);
     if (wanted.signal?.aborted) this.close();
     else this.#connection.open();
   }
@@ -111,7 +112,7 @@ export class Subscription implements AsyncIterableIterator<Message> {
   #end(failure?: RingletError): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#wanted.signal?.removeEventListener("abort", this.#abort);
+    offAbort(this.#wanted.signal, this.#abort);
     this.#parts.closed(this);
     this.#connection.hangUp();
     this.#settle?.reject(failure ?? new RingletError("CLOSED", "the subscription was closed"));

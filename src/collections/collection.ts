@@ -2,6 +2,8 @@
  * The base class of all collections. It connects a collection to its state machine, emits events,
  * and proposes writes in the order of their calls.
  */
+
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import { GroupError } from "../group/error.ts";
 import type { Done, Hosted, HostedEvent, WaitOptions } from "../group/state/hosted.ts";
 import type { Machine } from "../group/state/machine.ts";
@@ -255,9 +257,14 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     optionsOf(SUBSCRIBE, options);
     if (options.signal?.aborted) return () => {};
     const call = () => listener();
-    this.addEventListener("change", call, options.signal ? { signal: options.signal } : {});
+    const stop = () => {
+      this.removeEventListener("change", call);
+      offAbort(options.signal, stop);
+    };
+    this.addEventListener("change", call);
+    onAbort(options.signal, stop);
     if (options.immediate === true) listener();
-    return () => this.removeEventListener("change", call);
+    return stop;
   }
 
   /** Runs an operation on the group and translates its errors into collection errors. */

@@ -1,4 +1,6 @@
 /** Tracks the callers that wait for a condition on a collection. */
+
+import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { WaitOptions } from "../group/state/hosted.ts";
 import { AbortError } from "./collection-error.ts";
 
@@ -14,7 +16,7 @@ export class Waits {
     return new Promise((resolve, reject) => {
       const end = () => {
         this.#waiting.delete(check);
-        signal?.removeEventListener("abort", abort);
+        offAbort(signal, abort);
       };
       const abort = () => {
         end();
@@ -32,7 +34,7 @@ export class Waits {
         resolve(this.#isClosed ? "closed" : "met");
       };
       if (signal?.aborted) return abort();
-      signal?.addEventListener("abort", abort);
+      onAbort(signal, abort);
       this.#waiting.add(check);
       check();
     });

@@ -1,5 +1,6 @@
 /** Implements objectClient(), which calls a node in a Durable Object from a Worker. */
 import { RingletError } from "../../base/errors.ts";
+import { offAbort, onAbort } from "../../base/on-abort.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import { readSignal } from "../../client/call-options.ts";
@@ -149,10 +150,10 @@ function sendCancellable(
       abandon();
       timer = realTimer(CONFIRM_MS, () => reject(aborted(signal!)));
     };
-    signal?.addEventListener("abort", abort);
+    onAbort(signal, abort);
     send({ ...call, whenAbandoned: () => abandoned })
       .finally(() => {
-        signal?.removeEventListener("abort", abort);
+        offAbort(signal, abort);
         timer?.cancel();
         abandon();
       })

@@ -5,6 +5,7 @@
  */
 
 import { RingletError } from "../../../base/errors.ts";
+import { offAbort, onAbort } from "../../../base/on-abort.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
 import type { Listener } from "../../../transport/stream.ts";
@@ -43,7 +44,7 @@ export async function startHome(
   const stats =
     statsListen && (await listenAcrossNodes(statsListen, { settings: wanted, tls, route }));
   const cancel = () => void keeper?.close();
-  signal?.addEventListener("abort", cancel);
+  onAbort(signal, cancel);
   try {
     if (files !== undefined) {
       const { importIntoHome } = await import("../../../migration/import-into-home.ts");
@@ -81,7 +82,7 @@ export async function startHome(
     await stats?.close();
     throw error;
   } finally {
-    signal?.removeEventListener("abort", cancel);
+    offAbort(signal, cancel);
   }
 }
 

@@ -3,6 +3,7 @@
 // the processor time per request.
 
 import type * as http from "node:http";
+import { offAbort, onAbort } from "../../../base/on-abort.ts";
 import { clearTimeout, performance, type RealTimer, setTimeout } from "../real-time.ts";
 import { CONNECT_MS, HttpRoute, withCode } from "./http-route.ts";
 import { joined } from "./objects.ts";
@@ -59,7 +60,7 @@ export class HttpClient {
         if (isSettled) return false;
         isSettled = true;
         clearTimeout(timer);
-        signal?.removeEventListener("abort", abort);
+        offAbort(signal, abort);
         if (mayReuse) return true;
         // Once the reply has ended, destroying only the request would leave its socket in the pool.
         request.socket?.destroy();
@@ -126,7 +127,7 @@ export class HttpClient {
         });
       };
 
-      signal?.addEventListener("abort", abort);
+      onAbort(signal, abort);
       request.on("error", fail).on("response", receive);
       request.on("socket", (socket) => {
         allow(socket.connecting ? CONNECT_MS : stepMs);
