@@ -4,6 +4,7 @@
 
 export { addToChecksum } from "./rdb/checksum";
 export { commandCount, outputLength } from "./rdb/commands";
+export { namesLength, readKeyCount, sealExported, useDigests } from "./rdb/digests";
 export { appendDumped, encodeDumps, encodedIndex, encodeElements, encodeKeys } from "./rdb/encode";
 export {
   boundary,
@@ -25,4 +26,14 @@ export {
   readKeys,
   shiftedCount,
 } from "./rdb/keys";
-export { INPUT_BYTES, input, key, MAX_KEY_BYTES, output, reserve, slots } from "./rdb/regions";
+export {
+  INPUT_BYTES,
+  input,
+  key,
+  MAX_KEY_BYTES,
+  names,
+  output,
+  readKeyList,
+  reserve,
+  slots,
+} from "./rdb/regions";

@@ -17,6 +17,7 @@ export {
 export { allowKept as collectionAllow, endReading as collectionRelease } from "./collections/readers";
 export { tell as collectionTell, tellingOf, toldEnd } from "./commands/elements";
 export { bytesOf as collectionBytes, collectionCopy, copyDrop, copyEnd, copyLeaves, copyNodes } from "./types/copy";
+export { digestElements, digestFieldExpiry, digestKeys, digestReached, digestWorkLeft, storeDigest } from "./types/logical-digest";
 export { forgetOpen as collectionForget } from "./types/gone-members";
 export { findFrom as listSearch } from "./commands/list-search";
 export { insertElement as listInsert, removeElement as listRemove } from "./types/lists";

@@ -4,6 +4,7 @@
 import { COPIED_AT } from "../generated/collections";
 import { ENCODED_AT, GATHERED_AT, GATHERED_FORM, PAYLOAD_BYTES, RDB_PART } from "../generated/rdb";
 import { addToChecksum } from "./checksum";
+import { sealOf } from "./digests";
 import { copyBytes, firstScratch, input, key, output } from "./regions";
 import { putLength, putPlain, putString } from "./sink";
 
@@ -13,13 +14,20 @@ export const encodedIndex: u32 = firstScratch;
 /** The address of the next gathered value or element. */
 let from: u32 = 0;
 
-/** Encodes `count` gathered values as keys of a file. Returns the length of the output. */
-export function encodeKeys(count: u32): u32 {
+/** Encodes `count` gathered values as keys of a database. Returns the length of the output. */
+export function encodeKeys(count: u32, database: u32): u32 {
   from = input;
   let to = output;
   for (let entry = encodedIndex; count != 0; count--, entry += ENCODED_AT.next) {
     const keyLength = load<u32>(from, GATHERED_AT.keyLength);
-    to = putKeyHead(to, <u64>load<f64>(from, GATHERED_AT.expiry), load<u8>(from, GATHERED_AT.type));
+    const expiry = <u64>load<f64>(from, GATHERED_AT.expiry);
+    const digest = load<u64>(from, GATHERED_AT.digest);
+    store<u64>(
+      entry,
+      sealOf(database, from + GATHERED_AT.key, keyLength, expiry, digest),
+      ENCODED_AT.seal,
+    );
+    to = putKeyHead(to, expiry, load<u8>(from, GATHERED_AT.type));
     to = putPlain(to, from + GATHERED_AT.key, keyLength);
     store<u32>(entry, to - keyLength - output, ENCODED_AT.keyStart);
     store<u32>(entry, to - output, ENCODED_AT.keyEnd);
@@ -29,18 +37,21 @@ export function encodeKeys(count: u32): u32 {
   return to - output;
 }
 
-/** Like encodeKeys(), but each value becomes its u64 expiry and its DUMP payload. */
-export function encodeDumps(count: u32, version: u32): u32 {
+/** Like encodeKeys(), but each value becomes an item of MDUMP, or else of MEXPORT. */
+export function encodeDumps(count: u32, version: u32, hasDigests: bool): u32 {
   from = input;
   let to = output;
   for (let entry = encodedIndex; count != 0; count--, entry += ENCODED_AT.next) {
     store<u64>(to, <u64>load<f64>(from, GATHERED_AT.expiry));
+    const digest = load<u64>(from, GATHERED_AT.digest);
     const payload = to + sizeof<u64>();
     store<u8>(payload, load<u8>(from, GATHERED_AT.type));
     to = putValue(payload + 1);
     store<u16>(to, <u16>version);
     to += PAYLOAD_BYTES.footer;
     store<u64>(to - PAYLOAD_BYTES.checksum, checksumOf(payload, to));
+    store<u64>(to, digest);
+    if (hasDigests) to += sizeof<u64>();
     store<u32>(entry, to - output, ENCODED_AT.end);
   }
   return to - output;

@@ -4,6 +4,7 @@
 // including invalid data, it stops before the key. The host then reads that key from its start, or
 // reports the error. The first command of a key replaces the key, so earlier parts do no harm.
 
+import { addString } from "../kernel/records/element-hash";
 import {
   addInteger,
   addName,
@@ -19,6 +20,7 @@ import {
   SET,
   truncate,
 } from "./commands";
+import { clearDigests, digests, hasSpaceForDigest, listNamed, listSealed } from "./digests";
 import { keySlot } from "./key-slot";
 import { copyBytes, firstScratch, input, key, MAX_KEY_BYTES, slots } from "./regions";
 import {
@@ -121,13 +123,14 @@ export function forgetKey(): void {
 export function readKeys(from: u32, to: u32, knownTypes: u32, knownLongest: u32): i32 {
   openWindow(input + from, input + to);
   truncate(0, 0);
+  clearDigests();
   expiredCount = shiftedCount = keyCount = collectionCount = 0;
   itemCount = itemBytes = mostBytes = 0;
   consumed = from;
   boundary = isInCollection ? -1 : from;
   let keyOutput: u32 = 0;
   let keyCommands: u32 = 0;
-  for (let work: u64 = 0; work < WORK_BYTES && outputLength < WORK_BYTES; ) {
+  for (let work: u64 = 0; work < WORK_BYTES && outputLength < WORK_BYTES && hasSpaceForDigest(); ) {
     const isBeginning = !isInCollection;
     const before = isBeginning ? 0 : valueWork();
     const isRead = isBeginning ? beginKey() : readStep();
@@ -150,6 +153,10 @@ export function readKeys(from: u32, to: u32, knownTypes: u32, knownLongest: u32)
     keyOutput = outputLength;
     keyCommands = commandCount;
     countKey();
+    if (digests) {
+      if (!writesCommands) listSealed(keyLength, expiry);
+      else if (!isExpired) listNamed(keyLength, expiry);
+    }
     if (!isExpired && ((knownTypes & (1 << keyType)) == 0 || keyLongest > knownLongest))
       return NOTABLE_KEY;
   }
@@ -179,6 +186,7 @@ function beginKey(): bool {
     return true;
   }
   if (!readString(firstScratch)) return false;
+  if (digests && !addString(text, textLength)) return false;
   countString(textLength);
   if (!writes) return true;
   openCommand(SET, keyLength);

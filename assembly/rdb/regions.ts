@@ -1,5 +1,7 @@
 // The memory of rdb.wasm. It has a fixed size, because the host reads the keys that do not fit.
 
+import { READ_KEY_AT } from "../generated/rdb";
+
 /** The longest string, before or after decompression, and the longest key. */
 export const MAX_STRING_BYTES: u32 = 1 << 20;
 export const MAX_KEY_BYTES: u32 = 1 << 12;
@@ -10,13 +12,19 @@ export const OUTPUT_BYTES: u32 = 4 * MAX_STRING_BYTES;
 export const SLACK_BYTES: u32 = 64;
 const SLOT_COUNT: u32 = 16384;
 export const PAGE_BYTES: u32 = 1 << 16;
+/** One call of the reader digests up to this many keys, and ends after this many bytes of names. */
+export const MAX_READ_KEYS: u32 = 4096;
+export const MAX_NAMES_BYTES: u32 = 128 * 1024;
 
 /** The name of the current key. */
 export const key: u32 = (<u32>__heap_base + 15) & ~15;
 /** One byte for each hash slot, which is 1 if the slot's keys are wanted. */
 export const slots: u32 = key + MAX_KEY_BYTES + SLACK_BYTES;
+/** An entry (READ_KEY_AT) for each key that the reader has digested, and the names of these keys. */
+export const readKeyList: u32 = slots + SLOT_COUNT;
+export const names: u32 = readKeyList + MAX_READ_KEYS * READ_KEY_AT.next;
 /** A window of the file. */
-export const input: u32 = slots + SLOT_COUNT;
+export const input: u32 = names + MAX_NAMES_BYTES + MAX_KEY_BYTES + 2 * SLACK_BYTES;
 /** Two buffers for decoded strings, since a field and its value are needed together. */
 export const firstScratch: u32 = input + INPUT_BYTES + SLACK_BYTES;
 export const secondScratch: u32 = firstScratch + MAX_STRING_BYTES + SLACK_BYTES;

@@ -1,8 +1,17 @@
 // Reads the value of one key in steps, counts its items, and passes them on as commands. A step is
 // a string, one element, or one packed string. Its functions return false if the step has failed.
 
+import { DIGEST_TAG } from "../generated/digests";
 import { writeDecimal } from "../kernel/decimal";
+import {
+  addBytes,
+  beginElement,
+  endElement,
+  scoreDetail,
+  takeSum,
+} from "../kernel/records/element-hash";
 import { addWord, HSET, prepareElement, RPUSH, SADD, ZADD } from "./commands";
+import { digests } from "./digests";
 import { hasItem, INTSET, item, itemLength, LISTPACK, nextItem, openPack, ZIPLIST } from "./packed";
 import { firstScratch, PAGE_BYTES, secondScratch } from "./regions";
 import { length, readLength, readString, take, text, textLength } from "./source";
@@ -50,6 +59,7 @@ export function beginValue(ofKeyLength: u32, isWritten: bool): void {
   valueBytes = 0;
   valueLongest = 0;
   valueMemory = 0;
+  takeSum();
 }
 
 export function countString(bytes: u32): void {
@@ -143,6 +153,7 @@ function readElement(): bool {
     if (!take(8)) return false;
     const score = load<f64>(text);
     if (isNaN(score)) return false;
+    if (digests) digestName(DIGEST_TAG.scoredMember, scoreDetail(score), name, nameLength);
     addMember(
       name,
       nameLength,
@@ -154,6 +165,8 @@ function readElement(): bool {
 }
 
 function readPack(): bool {
+  // Only the host converts the text of a score to a number.
+  if (digests && adding == ZADD) return false;
   if (!readString(firstScratch) || !openPack(packKind, text, textLength)) return false;
   while (hasItem()) {
     if (!nextItem(firstDigits)) return false;
@@ -168,7 +181,17 @@ function readPack(): bool {
   return true;
 }
 
+function digestName(tag: u32, detail: u64, name: u32, nameLength: u32): void {
+  beginElement(tag, detail);
+  addBytes(name, nameLength);
+  endElement();
+}
+
 function addElement(name: u32, nameLength: u32): void {
+  if (digests) {
+    if (adding == SADD) digestName(DIGEST_TAG.setMember, 0, name, nameLength);
+    else digestName(DIGEST_TAG.listElement, valueItems, name, nameLength);
+  }
   countItem(nameLength);
   countElement(nameLength, 16);
   if (!writes) return;
@@ -177,6 +200,12 @@ function addElement(name: u32, nameLength: u32): void {
 }
 
 function addField(name: u32, nameLength: u32, value: u32, valueLength: u32): void {
+  if (digests) {
+    beginElement(DIGEST_TAG.field, 0);
+    addBytes(name, nameLength);
+    addBytes(value, valueLength);
+    endElement();
+  }
   countItem(nameLength);
   countItem(valueLength);
   countElement(nameLength + valueLength, 20);

@@ -238,6 +238,8 @@ export const COMMAND_NUMBERS: Readonly<Record<number, string>> = {
   249: "msetex",
   250: "msetnx",
   251: "substr",
+  252: "mdigest",
+  253: "mexport",
   256: "eval",
   257: "eval_ro",
   258: "fcall",

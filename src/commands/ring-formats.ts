@@ -23,6 +23,7 @@ export function requireFormatOf(store: EmbeddedStore, command: CommandFacts): vo
   // Newer formats also add single commands to types that older formats have.
   const isSingle =
     ring.format === "orderedWrites" ||
+    ring.format === "keyDigests" ||
     (RING_FORMAT[ring.format] > RING_FORMAT.allTypes && (group === "string" || group === "stream"));
   const features = isSingle ? `${name.toUpperCase()} command` : (FEATURES[group] ?? `${group}s`);
   requireRingFormat(store, ring.format, features);

@@ -23,7 +23,13 @@ const NAMES: Readonly<Record<Feature, string>> = {
 
 /** A script can call any command, and cannot wait for its code. */
 const OF_SCRIPTS: readonly Feature[] = ["values", "search", "lua"];
-const SERIALIZING: ReadonlySet<string> = new Set(["dump", "mdump", "restore"]);
+const SERIALIZING: ReadonlySet<string> = new Set([
+  "dump",
+  "mdump",
+  "mexport",
+  "mdigest",
+  "restore",
+]);
 /** After a failed download, commands are refused for this long before the next attempt. */
 const RETRY_MS = 1000;
 

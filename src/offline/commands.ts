@@ -70,7 +70,10 @@ function whyRefused(command: PageCommand): string | undefined {
   switch (row.fullName) {
     case "dump":
     case "mdump":
+    case "mexport":
       return "a page cannot write DUMP payloads";
+    case "mdigest":
+      return "a page cannot compute digests";
     case "xread":
       if (!isBlocking(command)) return undefined;
       break;

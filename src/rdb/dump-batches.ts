@@ -1,24 +1,21 @@
-// MDUMP for runtimes that have rdb.wasm. Its reply equals that of dumpValues() in dump-value.ts.
+// MDUMP and MEXPORT for runtimes that have rdb.wasm. The replies equal those of dumpValues() in dump-value.ts.
 
 import { RingletError } from "../base/errors.ts";
 import { ENCODED_AT } from "../base/layouts/rdb.ts";
-import { EXPIRY_BYTES, OMITTED } from "../commands/generic/mdump.ts";
+import { OMITTED } from "../commands/generic/mdump.ts";
 import type { Call } from "../store/command.ts";
 import type { Entry } from "../store/database.ts";
 import { Elements } from "../store/elements.ts";
-import { expiryTime } from "../store/far-expiry.ts";
 import type { ValueFormat } from "../store/value-format.ts";
-import { FULL_REPLY_BYTES, FULL_REPLY_ELEMENTS, isLong, writeValue } from "./dump-value.ts";
-import { sealPayload } from "./payload.ts";
+import { FULL_REPLY_BYTES, FULL_REPLY_ELEMENTS, isLong, itemOf } from "./dump-value.ts";
 import { RdbOutput } from "./rdb-output.ts";
 import { ValueBatch } from "./value-batch.ts";
-import { TYPE } from "./value-types.ts";
 
 /** Returns a format whose MDUMP uses rdb.wasm, which `load` returns on first use. */
 export function withBatches(format: ValueFormat, load: () => WebAssembly.Module): ValueFormat {
   let batch: ValueBatch | undefined;
   let isTried = false;
-  const dumpSeveral = (call: Call): void => {
+  const dumpSeveral = (call: Call, hasDigests = false): void => {
     try {
       if (!isTried) batch = new ValueBatch(load());
     } catch (error) {
@@ -26,8 +23,8 @@ export function withBatches(format: ValueFormat, load: () => WebAssembly.Module)
       if (!(error instanceof RingletError)) throw error;
     }
     isTried = true;
-    if (batch === undefined) format.dumpSeveral(call);
-    else new BatchedReply(call, batch).write();
+    if (batch === undefined) format.dumpSeveral(call, hasDigests);
+    else new BatchedReply(call, batch, hasDigests).write();
   };
   return { ...format, dumpSeveral };
 }
@@ -35,21 +32,23 @@ export function withBatches(format: ValueFormat, load: () => WebAssembly.Module)
 class BatchedReply {
   readonly #call: Call;
   readonly #batch: ValueBatch;
+  readonly #hasDigests: boolean;
   readonly #output = new RdbOutput();
   /** The length of the items that have been written. */
   #bytes = 0;
   /** The number of keys and their elements, including those in the batch. */
   #elements = 0;
 
-  constructor(call: Call, batch: ValueBatch) {
+  constructor(call: Call, batch: ValueBatch, hasDigests: boolean) {
     this.#call = call;
     this.#batch = batch;
+    this.#hasDigests = hasDigests;
   }
 
   write(): void {
     const { args, reply, store } = this.#call;
     reply.array(args.length - 1);
-    this.#batch.open(store);
+    this.#batch.open(store, this.#hasDigests);
     try {
       for (let index = 1; index < args.length; index++) this.#add(index);
       this.#writeBatch();
@@ -102,10 +101,8 @@ class BatchedReply {
       reply.integer(OMITTED.needsDump);
       return;
     }
-    const output = this.#output.clear().u64(expiryTime(database.expiry(entry)));
-    const version = writeValue(call, index, entry, output, TYPE.stream2);
-    reply.bulk(sealPayload(output, version, EXPIRY_BYTES));
-    this.#bytes += output.size;
+    reply.bulk(itemOf(call, index, entry, this.#output, this.#hasDigests));
+    this.#bytes += this.#output.size;
     this.#elements += elements.size + 1;
   }
 }

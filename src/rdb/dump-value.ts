@@ -5,6 +5,7 @@
 import { FILTER } from "../base/layouts/filters.ts";
 import { EXPIRY_BYTES, OMITTED } from "../commands/generic/mdump.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
+import { digestNow } from "../digest/stored-digest.ts";
 import { FilterReader } from "../store/bloom/filter-reader.ts";
 import type { Call } from "../store/command.ts";
 import type { Database, Entry } from "../store/database.ts";
@@ -71,8 +72,12 @@ function reusedOutput(store: EmbeddedStore): RdbOutput {
   return (store.dumpOutput as RdbOutput).clear();
 }
 
-/** Runs MDUMP. Its reply is described in commands/generic/mdump.ts. See also dump-batches.ts. */
-export function dumpValues(call: Call, streamType: number = TYPE.stream2): void {
+/** Runs MDUMP or MEXPORT, whose replies commands/generic/ describes. See also dump-batches.ts. */
+export function dumpValues(
+  call: Call,
+  hasDigests = false,
+  streamType: number = TYPE.stream2,
+): void {
   const { args, database, reply, store } = call;
   const output = new RdbOutput();
   let [bytes, elementCount] = [0, 0];
@@ -92,12 +97,26 @@ export function dumpValues(call: Call, streamType: number = TYPE.stream2): void 
       reply.integer(OMITTED.needsDump);
       continue;
     }
-    output.clear().u64(expiryTime(database.expiry(entry)));
-    const version = writeValue(call, index, entry, output, streamType);
-    reply.bulk(sealPayload(output, version, EXPIRY_BYTES));
+    reply.bulk(itemOf(call, index, entry, output, hasDigests, streamType));
     bytes += output.size;
     elementCount += elements.size + 1;
   }
+}
+
+/** Returns the item of MDUMP or MEXPORT for the key in argument `index`. Overwrites `output`. */
+export function itemOf(
+  call: Call,
+  index: number,
+  entry: Entry,
+  output: RdbOutput,
+  hasDigests: boolean,
+  streamType: number = TYPE.stream2,
+): Uint8Array {
+  const { args, database, store } = call;
+  output.clear().u64(expiryTime(database.expiry(entry)));
+  sealPayload(output, writeValue(call, index, entry, output, streamType), EXPIRY_BYTES);
+  if (hasDigests) output.u64(digestNow(store, database.index, args.bytes(index))!.digest);
+  return output.done();
 }
 
 /** Returns true if DUMP serializes a value in steps. */

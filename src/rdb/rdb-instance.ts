@@ -2,17 +2,18 @@
 
 import { RingletError } from "../base/errors.ts";
 
-type Values = "input" | "output" | "key" | "MAX_KEY_BYTES" | "encodedIndex";
+type Values = "input" | "output" | "key" | "MAX_KEY_BYTES" | "encodedIndex" | "readKeyList";
 
 /** See assembly/rdb/encode.ts. The values are addresses of regions, and constants. */
 export interface EncoderExports extends Readonly<Record<Values, { readonly value: number }>> {
   readonly memory: WebAssembly.Memory;
   /** The result is signed. */
   addToChecksum(sum: bigint, at: number, length: number): bigint;
-  encodeKeys(count: number): number;
-  encodeDumps(count: number, version: number): number;
+  encodeKeys(count: number, database: number): number;
+  encodeDumps(count: number, version: number, hasDigests: boolean): number;
   encodeElements(count: number, form: number): number;
   appendDumped(outputLength: number, keyLength: number, length: number): number;
+  sealExported(database: number, keyLength: number, digestAt: number): void;
 }
 
 /** Returns a new instance with its regions. Throws RingletError OUT_OF_MEMORY. */

@@ -6,6 +6,7 @@ import { LOG_VERSION } from "../base/log-version.ts";
 import { hasVersion8 } from "../commands/since-version-8.ts";
 import { entriesUpTo, extentOf, Group, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { ZERO_ID } from "../commands/stream/ids.ts";
+import { writeItems } from "../commands/stream/items.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
 import type { Call } from "../store/command.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
@@ -13,7 +14,6 @@ import { NewCollection } from "./new-collection.ts";
 import { RdbInput } from "./rdb-input.ts";
 import { type PendingOfConsumer, RELEASED_MS, readStream, type StreamRest } from "./read-stream.ts";
 import { restoreStaged, type Target } from "./staged-restore.ts";
-import { writeItems } from "./stream-items.ts";
 
 export interface RestoredStream {
   readonly key: Uint8Array;

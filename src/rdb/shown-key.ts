@@ -1,9 +1,1 @@
-// Quotes a key in the messages of imports and exports.
-
-/** The maximum number of bytes of a key that an error message quotes. */
-const SHOWN = 60;
-
-export function shownKey(key: Uint8Array): string {
-  const text = new TextDecoder().decode(key.subarray(0, SHOWN));
-  return JSON.stringify(key.length > SHOWN ? `${text}…` : text);
-}
+export { shownKey } from "../base/shown-key.ts";

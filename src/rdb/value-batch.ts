@@ -35,6 +35,7 @@ export class ValueBatch {
   /** The address of the gathered values in the kernel's memory, or 0 if it had no free memory. */
   #area = 0;
   #count = 0;
+  #hasDigests = false;
   /** The length of the gathered values. Encoded, they have less than twice this length. */
   bytes = 0;
 
@@ -50,7 +51,8 @@ export class ValueBatch {
   }
 
   /** Borrows memory from the kernel. Call close() before other clients run. */
-  open(store: EmbeddedStore): void {
+  open(store: EmbeddedStore, hasDigests = true): void {
+    this.#hasDigests = hasDigests;
     this.#store = store;
     this.#area = store.kernel.takePages(AREA_PAGES, 1) >>> 0;
     this.#count = 0;
@@ -90,6 +92,8 @@ export class ValueBatch {
       if (size > FEW_ELEMENTS || this.#read(0, size, at + length) < size) return -1;
       length += this.#lengthOf(size, at + length);
     }
+    const digestAt = at + GATHERED_AT.digest;
+    if (this.#hasDigests && this.#store!.types.storeDigest(entry, digestAt) === 0) return -1;
     const { data } = memory;
     data.setFloat64(at + GATHERED_AT.expiry, expiry, true);
     data.setUint32(at + GATHERED_AT.size, size, true);
@@ -101,14 +105,16 @@ export class ValueBatch {
     return isString ? 0 : size;
   }
 
-  /** Removes the gathered values, and returns them as keys of an RDB file. */
-  takeKeys(): EncodedValues {
-    return this.#take((count) => this.#encoder.encodeKeys(count));
+  /** Removes the gathered values, and returns them as keys of an RDB file, with their seals. */
+  takeKeys(database: number): EncodedValues {
+    return this.#take((count) => this.#encoder.encodeKeys(count, database));
   }
 
-  /** Removes the gathered values, and returns them as items of the reply of MDUMP. */
+  /** Removes the gathered values, and returns them as items of the reply of MDUMP or MEXPORT. */
   takeDumps(): EncodedValues {
-    return this.#take((count) => this.#encoder.encodeDumps(count, OLDEST_VERSION));
+    return this.#take((count) =>
+      this.#encoder.encodeDumps(count, OLDEST_VERSION, this.#hasDigests),
+    );
   }
 
   /**

@@ -4,6 +4,7 @@ import { areEqualBytes } from "../base/compare-bytes.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { FATAL_DELIVERIES, Group, MAX_DELIVERIES, NO_CONSUMER } from "../commands/stream/groups.ts";
 import { FIRST_ID, type StreamId, ZERO_ID } from "../commands/stream/ids.ts";
+import { readItems } from "../commands/stream/items.ts";
 import type { StreamValue } from "../commands/stream/stream-value.ts";
 import { ListpackWriter } from "./listpack-writer.ts";
 import type { RdbOutput } from "./rdb-output.ts";
@@ -14,7 +15,6 @@ import {
   type StreamGroup,
   type StreamRest,
 } from "./read-stream.ts";
-import { readItems } from "./stream-items.ts";
 import { TYPE } from "./value-types.ts";
 
 /**

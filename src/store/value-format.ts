@@ -7,8 +7,10 @@ import type { Call } from "./command.ts";
 export interface ValueFormat {
   /** Runs DUMP: replies with the value of the key in argument 1, or with null. */
   dump(call: Call): void;
-  /** Runs MDUMP. */
-  dumpSeveral(call: Call): void;
+  /** Runs MDUMP, or MEXPORT with `hasDigests`. */
+  dumpSeveral(call: Call, hasDigests?: boolean): void;
+  /** Runs MDIGEST. */
+  digestSeveral(call: Call): void;
   /**
    * Runs RESTORE: writes the value in argument 3 to the key in argument 1. Throws CommandError,
    * with nothing changed.

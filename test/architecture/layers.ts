@@ -12,6 +12,7 @@ export const LAYERS = [
   "gossip",
   "store",
   "commands",
+  "digest",
   "rdb",
   "backend",
   "snapshot",

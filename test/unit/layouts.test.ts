@@ -46,7 +46,7 @@ const COPIES = [
   "assembly/kernel/collections/element.ts LONG",
   "src/migration/rdb/export-rdb.ts DATABASES",
   "src/rdb/read-stream.ts ID_BYTES",
-  "src/rdb/stream-items.ts LONG",
+  "src/commands/stream/items.ts LONG",
 ];
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));

@@ -21,8 +21,10 @@ export const GATHERED_AT = {
   type: 16,
   /** u8: a GATHERED_FORM. */
   form: 17,
+  /** u64: the logical digest of the stored value, if the batch has digests. */
+  digest: 20,
   /** A string follows the key directly. Elements (COPIED_AT) start at the next multiple of 4. */
-  key: 24,
+  key: 28,
 } as const;
 
 /** The forms of a value in a batch: a string, or elements with the given parts. */
@@ -35,7 +37,22 @@ export const ENCODED_AT = {
   keyEnd: 4,
   /** u32: the offset in the output at which the value ends. */
   end: 8,
-  next: 12,
+  /** u64: the seal of the key's digest. Only keys of a file have it. */
+  seal: 12,
+  next: 20,
+} as const;
+
+/** The byte offsets in the entry of a key whose digest the reader has computed, and its length. */
+export const READ_KEY_AT = {
+  /** Two u64, as in DIGEST_AT. */
+  digest: 0,
+  expiry: 8,
+  /** u64, if the reader only counts. */
+  seal: 16,
+  /** u32, if the reader writes commands: the offsets of the key's name in the list of names. */
+  nameStart: 16,
+  nameEnd: 20,
+  next: 24,
 } as const;
 
 /** The rules of LZF compression. Both encoders must produce the same bytes. */

@@ -112,6 +112,11 @@ export class StreamValue {
     return stream;
   }
 
+  /** Reads the stream that is open in the kernel, such as a held one. It cannot be opened again. */
+  static ofOpen(store: EmbeddedStore): StreamValue {
+    return new StreamValue(store, 0, { pointer: 0, length: 0 });
+  }
+
   /** Creates an empty stream at a key that does not exist. */
   static make(call: Pick<Call, "store" | "database" | "key">, index: number): StreamValue {
     const { store, database } = call;

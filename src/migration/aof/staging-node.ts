@@ -63,7 +63,7 @@ export class StagingNode {
     node.store.valueFormat = {
       ...redisValues,
       dump: (call) => dumpValue(call, streamType),
-      dumpSeveral: (call) => dumpValues(call, streamType),
+      dumpSeveral: (call, hasDigests) => dumpValues(call, hasDigests, streamType),
     } satisfies ValueFormat;
     const session = nodeCommands.session.filter(
       ({ name }) => LOGGED_SESSION_COMMANDS.includes(name) || GREETINGS.includes(name),

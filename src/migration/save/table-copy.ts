@@ -177,7 +177,7 @@ export class TableCopy implements FeedListener {
         }
         if (next === 0 || batch.isFull || others.length >= HOST_KEYS_PER_STEP) break;
       }
-      scanned.addRun(database.index, flushes, batch.takeKeys());
+      scanned.addRun(database.index, flushes, batch.takeKeys(database.index));
     } finally {
       batch.close();
     }

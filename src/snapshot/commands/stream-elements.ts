@@ -14,10 +14,10 @@ import {
 } from "../../commands/stream/group-elements.ts";
 import { NO_CONSUMER } from "../../commands/stream/groups.ts";
 import { formatId, laterOf, numbered, ZERO_ID } from "../../commands/stream/ids.ts";
+import { readItems } from "../../commands/stream/items.ts";
 import { FIRST_EPOCH, progressOf, unionOf } from "../../commands/stream/progress.ts";
 import { factsPartOf, sumOfFacts } from "../../commands/stream/stream-value.ts";
 import { view } from "../../link/frame.ts";
-import { readItems } from "../../rdb/stream-items.ts";
 import type { GroupData, PendingOfGroup, StreamData } from "./stream-commands.ts";
 
 /** The length of the type and the group's number, with which the names of its elements start. */

@@ -88,6 +88,21 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   collectionRead(rank: number, count: number, to: number, room: number, inOrder: number): number;
   /** Returns the number of members of the open sorted set that have a lower score. */
   collectionBelow(score: number): number;
+  /** These six are described in assembly/kernel/types/logical-digest.ts. */
+  digestElements(rank: number, work: number): bigint;
+  digestFieldExpiry(): number;
+  digestKeys(
+    database: number,
+    argv: number,
+    index: number,
+    end: number,
+    to: number,
+    work: number,
+    protocol: number,
+  ): number;
+  digestReached(): number;
+  digestWorkLeft(): number;
+  storeDigest(record: number, to: number): number;
   /**
    * Moves some, but not all, elements of the open large collection to a staging key. For a set,
    * they are chosen at random. Returns 0 if there is no memory.

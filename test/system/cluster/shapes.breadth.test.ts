@@ -150,6 +150,7 @@ describe("two racks of two nodes", () => {
     const several = rows.filter(([, , , first, last]) => first !== 0 && last !== first);
     const split = [
       ...["del", "unlink", "exists", "touch", "mget", "mdump", "mset", "json.mget", "json.mset"],
+      ...["mdigest", "mexport"],
       ...["blpop", "brpop", "bzpopmax", "bzpopmin"],
       ...["lcs", "pfcount", "sdiff", "sinter", "sunion"],
     ];

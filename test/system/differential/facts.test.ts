@@ -53,8 +53,10 @@ const LATER: ReadonlySet<string> = new Set([
   ...["hexpire", "hexpireat", "hexpiretime", "hpersist", "hpexpire", "hpexpireat", "hpexpiretime"],
   ...["hgetdel", "hgetex", "hpttl", "hsetex", "httl"],
   ...["delex", "delifeq", "msetex", "xackdel", "xdelex", "digest", "increx", "xnack"],
-  // Only Ringlet has this command.
+  // Only Ringlet has these commands.
   "mdump",
+  "mdigest",
+  "mexport",
 ]);
 
 /** A command and its subcommands, by their whole names. */

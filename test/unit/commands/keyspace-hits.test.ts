@@ -9,7 +9,8 @@ import { Harness } from "../store/harness.ts";
 const READS = {
   string: `bitcount K; bitcount K 0 -1 bit; bitfield_ro K get u8 0; bitpos K 1; bitpos K 1 0 -1 bit;
     digest K; getbit K 0; get K; getrange K 0 -1; substr K 0 1; strlen K; mget K K K; exists K K; touch K K;
-    type K; ttl K; pttl K; expiretime K; pexpiretime K; dump K; mdump K K; object encoding K;
+    type K; ttl K; pttl K; expiretime K; pexpiretime K; dump K; mdump K K; mexport K K; mdigest K K;
+    object encoding K;
     object freq K; object idletime K; object refcount K; memory usage K`,
   text: "lcs K K",
   sketch: "pfcount K; pfcount K K; pfcount K K K K K K K K K K",

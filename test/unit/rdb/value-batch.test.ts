@@ -123,7 +123,7 @@ describe("a batch", () => {
         if (batch.bytes === 0) batch.open(harness.store);
         expect(batch.add(harness.database, harness.find(key))).not.toBe(-1);
         if (!batch.isFull) continue;
-        writer.parts(batch.takeKeys().bytes, 9);
+        writer.parts(batch.takeKeys(0).bytes, 9);
         batch.close();
       }
       if (batch.bytes > 0) writer.parts(batch.takeKeys().bytes, 9);
