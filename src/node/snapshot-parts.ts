@@ -48,6 +48,8 @@ export interface OtherTables extends RecordsLog {
    * catch up.
    */
   catchUp(): Promise<void>;
+  /** Like catchUp(), but resolves to false if the tables cannot catch up. */
+  isCaughtUp(): Promise<boolean>;
   /** The table of these databases. Undefined while the member has no state yet. */
   readonly store: EmbeddedStore | undefined;
 }

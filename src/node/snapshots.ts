@@ -10,12 +10,15 @@ import { limitsOf } from "../client/request-limits.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { commands } from "../commands/commands.ts";
+import { surveyFlush } from "../ring/imports/flush-survey.ts";
+import { ImportQuorums } from "../ring/imports/import-quorums.ts";
 import { AnySnapshot } from "../snapshot/any-snapshot.ts";
 import { EntropyChannel } from "../snapshot/channel.ts";
 import { CommandReplay } from "../snapshot/commands/command-replay.ts";
 import { RecordReplay } from "../snapshot/commands/record-replay.ts";
 import { EntropyError } from "../snapshot/entropy-error.ts";
 import { FitCheck } from "../snapshot/fit-check.ts";
+import { answeringFlushes, type FlushedTable } from "../snapshot/flush-question.ts";
 import { InTurn } from "../snapshot/in-turn.ts";
 import { joinedSinks } from "../snapshot/joined-snapshots.ts";
 import { LogSnapshot } from "../snapshot/log-snapshot.ts";
@@ -26,6 +29,8 @@ import type { StreamSink } from "../snapshot/snapshot.ts";
 import { Staging } from "../snapshot/staged-bytes.ts";
 import { sinkInHome, sinkOnDisk, sourceInHome } from "../snapshot/stored-snapshots.ts";
 import { TableSink } from "../snapshot/table-sink.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { countFlushed, type FlushQuery } from "../store/flushed-keys.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
 import { sourceOf } from "./snapshot-source.ts";
@@ -89,6 +94,13 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     now: () => runtime.now(),
   };
   const plain = (sink: StreamSink) => plainSink(sink, { runtime, staging, loadRingKernel });
+  const replicated = ring && {
+    holds: (key: Uint8Array) => ring.holds(key),
+    replicas: () =>
+      ring.topology.members.length === 1
+        ? undefined
+        : new ImportQuorums({ ring, runtime, settings }),
+  };
   const turn = new InTurn();
   const snapshots = new AnySnapshot({
     records:
@@ -107,7 +119,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
               }
               return !wasStrict[database];
             };
-            const table = new TableSink({ store, runtime, ring, covers });
+            const table = new TableSink({ store, runtime, ring: replicated, covers });
             const own = store.hasRingKernel ? table : plain(table);
             if (!ALL_DATABASES.some(isStrict)) return [own];
             const others = turn.sink(plain(new LogSnapshot(strict!()!, runtime)));
@@ -121,7 +133,32 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
       ? (strict!()!.shards?.owns(keySlot(key)) ?? true)
       : (ring?.holds(key) ?? true);
   const stored = node.persisted ? sinkOnDisk(snapshots, store, node.persisted) : snapshots;
-  return new FitCheck({ runtime, settings, codec, storeOf, holds }, stored);
+  const checked = new FitCheck({ runtime, settings, codec, storeOf, holds }, stored);
+  return answeringFlushes({ codec, tables: () => flushedTables(node, parts) }, checked);
+}
+
+function flushedTables(node: RingletNode, { strict }: EntropyParts): FlushedTable[] {
+  const { runtime, settings, store, ring, backend } = node;
+  if (backend !== undefined) return [];
+  const others = strict?.();
+  const countIn = async (table: EmbeddedStore | undefined, query: FlushQuery) => ({
+    copies: table === undefined ? [] : [await countFlushed(table, runtime, query)],
+    isComplete: table !== undefined,
+  });
+  const timeoutMs = settings.get("entropyTimeoutMs");
+  const own: FlushedTable = {
+    covers: (database) => others?.covers(database) !== true,
+    isShard: false,
+    count: (query) =>
+      ring ? surveyFlush({ ring, runtime, store, timeoutMs }, query) : countIn(store, query),
+  };
+  if (others === undefined) return [own];
+  const logged: FlushedTable = {
+    covers: (database) => others.covers(database),
+    isShard: others.shards !== undefined,
+    count: async (query) => countIn((await others.isCaughtUp()) ? others.store : undefined, query),
+  };
+  return [own, logged];
 }
 
 /** Sends a command directly to the backend, because the ring only routes commands that it knows. */

@@ -143,6 +143,10 @@ export const REQUEST_KIND = {
   reads: 90,
   /** Confirms that a region has the writes of another one (regions/delivery.ts). */
   region: 92,
+  /** Stores the records of a snapshot that the sender imports (imports/import-server.ts). */
+  importRecords: 93,
+  /** Counts the keys that the flushes of a snapshot would delete (imports/import-server.ts). */
+  flushedKeys: 94,
 } as const;
 
 /**

@@ -20,6 +20,7 @@ import type { DynomitePeers } from "./dynomite/dynomite-peers.ts";
 import { Heartbeats } from "./dynomite/heartbeats.ts";
 import { Hints } from "./hints/hints.ts";
 import { type HintOverflow, TakenHints } from "./hints/taken-hints.ts";
+import { serveImports } from "./imports/import-server.ts";
 import { setUpKernel, writeTables } from "./kernel-setup.ts";
 import { DuplicateWatch } from "./membership/duplicate-watch.ts";
 import { refusalOfRacks } from "./membership/eviction.ts";
@@ -203,6 +204,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     beforeLateWrites();
     return taken.apply(body);
   });
+  if (parts.server === undefined) serveImports({ ring, runtime, store, pages: catchingUp.pages });
   let hasTables = false;
   const format: FormatSwitch = new FormatSwitch({
     topology,

@@ -97,10 +97,10 @@ export class EntropyChannel {
       allowPlain,
       openScratch,
       limits: receiverLimits(settings),
-      taken: (from, taken) => {
+      taken: (from, { counts, ...taken }) => {
         this.streamsTaken++;
         this.recordsApplied += taken.applied;
-        log.info("A stream of a snapshot was accepted.", { from, ...taken });
+        log.info("A stream of a snapshot was accepted.", { from, ...taken, ...counts });
       },
       refused: (from, { code, message }) => {
         this.streamsRefused++;
@@ -165,7 +165,8 @@ export class EntropyChannel {
     }
     try {
       const { streams, bytes, taken } = await this.send(address);
-      const rows = Object.entries({ streams, bytes, ...taken, ...(isDivided && { divided: 1 }) });
+      const { counts: _, ...totals } = taken ?? {};
+      const rows = Object.entries({ streams, bytes, ...totals, ...(isDivided && { divided: 1 }) });
       return (reply) => {
         reply.map(rows.length);
         for (const [name, value] of rows) {

@@ -19,6 +19,8 @@ import { RingletError } from "../base/errors.ts";
  *   apply.
  * - ENTROPY_DOES_NOT_FIT: the node lacks the data types or the memory that an import needs.
  * - ENTROPY_NOT_APPLIED: applying a complete stream failed partway.
+ * - ENTROPY_NO_QUORUM: too few replicas can store or confirm the records of an import.
+ * - ENTROPY_WOULD_DELETE: a flush in the file would delete keys of the target.
  * - ENTROPY_REFUSED: the receiver refused a stream. The message contains its error code.
  * - ENTROPY_INCOMPLETE: a member that has some of the keys cannot be reached, or keys are moving.
  * - ENTROPY_SOURCE: the snapshot could not be read to the end.

@@ -1,6 +1,13 @@
 // Combines the snapshot sources and sinks of a node whose databases are in several stores.
 
-import type { StreamBytes, StreamSink, StreamSource, TakenStream } from "./snapshot.ts";
+import {
+  addTaken,
+  NOTHING_TAKEN,
+  type StreamBytes,
+  type StreamSink,
+  type StreamSource,
+  type TakenStream,
+} from "./snapshot.ts";
 
 /** Concatenates the streams of all sources. */
 export const joinedSources = (sources: () => Promise<readonly StreamSource[]>): StreamSource => ({
@@ -12,11 +19,8 @@ export const joinedSources = (sources: () => Promise<readonly StreamSource[]>): 
 /** Passes each stream to every sink. Each sink applies the records of its own databases. */
 export const joinedSinks = (sinks: () => readonly StreamSink[]): StreamSink => ({
   async take(stream: StreamBytes, from: string): Promise<TakenStream> {
-    const all = { records: 0, applied: 0, refused: 0, elsewhere: 0 };
-    for (const sink of sinks()) {
-      const taken = await sink.take(stream, from);
-      for (const name of Object.keys(all) as (keyof TakenStream)[]) all[name] += taken[name];
-    }
+    let all = NOTHING_TAKEN;
+    for (const sink of sinks()) all = addTaken(all, await sink.take(stream, from));
     return all;
   },
 });

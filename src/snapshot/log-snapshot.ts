@@ -8,10 +8,13 @@ import type { Runtime } from "../base/runtime.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DeletedKeys } from "./deleted-keys.ts";
+import { EntropyError } from "./entropy-error.ts";
 import { requireTypeOf } from "./needed-formats.ts";
-import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
+import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, readFrames } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
+import { inValueBatches, keyText, ValueWatch } from "./value-parts.ts";
 
 export interface RecordsLog {
   /** This member's table, or undefined if it has none yet. */
@@ -23,6 +26,9 @@ export interface RecordsLog {
   /** Applies concatenated frames on all members. Rejects with EntropyError ENTROPY_NOT_APPLIED. */
   takeRecords(frames: Uint8Array): Promise<Pick<TakenStream, "applied" | "refused">>;
 }
+
+/** The size up to which a value is one entry of the log. A much larger entry can cause an election. */
+const ENTRY_BYTES = 2 * 1024 * 1024;
 
 export class LogSnapshot implements StreamSink {
   readonly #log: RecordsLog;
@@ -38,21 +44,32 @@ export class LogSnapshot implements StreamSink {
     for await (const frames of readFrames(stream)) {
       for (const frame of frames) {
         checkRecord(frame);
-        if (this.#log.covers(frameHead(frame).database)) requireTypeOf(this.#log.store, frame);
+        if (!this.#log.covers(frameHead(frame).database)) continue;
+        requireTypeOf(this.#log.store, frame);
+        taken.records++;
       }
       await nextTurn(this.#runtime);
     }
-    for await (const frames of readFrames(stream)) {
-      const covered = frames.filter((frame) => this.#log.covers(frameHead(frame).database));
+    const { store } = this.#log;
+    const deleted = store && new DeletedKeys(store);
+    const values = new ValueWatch();
+    for await (const batch of inValueBatches(readFrames(stream), ENTRY_BYTES)) {
+      const covered = batch.frames.filter((frame) => this.#log.covers(frameHead(frame).database));
       const own = covered.filter((frame) => this.#owns(frame));
-      taken.records += covered.length;
       taken.elsewhere += covered.length - own.length;
       if (own.length === 0) continue;
-      const { applied, refused } = await this.#log.takeRecords(concat(own));
+      deleted?.watch(own);
+      const { applied, refused } = await this.#log.takeRecords(concat(own)).catch((error) => {
+        if (!(error instanceof EntropyError) || batch.value === undefined) throw error;
+        const note = `Until then, ${keyText(batch.value)} may be incomplete`;
+        throw new EntropyError(error.code, `${error.message}. ${note}`, { cause: error });
+      });
+      deleted?.applied(own);
+      values.applied(store, batch, applied);
       taken.applied += applied;
       taken.refused += refused;
     }
-    return taken;
+    return { ...taken, ...someCounts({ deleted: deleted?.end() ?? 0 }) };
   }
 
   #owns(frame: Uint8Array): boolean {

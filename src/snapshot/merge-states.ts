@@ -51,13 +51,21 @@ export function checkState(value: Uint8Array): void {
   if (at !== value.length) throw malformedState("its length is wrong");
 }
 
-/** Like applyFrame(), but a ring also accepts the plain record of a collection. */
-export function applyRecord(store: EmbeddedStore, frame: Uint8Array): Applied {
-  if (!store.hasRingKernel || !hasElements(frame)) return applyFrame(store, frame);
+/**
+ * Like applyFrame(), but a ring also accepts the plain record of a collection. `stored` receives the
+ * frames that the store now holds or has superseded, in the form that other replicas can apply.
+ */
+export function applyRecord(
+  store: EmbeddedStore,
+  frame: Uint8Array,
+  stored?: (frame: Uint8Array) => void,
+): Applied {
+  const isConverted = store.hasRingKernel && hasElements(frame);
   let result: Applied = "equal";
-  for (const state of stateFramesOf(frame)) {
+  for (const state of isConverted ? stateFramesOf(frame) : [frame]) {
     const outcome = applyFrame(store, state);
     if (outcome === "noMemory" || outcome === "refused") return outcome;
+    stored?.(state);
     if (result !== "applied") result = outcome;
   }
   return result;

@@ -10,6 +10,7 @@ import type { Transport } from "../transport/transport.ts";
 import { sealStream } from "./seal-stream.ts";
 import { sendStream } from "./sending-stream.ts";
 import {
+  addTaken,
   NOTHING_TAKEN,
   type StreamBytes,
   type StreamSource,
@@ -31,6 +32,8 @@ export interface SendSnapshotParts {
   goesOn?(): boolean;
   /** Called after each stream with its size before encryption. */
   sent?(bytes: number): void;
+  /** True if the result should have the receiver's further counts. */
+  readonly wantsCounts?: boolean;
 }
 
 /**
@@ -62,7 +65,7 @@ export async function sendSnapshot(to: HostPort, parts: SendSnapshotParts): Prom
     parts.sent?.(stream.size);
     streams++;
     bytes += stream.size;
-    taken = taken === undefined || outcome === undefined ? undefined : added(taken, outcome);
+    taken = taken === undefined || outcome === undefined ? undefined : addTaken(taken, outcome);
   }
   return { streams, bytes, taken };
 }
@@ -70,7 +73,7 @@ export async function sendSnapshot(to: HostPort, parts: SendSnapshotParts): Prom
 async function send(
   to: HostPort,
   stream: StreamBytes,
-  { runtime, transport, settings, codec, cipher }: SendSnapshotParts,
+  { runtime, transport, settings, codec, cipher, wantsCounts }: SendSnapshotParts,
 ): Promise<TakenStream | undefined> {
   const timeoutMs = settings.get("entropyTimeoutMs");
   const headerBytes = settings.get("entropyHeaderBytes");
@@ -82,14 +85,5 @@ async function send(
     headerBytes,
     bufferBytes: settings.get("entropyBufferBytes"),
   });
-  return await sendStream(connection, bytes, { runtime, timeoutMs });
-}
-
-function added(before: TakenStream, more: TakenStream): TakenStream {
-  return {
-    records: before.records + more.records,
-    applied: before.applied + more.applied,
-    refused: before.refused + more.refused,
-    elsewhere: before.elsewhere + more.elsewhere,
-  };
+  return await sendStream(connection, bytes, { runtime, timeoutMs, wantsCounts });
 }

@@ -6,7 +6,7 @@ import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import { EntropyError } from "./entropy-error.ts";
 import type { TakenStream } from "./snapshot.ts";
 import { nextTurn } from "./turns.ts";
-import { decodeVerdict, MAX_VERDICT_BYTES } from "./verdict.ts";
+import { decodeVerdict, MAX_VERDICT_BYTES, withCounts } from "./verdict.ts";
 
 /**
  * Maximum bytes buffered in the transport before the next chunk is produced. The sender also yields
@@ -24,6 +24,8 @@ export interface SendingParts {
    * ms.
    */
   readonly timeoutMs: number;
+  /** True if the sender also waits for the line of counts, or for the end of the connection. */
+  readonly wantsCounts?: boolean | undefined;
 }
 
 /**
@@ -50,6 +52,8 @@ class Sending implements StreamHandler {
   readonly #resolve: (taken: TakenStream | undefined) => void;
   readonly #reject: (error: unknown) => void;
   #said = "";
+  /** The verdict, while the line of counts may still follow. */
+  #taken: TakenStream | undefined;
   #isPumping = false;
   #allSent = false;
   #over = false;
@@ -74,9 +78,11 @@ class Sending implements StreamHandler {
   received(bytes: Uint8Array): void {
     if (this.#over) return;
     this.#said = `${this.#said}${new TextDecoder().decode(bytes)}`.trimStart();
-    const end = this.#said.indexOf("\n");
-    if (end >= 0) this.#judge(this.#said.slice(0, end));
-    else if (this.#said.length > MAX_VERDICT_BYTES) this.#judge("");
+    const lines = this.#said.split("\n");
+    this.#said = lines.pop()!;
+    for (const line of lines) if (!this.#over) this.#judge(line);
+    if (this.#over) return;
+    if (this.#said.length > MAX_VERDICT_BYTES) this.#judge("");
     // A receiver sends keep-alives while it applies a long stream.
     else if (this.#allSent) this.#arm();
   }
@@ -127,10 +133,13 @@ class Sending implements StreamHandler {
     }
   }
 
-  /** Settles with the receiver's verdict. `line` is "" if no readable verdict arrived. */
+  /** Takes a line of the receiver's verdict. `line` is "" if no further readable line arrived. */
   #judge(line: string): void {
     try {
-      const taken = decodeVerdict(line);
+      const first = this.#taken;
+      const taken = first === undefined ? decodeVerdict(line) : withCounts(first, line);
+      this.#taken = taken;
+      if (this.#parts.wantsCounts && taken !== undefined && first === undefined) return;
       this.#finish();
       this.#resolve(taken);
     } catch (error) {

@@ -45,6 +45,48 @@ export interface TakenStream {
   readonly refused: number;
   /** Number of records skipped because they belong to other members. */
   readonly elsewhere: number;
+  /** Further results, which only an import asks for. Older receivers report none. */
+  readonly counts?: ImportCounts | undefined;
+}
+
+export type ImportCounts = {
+  readonly [name in
+    | "deleted"
+    /** Records that fewer than a majority of their replicas have confirmed, at DC_ONE. */
+    | "inMinority"
+    /** The answer to a flush question: keys of the whole cluster, and keys of one shard. */
+    | "flushed"
+    | "flushedInShard"
+    /** Tables in which some keys could not be counted for that answer. */
+    | "uncounted"
+    /** Keys with digests, by the result of reading them back (verifying-sink.ts). */
+    | "verified"
+    | "expired"
+    | "merged"
+    | "superseded"
+    | "backend"
+    | "unsupported"]?: number;
+  /** Keys that tombstones or expired records have deleted. */
+};
+
+/** Returns the field of a TakenStream with the counts that are not 0, if there are any. */
+export function someCounts(all: ImportCounts): Pick<TakenStream, "counts"> {
+  const entries = Object.entries(all).filter(([, count]) => count > 0);
+  return entries.length === 0 ? {} : { counts: Object.fromEntries(entries) };
+}
+
+/** Adds the results of two streams, or of two sinks. */
+export function addTaken(one: TakenStream, other: TakenStream): TakenStream {
+  const counts: Record<string, number> = { ...one.counts };
+  for (const [name, count] of Object.entries(other.counts ?? {}))
+    counts[name] = (counts[name] ?? 0) + count;
+  return {
+    records: one.records + other.records,
+    applied: one.applied + other.applied,
+    refused: one.refused + other.refused,
+    elsewhere: one.elsewhere + other.elsewhere,
+    ...((one.counts ?? other.counts) && { counts }),
+  };
 }
 
 /** The result for an empty stream. */

@@ -4,14 +4,16 @@
 import { RingletError } from "../base/errors.ts";
 import { FRAME_AT } from "../base/layouts/frames.ts";
 import type { Runtime } from "../base/runtime.ts";
-import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
+import { decodeFloor, decodeWrite, FRAME, FRAME_FLAG, frameHead, frameKey } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DeletedKeys } from "./deleted-keys.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { applyRecord } from "./merge-states.ts";
 import { requireTypeOf } from "./needed-formats.ts";
-import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
+import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
-import { nextTurn } from "./turns.ts";
+import { nextTurn, TURN_BYTES } from "./turns.ts";
+import { type FrameBatch, hasStampOf, inValueBatches, keyText, ValueWatch } from "./value-parts.ts";
 
 export interface TableSinkParts {
   readonly store: EmbeddedStore;
@@ -26,12 +28,25 @@ export interface TableSinkParts {
 export interface SnapshotRing {
   /** Returns true if this node is a replica of the key. */
   holds(key: Uint8Array): boolean;
-  /**
-   * Reports that records with stamps from `oldest` on were new here, so other members of the
-   * datacenter may be missing them.
-   */
-  brought(oldest: bigint): void;
+  /** Begins the replication of a stream. Returns undefined if there is no other member. */
+  replicas(): SnapshotReplicas | undefined;
 }
+
+/** The other replicas of this node's keys. Both methods fail with EntropyError ENTROPY_NO_QUORUM. */
+export interface SnapshotReplicas {
+  /** Checks that enough of them are up. */
+  requireQuorums(): void;
+  /**
+   * Resolves when enough replicas for the write level have stored the frames, or newer records. The
+   * result is true if those are a majority.
+   */
+  store(frames: readonly Uint8Array[]): Promise<boolean>;
+}
+
+/** The size up to which a standalone node stores a value in a single step. */
+const WHOLE_VALUE_BYTES = 64 * 1024 * 1024;
+/** The number of batches that may be waiting for their quorums. */
+const MAX_UNCONFIRMED = 8;
 
 export class TableSink implements StreamSink {
   readonly #parts: TableSinkParts;
@@ -41,76 +56,128 @@ export class TableSink implements StreamSink {
   }
 
   async take(stream: StreamBytes): Promise<TakenStream> {
-    const { runtime } = this.#parts;
-    const taken = { records: 0, applied: 0, refused: 0, elsewhere: 0 };
+    const { store, runtime, covers } = this.#parts;
     const anyState = await hasMergeStates(stream);
+    let records = 0;
     for await (const frames of readFrames(stream)) {
-      for (const frame of frames) this.#check(frame, anyState);
-      taken.records += frames.filter((frame) => this.#covers(frame)).length;
+      for (const frame of frames) {
+        checkRecord(frame, anyState);
+        if (covers?.(frameHead(frame).database) === false) continue;
+        requireTypeOf(store, frame, anyState);
+        records++;
+      }
       await nextTurn(runtime);
     }
+    return new Application(this.#parts, records).run(stream);
+  }
+}
+
+/** Applies one valid stream. */
+class Application {
+  readonly #parts: TableSinkParts;
+  readonly #taken: { -readonly [K in keyof TakenStream]: TakenStream[K] };
+  readonly #replicas: SnapshotReplicas | undefined;
+  readonly #deleted: DeletedKeys;
+  readonly #values = new ValueWatch();
+  readonly #unconfirmed: Promise<void>[] = [];
+  #inMinority = 0;
+
+  constructor(parts: TableSinkParts, records: number) {
+    this.#parts = parts;
+    this.#taken = { records, applied: 0, refused: 0, elsewhere: 0 };
+    this.#replicas = records === 0 ? undefined : parts.ring?.replicas();
+    this.#deleted = new DeletedKeys(parts.store);
+  }
+
+  async run(stream: StreamBytes): Promise<TakenStream> {
+    const { store, runtime } = this.#parts;
+    const taken = this.#taken;
+    this.#replicas?.requireQuorums();
+    // The parts of a ring's collection merge with the writes of clients.
+    const maxBytes = store.hasRingKernel ? TURN_BYTES : WHOLE_VALUE_BYTES;
     try {
-      for await (const frames of readFrames(stream)) {
-        this.#apply(frames, taken);
+      for await (const batch of inValueBatches(readFrames(stream), maxBytes)) {
+        this.#apply(batch);
+        if (this.#unconfirmed.length > MAX_UNCONFIRMED) await this.#unconfirmed.shift();
         await nextTurn(runtime);
       }
     } catch (error) {
-      if (!(error instanceof RingletError)) throw error;
+      if (!(error instanceof RingletError) || error instanceof EntropyError) throw error;
       throw new EntropyError(
         "ENTROPY_NOT_APPLIED",
         `applying the stream was aborted with ${taken.applied} new records of ${taken.records}: ${error.message} The applied records are valid; send the snapshot again when the cause is fixed`,
         { cause: error },
       );
     }
-    return taken;
+    await Promise.all(this.#unconfirmed);
+    return {
+      ...taken,
+      ...someCounts({ deleted: this.#deleted.end(), inMinority: this.#inMinority }),
+    };
   }
 
-  #check(frame: Uint8Array, anyState: boolean): void {
-    checkRecord(frame, anyState);
-    if (this.#covers(frame)) requireTypeOf(this.#parts.store, frame, anyState);
-  }
-
-  #covers(frame: Uint8Array): boolean {
-    const { covers } = this.#parts;
-    return covers === undefined || covers(frameHead(frame).database);
-  }
-
-  #apply(frames: readonly Uint8Array[], taken: { -readonly [K in keyof TakenStream]: number }) {
-    const { store, ring } = this.#parts;
-    let oldest: bigint | undefined;
+  #apply(batch: FrameBatch): void {
+    const { store, ring, covers } = this.#parts;
+    const taken = this.#taken;
+    const covered = batch.frames.filter((frame) => covers?.(frameHead(frame).database) !== false);
+    const frames = ring === undefined ? covered : covered.filter((frame) => isHeld(ring, frame));
+    taken.elsewhere += covered.length - frames.length;
+    const isNewValue =
+      this.#values.hasBegun(batch) ||
+      (batch.value !== undefined && !hasStampOf(store, batch.value));
+    const stored: Uint8Array[] = [];
+    const collect = this.#replicas && ((frame: Uint8Array) => void stored.push(frame));
+    const before = taken.applied;
+    this.#deleted.watch(frames);
     // An import must restore its records, however long ago their keys were deleted.
     store.kernel.trustRecords(1);
     try {
       for (const frame of frames) {
-        if (!this.#covers(frame)) continue;
-        if (ring !== undefined && !isHeld(ring, frame)) {
-          taken.elsewhere++;
-          continue;
-        }
-        const outcome = applyRecord(store, frame);
-        if (outcome === "noMemory") throw store.outOfMemory();
+        if (isSkippedFloor(frame)) continue;
+        const outcome = applyRecord(store, frame, collect);
+        if (outcome === "noMemory") throw this.#outOfMemory(frame, isNewValue);
         if (outcome === "refused") taken.refused++;
-        if (outcome !== "applied") continue;
-        taken.applied++;
-        const stamp = stampOf(frame);
-        if (oldest === undefined || stamp < oldest) oldest = stamp;
+        if (outcome === "applied") taken.applied++;
       }
     } finally {
       store.kernel.trustRecords(0);
       store.afterCommand();
-      if (oldest !== undefined) ring?.brought(oldest);
+      if (stored.length > 0) this.#replicate(stored);
     }
+    this.#deleted.applied(frames);
+    if (!store.hasRingKernel && frames.length > 0)
+      this.#values.applied(store, batch, taken.applied - before);
+  }
+
+  /** Records that were not new are sent too, because an earlier import may have failed halfway. */
+  #replicate(frames: readonly Uint8Array[]): void {
+    const confirmed = this.#replicas!.store(frames).then((isMajority) => {
+      if (!isMajority) this.#inMinority += frames.length;
+    });
+    // The failure is reported when the promise is awaited, unless another one comes first.
+    confirmed.catch(() => {});
+    this.#unconfirmed.push(confirmed);
+  }
+
+  /** Returns the error for a frame that does not fit, and removes a value that is left incomplete. */
+  #outOfMemory(frame: Uint8Array, isNewValue: boolean): RingletError {
+    const { store } = this.#parts;
+    const error = store.outOfMemory();
+    if ((frame[FRAME_AT.flags]! & FRAME_FLAG.object) === 0) return error;
+    const write = decodeWrite(frame);
+    if (!hasStampOf(store, write)) return error;
+    if (store.hasRingKernel || !isNewValue) {
+      return new RingletError(error.code, `${keyText(write)} may be incomplete: ${error.message}`);
+    }
+    store.databases[write.database]!.remove(store.place(write.key));
+    return error;
   }
 }
 
 /** Returns true if this member should apply a frame. Floors apply to every member. */
-function isHeld(ring: SnapshotRing, frame: Uint8Array): boolean {
-  return frameHead(frame).type !== FRAME.write || ring.holds(decodeWrite(frame).key);
-}
+const isHeld = (ring: SnapshotRing, frame: Uint8Array): boolean =>
+  frame[FRAME_AT.type] !== FRAME.write || ring.holds(frameKey(frame));
 
-function stampOf(frame: Uint8Array): bigint {
-  return new DataView(frame.buffer, frame.byteOffset, frame.length).getBigUint64(
-    FRAME_AT.stamp,
-    true,
-  );
-}
+/** An import skips a flush by setting its stamp to 0. */
+const isSkippedFloor = (frame: Uint8Array): boolean =>
+  frame[FRAME_AT.type] === FRAME.floor && decodeFloor(frame).stamp === 0n;

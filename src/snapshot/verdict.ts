@@ -1,10 +1,14 @@
 /**
- * The verdict is a single line that a receiver sends before it closes the connection, in the
+ * The verdict is a line that a receiver sends before it closes the connection, in the
  * direction that the channel's format leaves unused. Other implementations neither send nor read
  * it.
  *
  *   OK <records> <applied> <refused> <elsewhere> LF
  *   ERR <code> <message> LF
+ *
+ * A second line may follow OK. Senders that do not know it have stopped reading by then.
+ *
+ *   COUNTS <name>=<number> … LF
  */
 import { RingletError } from "../base/errors.ts";
 import { EntropyError } from "./entropy-error.ts";
@@ -18,7 +22,17 @@ export function encodeVerdict(verdict: TakenStream | RingletError): Uint8Array {
     verdict instanceof RingletError
       ? `ERR ${verdict.code} ${verdict.message.replace(/[\r\n]+/g, " ")}`
       : `OK ${verdict.records} ${verdict.applied} ${verdict.refused} ${verdict.elsewhere}`;
-  return new TextEncoder().encode(`${line.slice(0, MAX_VERDICT_BYTES / 4)}\n`);
+  const counts = Object.entries((verdict instanceof RingletError ? {} : verdict.counts) ?? {});
+  const words = counts.map(([name, count]) => ` ${name}=${count}`).join("");
+  const second = counts.length === 0 ? "" : `COUNTS${words}\n`;
+  return new TextEncoder().encode(`${line.slice(0, MAX_VERDICT_BYTES / 4)}\n${second}`);
+}
+
+/** Adds the second line to a verdict. Any other line adds nothing. */
+export function withCounts(taken: TakenStream, line: string): TakenStream {
+  if (!line.startsWith("COUNTS ")) return taken;
+  const words = [...line.matchAll(/ (\w+)=(\d{1,15})\b/g)];
+  return { ...taken, counts: Object.fromEntries(words.map(([, name, n]) => [name, Number(n)])) };
 }
 
 /**

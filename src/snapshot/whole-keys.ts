@@ -4,7 +4,7 @@
 import { sameBytes } from "../base/same-bytes.ts";
 import { isSameKey, type KeyInDatabase, sliceOf } from "./collection-slices.ts";
 import { beginningOf, type StreamBytes } from "./snapshot.ts";
-import { BODY_HEAD, isRecordsHead, readFrames } from "./snapshot-body.ts";
+import { BODY_HEAD, hasMarks, isRecordsHead, readFrames } from "./snapshot-body.ts";
 
 /** Returns the same records in streams that each have all slices of their keys. The streams must be valid. */
 export async function withWholeKeys(streams: readonly StreamBytes[]): Promise<StreamBytes[]> {
@@ -18,7 +18,7 @@ export async function withWholeKeys(streams: readonly StreamBytes[]): Promise<St
     const head = await beginningOf(stream);
     if (!sameBytes(head, previousHead)) open = undefined;
     previousHead = head;
-    if (!isRecordsHead(head)) continue;
+    if (!isRecordsHead(head) || hasMarks(head)) continue;
     const { first, last } = await outerCollections(stream);
     if (open !== undefined && isSameKey(open.key, first)) {
       groups.push(groups.splice(open.group).flat());

@@ -29,6 +29,7 @@ export const RING_ORDER: FolderOrder = {
     "transfer",
     "hints",
     "catch-up",
+    "imports",
     "ring-parts.ts",
     "anti-entropy",
     "kernel-setup.ts",

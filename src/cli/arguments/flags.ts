@@ -470,6 +470,14 @@ export const SNAPSHOT_FLAGS = [
     default: "off",
     flagOnly: true,
   },
+  {
+    name: "flush",
+    value: "apply|skip",
+    description:
+      "For the import of a native or command snapshot that records a FLUSHALL or FLUSHDB: apply it, which deletes the target's older keys, or skip it.",
+    default: "refuse the file if keys would be deleted",
+    flagOnly: true,
+  },
 ] as const satisfies readonly Flag[];
 
 /** Every flag of `ringlet serve`, in the order of the help text. */

@@ -133,14 +133,17 @@ export class SnapshotReader implements StreamSource {
 
   /**
    * Validates every stream, and reports the bytes checked after each. Resolves to the total size of
-   * the streams. Rejects with EntropyError ENTROPY_SOURCE.
+   * the streams. `validate` reads one stream. Rejects with EntropyError ENTROPY_SOURCE.
    */
-  async check(report: (done: number, total: number) => void): Promise<number> {
+  async check(
+    report: (done: number, total: number) => void,
+    validate = (stream: StreamBytes): Promise<unknown> => countRecords(this.#codec, stream),
+  ): Promise<number> {
     const fileBytes = fstatSync(this.#file).size;
     let bytes = 0;
     for (const stream of this.#streams()) {
       try {
-        await countRecords(this.#codec, stream);
+        await validate(stream);
       } catch (error) {
         throw this.#readingError(error);
       }

@@ -1,23 +1,42 @@
 // Imports a snapshot file or an append-only file over the entropy channel.
 
-import { writeFile } from "node:fs/promises";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
 import type { Progress } from "../../migration/progress.ts";
 import type { ImportSource } from "../../migration/rdb/import-source.ts";
-import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rdb-file.ts";
+import type { RdbFile } from "../../migration/rdb/rdb-file.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
-import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
-import { kindOf } from "../../snapshot/any-snapshot.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { sendSnapshot } from "../../snapshot/send-snapshot.ts";
-import { beginningOf, type StreamSource, type TakenStream } from "../../snapshot/snapshot.ts";
+import {
+  addTaken,
+  NOTHING_TAKEN,
+  type StreamBytes,
+  type StreamSource,
+  type TakenStream,
+} from "../../snapshot/snapshot.ts";
 import { CannotAskError } from "../refusals.ts";
 import { membersText, type Parts, streamsText } from "./channel-parts.ts";
 import { SnapshotReader } from "./file.ts";
+import { FileSurvey } from "./file-survey.ts";
+import { askChannels, importStream, streamOfFile } from "./import-channels.ts";
+import { type FlushPlan, planFlushes } from "./import-flushes.ts";
 import { findMembers, type SnapshotMembers } from "./members.ts";
+import { withoutFlushes, withoutMarks } from "./rewritten-streams.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
+
+/** A file that has been validated. */
+interface CheckedFile {
+  readonly source: StreamSource;
+  /** The size of its streams. */
+  readonly bytes: number;
+  readonly survey: FileSurvey;
+}
+
+/** What one channel has answered to all streams. */
+interface Sent {
+  readonly streams: number;
+  readonly taken: TakenStream;
+}
 
 export async function importSnapshot(options: SnapshotOptions, parts: Parts): Promise<string> {
   const { codec, cipher, settings } = parts;
@@ -27,16 +46,43 @@ export async function importSnapshot(options: SnapshotOptions, parts: Parts): Pr
   });
   try {
     // Validate the whole file before sending any of it.
-    const bytes = await source.check((done, total) =>
-      parts.progress.count("checking the file", done, total, "bytes"),
+    const survey = new FileSurvey(codec);
+    const bytes = await source.check(
+      (done, total) => parts.progress.count("checking the file", done, total, "bytes"),
+      (stream) => survey.read(stream),
     );
-    const cluster = await clusterToImportInto(options, parts);
-    if (cluster !== undefined) return await sendToMembers(source, bytes, cluster, parts);
-    await requireFit(source, bytes, [options.to], parts);
-    return await send(source, bytes, options, parts);
+    return await importChecked({ source, bytes, survey }, options, parts);
   } finally {
     source.close();
   }
+}
+
+async function importChecked(
+  file: CheckedFile,
+  options: SnapshotOptions,
+  parts: Parts,
+): Promise<string> {
+  const { source, bytes, survey } = file;
+  const cluster = await clusterToImportInto(options, parts);
+  const channels = cluster === undefined ? [options.to] : channelsOf(cluster);
+  const flushes = await planFlushes(source, survey, channels, options.flush, parts);
+  await requireFit(source, bytes, channels, parts);
+  // Each member applies the records of its own slots, but runs commands as a client does.
+  const receivers = survey.hasRecords ? channels : channels.slice(0, 1);
+  const results: Sent[] = [];
+  for (const [at, to] of receivers.entries()) {
+    const step = cluster ? `importing into member ${at + 1} of ${channels.length}` : "importing";
+    const adapted = adaptedFor(to, source, flushes, parts);
+    results.push(await sendTo(to, withProgress(adapted, parts.progress, step, bytes), parts));
+  }
+  await cluster?.requireUnmoved("some keys may not have been imported");
+  const all = results.map(({ taken }) => taken).reduce(addTaken);
+  const line = cluster
+    ? importedText(results[0]!, membersText(cluster), all.applied)
+    : lineOfOne(results[0]!, options.to);
+  const incomplete =
+    survey.incomplete && `; the file is INCOMPLETE: ${printable(survey.incomplete)}`;
+  return line + storageNotes(all, flushes) + (incomplete ?? "");
 }
 
 async function clusterToImportInto(
@@ -51,44 +97,28 @@ async function clusterToImportInto(
   });
 }
 
-/** Sends the whole snapshot to each member, which applies the records of its own slots. */
-async function sendToMembers(
-  source: StreamSource,
-  bytes: number,
-  cluster: SnapshotMembers,
-  parts: Parts,
-): Promise<string> {
-  const channels = cluster.members.map(({ access, channel }) => {
+const channelsOf = ({ members }: SnapshotMembers): HostPort[] =>
+  members.map(({ access, channel }) => {
     if (channel !== undefined) return channel;
     throw new EntropyError(
       "ENTROPY_INCOMPLETE",
       `the member at ${formatHostPort(access.node)} has no entropy channel; nothing was written. Start all members with --entropy-listen and the key files`,
     );
   });
-  await requireFit(source, bytes, channels, parts);
-  let [line, applied] = ["", 0];
-  for (const [at, to] of channels.entries()) {
-    const step = `importing into member ${at + 1} of ${channels.length}`;
-    const { streams, taken } = await sendTo(
-      to,
-      withProgress(source, parts.progress, step, bytes),
-      parts,
-    );
-    line = `imported ${taken.records} records in ${streamsText(streams)}`;
-    applied += taken.applied;
-    // A member runs a command snapshot as a client does, so it has reached all members.
-    if (taken.elsewhere === 0 && (await hasOnlyCommands(source))) break;
-  }
-  await cluster.requireUnmoved("some keys may not have been imported");
-  return `${line} into ${membersText(cluster)}: ${applied} were new`;
-}
 
-async function hasOnlyCommands(source: StreamSource): Promise<boolean> {
-  for await (const stream of source.streams(ENTROPY.maxSnapshotBytes)) {
-    if (kindOf(await beginningOf(stream)) === "records") return false;
-  }
-  return true;
-}
+const adaptedFor = (
+  to: HostPort,
+  source: StreamSource,
+  { skips, older }: FlushPlan,
+  { codec }: Parts,
+): StreamSource => ({
+  async *streams(...args) {
+    for await (const stream of source.streams(...args)) {
+      const readable = older.has(to) ? await withoutMarks(stream) : stream;
+      yield skips ? await withoutFlushes(readable, codec) : readable;
+    }
+  },
+});
 
 /** The refusal of a backend without BF.LOADCHUNK, such as Valkey, which may still have BF.ADD. */
 const LACKS_CHUNKS = /bf\.loadchunk.*nothing of (it|the stream) was applied/is;
@@ -114,14 +144,12 @@ export async function importAof(
     const { requireSafeUnchanged } = await import("../../migration/aof/unchanged-file.ts");
     const { file } = source.parts[0]!;
     requireSafeUnchanged(file, Date.now());
-    return send(oneStream(file), file.size, options, parts);
+    return sendCommands(file, options, parts);
   };
   if (replayed === undefined) return sendUnchanged();
   try {
-    const commands = oneStream(replayed.file);
-    const { size } = replayed.file;
-    await requireFit(commands, size, [options.to], parts);
-    return (await send(commands, size, options, parts)) + replayNotes(replayed);
+    await requireFit(oneStream(replayed.file), replayed.file.size, [options.to], parts);
+    return (await sendCommands(replayed.file, options, parts)) + replayNotes(replayed);
   } catch (error) {
     if (isPlain && error instanceof Error && LACKS_CHUNKS.test(error.message))
       return sendUnchanged();
@@ -131,15 +159,14 @@ export async function importAof(
   }
 }
 
+async function sendCommands(file: RdbFile, { to }: SnapshotOptions, parts: Parts): Promise<string> {
+  const counted = withProgress(oneStream(file), parts.progress, "importing", file.size);
+  return lineOfOne(await sendTo(to, counted, parts), to);
+}
+
 const oneStream = (file: RdbFile): StreamSource => ({
-  async *streams() {
-    yield {
-      size: file.size,
-      async *pieces() {
-        const input = file.input();
-        while (input.left > 0) yield input.take(Math.min(input.left, PIECE_BYTES));
-      },
-    };
+  async *streams(): AsyncGenerator<StreamBytes> {
+    yield streamOfFile(file);
   },
 });
 
@@ -180,61 +207,15 @@ async function requireFit(
   const { sizeList } = await import("./size-list.ts");
   const measured = withProgress(source, parts.progress, "measuring the memory needed", bytes);
   const pieces = sizeList(measured.streams(ENTROPY.maxSnapshotBytes), parts.codec);
-  const list = await temporaryFile((path) => writeFile(path, pieces, { mode: 0o600 }));
-  try {
-    const transport = tcpTransport();
-    for (const to of channels) {
-      await sendSnapshot(to, {
-        ...parts,
-        runtime: nodeRuntime,
-        transport,
-        source: oneStream(list),
-      });
-    }
-  } catch (error) {
-    // An older node does not support size lists, and another node may refuse a stream this long.
-    // Both still check each stream of the snapshot.
-    const isRefused = error instanceof EntropyError && error.code === "ENTROPY_REFUSED";
-    if (!isRefused || error.message.includes("says ENTROPY_DOES_NOT_FIT")) throw error;
-  } finally {
-    list.close();
-  }
-}
-
-async function send(
-  source: StreamSource,
-  bytes: number,
-  { to }: SnapshotOptions,
-  parts: Parts,
-): Promise<string> {
-  const counted = withProgress(source, parts.progress, "importing", bytes);
-  const { streams, taken } = await sendTo(to, counted, parts);
-  const { records, applied, elsewhere } = taken;
-  const others =
-    elsewhere === 0
-      ? ""
-      : `; ${elsewhere} belong to other members: import the file into those members too`;
-  return `imported ${records} records in ${streamsText(streams)} into ${formatHostPort(to)}: ${applied} were new${others}`;
+  await askChannels(channels, pieces, parts);
 }
 
 /** Rejects with EntropyError unless the node confirms that it has accepted all records. */
-async function sendTo(
-  to: HostPort,
-  source: StreamSource,
-  parts: Parts,
-): Promise<{ readonly streams: number; readonly taken: TakenStream }> {
-  const transport = tcpTransport();
-  const { streams, taken } = await sendSnapshot(to, {
-    ...parts,
-    runtime: nodeRuntime,
-    transport,
-    source,
-  });
-  if (taken === undefined) {
-    throw new EntropyError(
-      "ENTROPY_CUT",
-      `${formatHostPort(to)} closed the connection without an answer, so it is unknown whether it applied the snapshot. Check its log. It is safe to import again`,
-    );
+async function sendTo(to: HostPort, source: StreamSource, parts: Parts): Promise<Sent> {
+  let [streams, taken] = [0, NOTHING_TAKEN];
+  for await (const stream of source.streams(ENTROPY.maxSnapshotBytes)) {
+    taken = addTaken(taken, await importStream(to, stream, parts));
+    streams++;
   }
   const { records, applied, refused } = taken;
   if (refused > 0) {
@@ -245,3 +226,24 @@ async function sendTo(
   }
   return { streams, taken };
 }
+
+const importedText = ({ streams, taken }: Sent, into: string, applied: number): string =>
+  `imported ${taken.records} records in ${streamsText(streams)} into ${into}: ${applied} were new`;
+
+function lineOfOne(sent: Sent, to: HostPort): string {
+  const { applied, elsewhere } = sent.taken;
+  const line = importedText(sent, formatHostPort(to), applied);
+  if (elsewhere === 0) return line;
+  return `${line}; ${elsewhere} belong to other members: import the file into those members too`;
+}
+
+function storageNotes({ counts }: TakenStream, flushes: FlushPlan): string {
+  const deleted = flushes.deleted + (counts?.deleted ?? 0);
+  const keys = deleted === 1 ? "1 key of the target was" : `${deleted} keys of the target were`;
+  const minority = counts?.inMinority
+    ? "; only a minority of their replicas has some keys, as DC_ONE allows"
+    : "";
+  return (deleted === 0 ? "" : `; ${keys} deleted`) + flushes.note + minority;
+}
+
+const printable = (text: string): string => text.replace(/\p{Cc}/gu, "?");

@@ -10,6 +10,9 @@ import { type NodeAccess, readNodeAccess } from "../connect/node-access.ts";
 import { readSettings } from "../serve/serve-options.ts";
 
 const EXPORT_TARGETS = ["redis", "valkey"] as const;
+const FLUSH_CHOICES = ["apply", "skip"] as const;
+
+export type FlushChoice = (typeof FLUSH_CHOICES)[number];
 
 /** The default name of an exported RDB file. It must not replace a dump.rdb of Redis. */
 const DEFAULT_RDB_FILE = "ringlet.rdb";
@@ -32,6 +35,8 @@ export interface SnapshotOptions extends NodeAccess {
   readonly target: ExportTarget | undefined;
   readonly skipsFunctions: boolean;
   readonly skipsUnsupported: boolean;
+  /** For import: what happens to the flushes in a native or command snapshot. */
+  readonly flush: FlushChoice | undefined;
   readonly settings: Partial<SettingValues>;
 }
 
@@ -70,6 +75,10 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
   if (skipsUnsupported && (action === "export" || usesChannel)) {
     throw new UsageError("--skip-unsupported is for an import with --node");
   }
+  const flush = given.last(SNAPSHOT_FLAGS.find(({ name }) => name === "flush")!);
+  if (flush !== undefined && action !== "import") {
+    throw new UsageError("--flush is for the import of a native or command snapshot");
+  }
   const hasNoChannel = (access.web ?? access.instance) !== undefined;
   if (hasNoChannel && (usesChannel || hasTo)) {
     throw new UsageError(
@@ -90,6 +99,7 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
     target: target && readChoice(target, EXPORT_TARGETS),
     skipsFunctions,
     skipsUnsupported,
+    flush: flush && readChoice(flush, FLUSH_CHOICES),
     settings,
   };
 }

@@ -114,6 +114,11 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
   }
   const { checkRdb, importRdb, withAdvice } = await import("../../migration/rdb/import-rdb.ts");
   try {
+    if (options.flush !== undefined) {
+      throw new UsageError(
+        `--flush is for native and command snapshots. ${options.file} is a file of Redis, whose import never flushes the target`,
+      );
+    }
     const checked = await checkRdb(source, progress);
     const isRdb = checked !== undefined && !source.hasManifest;
     if (options.prefersChannel && !isRdb)

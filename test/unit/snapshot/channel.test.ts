@@ -1,6 +1,8 @@
 // Tests the entropy channel end to end in memory. A store's snapshot must follow the format and
 // load into another store.
+
 import { describe, expect, it } from "vitest";
+import { frameKey } from "../../../src/link/frame.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { breadth } from "../../breadth.ts";
@@ -113,16 +115,20 @@ describe("a snapshot that is sent", () => {
     expect(target.store.kernel.floorOf(0)).not.toBe(0n);
   });
 
-  it("does not overwrite newer values, applies only the member's own keys, and notifies the ring", async () => {
+  it("does not overwrite newer values, applies only the member's own keys, and replicates them", async () => {
     const source = new Replica(1);
     source.run(["SET", "mine", "old"], ["SET", "theirs", "x"]);
     const target = new Replica(2);
     target.store.setNow(target.store.now + 5);
     target.run(["SET", "mine", "new"]);
-    const brought: bigint[] = [];
+    const replicated: string[] = [];
+    const store = async (frames: readonly Uint8Array[]) => {
+      replicated.push(...frames.map((frame) => new TextDecoder().decode(frameKey(frame))));
+      return true;
+    };
     const ring = {
       holds: (key: Uint8Array) => new TextDecoder().decode(key) !== "theirs",
-      brought: (oldest: bigint) => void brought.push(oldest),
+      replicas: () => ({ requireQuorums: () => {}, store }),
     };
     const channels = new Channels();
     const sender = await channels.open("a", source.store);
@@ -130,10 +136,10 @@ describe("a snapshot that is sent", () => {
     const taken = { records: 2, applied: 0, refused: 0, elsewhere: 1 };
     expect(await channels.settled(sender.send(to("b")))).toMatchObject({ taken });
     expect(target.content("mine")).toContain("new");
-    expect(brought).toEqual([]);
+    expect(replicated.splice(0)).toEqual(["mine"]);
     source.run(["SET", "other", "1"]);
     expect(await channels.settled(sender.send(to("b")))).toMatchObject({ taken: { applied: 1 } });
-    expect(brought.length).toBe(1);
+    expect(replicated.sort()).toEqual(["mine", "other"]);
   });
 
   it("is reported as unconfirmed if the receiver closes without a reply", async () => {

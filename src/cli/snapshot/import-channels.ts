@@ -1,0 +1,81 @@
+// Sends the streams and the questions of an import to entropy channels.
+
+import { writeFile } from "node:fs/promises";
+import { formatHostPort, type HostPort } from "../../base/host-port.ts";
+import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rdb-file.ts";
+import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
+import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
+import { EntropyError } from "../../snapshot/entropy-error.ts";
+import { sendSnapshot } from "../../snapshot/send-snapshot.ts";
+import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
+import type { Parts } from "./channel-parts.ts";
+
+/**
+ * Sends a stream that changes nothing to each channel, and resolves to the answers. An older node has
+ * none. Rejects with EntropyError, also if a node says that the snapshot does not fit.
+ */
+export async function askChannels(
+  channels: readonly HostPort[],
+  question: AsyncIterable<Uint8Array>,
+  parts: Parts,
+): Promise<(ImportCounts | undefined)[]> {
+  const file = await temporaryFile((path) => writeFile(path, question, { mode: 0o600 }));
+  try {
+    const answers: (ImportCounts | undefined)[] = [];
+    for (const to of channels) {
+      const taken = await sendOne(to, streamOfFile(file), parts).catch((error: unknown) => {
+        if (!isUnsupported(error)) throw error;
+      });
+      answers.push(taken?.counts);
+    }
+    return answers;
+  } finally {
+    file.close();
+  }
+}
+
+/**
+ * An older node does not support questions, and another node may refuse a stream this long. Both
+ * still check each stream of the snapshot.
+ */
+const isUnsupported = (error: unknown): boolean =>
+  error instanceof EntropyError &&
+  error.code === "ENTROPY_REFUSED" &&
+  !/says ENTROPY_(DOES_NOT_FIT|BUSY)/.test(error.message);
+
+/** Rejects with EntropyError unless the node confirms that it has accepted all records. */
+export async function importStream(
+  to: HostPort,
+  stream: StreamBytes,
+  parts: Parts,
+): Promise<TakenStream> {
+  const taken = await sendOne(to, stream, parts);
+  if (taken !== undefined) return taken;
+  throw new EntropyError(
+    "ENTROPY_CUT",
+    `${formatHostPort(to)} closed the connection without an answer, so it is unknown whether it applied the snapshot. Check its log. It is safe to import again`,
+  );
+}
+
+async function sendOne(to: HostPort, stream: StreamBytes, parts: Parts) {
+  const { taken } = await sendSnapshot(to, {
+    ...parts,
+    runtime: nodeRuntime,
+    transport: tcpTransport(),
+    source: {
+      async *streams() {
+        yield stream;
+      },
+    },
+    wantsCounts: true,
+  });
+  return taken;
+}
+
+export const streamOfFile = (file: RdbFile): StreamBytes => ({
+  size: file.size,
+  async *pieces() {
+    const input = file.input();
+    while (input.left > 0) yield input.take(Math.min(input.left, PIECE_BYTES));
+  },
+});

@@ -1,0 +1,112 @@
+// Tests that an import deletes the target's keys only as asked, and counts them.
+import { setTimeout } from "node:timers/promises";
+import { expect, it } from "vitest";
+import { loadCodec } from "../../../src/runtime/node/codec.ts";
+import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { places } from "../cluster-harness.ts";
+import { ask, exported, fileOf, importTo, range, startNode, startRing } from "./import-rig.ts";
+
+const CUSTOMERS = range(40).map((i) => `customer${i}`);
+const fill = (node: Node) => Promise.all(CUSTOMERS.map((key) => ask(node, "SET", key, 1)));
+
+/** Returns the snapshot of a ring that runs the commands now. */
+async function fileAfter(...commands: string[]): Promise<string> {
+  const source = (await startRing(places(2))).node(0);
+  await setTimeout(2);
+  for (const command of commands) await ask(source, ...command.split(" "));
+  return exported(source);
+}
+
+const TARGETS = {
+  "a standalone node": async () => [await startNode()],
+  "strict databases": async () => [await startNode({ strict: "all" })],
+  "a ring with two members per rack": async () => {
+    const ring = await startRing(places(2, 2));
+    return [ring.node(0), ring.node(1)];
+  },
+};
+
+it.each(Object.entries(TARGETS))(
+  "a flush deletes keys of %s only if asked to",
+  async (_, start) => {
+    const nodes = await start();
+    const target = nodes[0]!;
+    await fill(target);
+    await ask(target, "SET", "catalogue", "old");
+    const file = await fileAfter("FLUSHALL", "SET catalogue new");
+    await ask(target, "SET", "later", 1);
+    const importAll = async (flush: string) => {
+      const lines: string[] = [];
+      for (const node of nodes) lines.push(await importTo(node, file, "--flush", flush));
+      return lines[0];
+    };
+
+    await expect(importTo(target, file)).rejects.toThrow(
+      /ENTROPY_WOULD_DELETE.* delete 40 keys .*nothing was imported.*--flush skip/,
+    );
+    expect(await ask(target, "GET", "catalogue")).toBe("old");
+    expect(await importAll("skip")).toContain("; the file's flush was skipped");
+    expect(await ask(target, "GET", "catalogue")).toBe("new");
+    expect(await ask(target, "EXISTS", ...CUSTOMERS)).toBe(40);
+    expect(await importAll("apply")).toContain("; 40 keys of the target were deleted");
+    expect(await ask(target, "EXISTS", ...CUSTOMERS, "catalogue", "later")).toBe(2);
+  },
+);
+
+it("a flush that deletes nothing does not hide the records of a later import", async () => {
+  const [source, target] = [await startNode(), (await startRing(places(2))).node(0)];
+  await fill(source);
+  const older = await exported(source);
+  expect(await importTo(target, await fileAfter("FLUSHALL", "SET k v"))).not.toMatch(/flush|delet/);
+  await importTo(target, older);
+  expect(await ask(target, "DBSIZE")).toBe(41);
+});
+
+it.each(Object.entries(TARGETS))(
+  "counts the keys that tombstones delete in %s",
+  async (_, start) => {
+    const nodes = await start();
+    const target = nodes[0]!;
+    await ask(target, "MSET", "{a}gone", 1, "{a}expired", 1, "{a}kept", 1, "{a}replaced", 1);
+    const ring = await startRing(places(2));
+    await setTimeout(2);
+    await ring.send(
+      0,
+      ...["SET {a}gone 2", "DEL {a}gone", "SET {a}unknown 2", "DEL {a}unknown"].map(words),
+      ...["SET {a}expired 2 PX 1", "SADD {a}replaced 1 2", "SREM {a}replaced 1"].map(words),
+    );
+    await setTimeout(2);
+    const file = await exported(ring.node(0));
+    let lines = "";
+    for (const node of nodes) lines += await importTo(node, file);
+    expect(lines).toContain("; 2 keys of the target were deleted");
+    expect(await ask(target, "DBSIZE")).toBe(2);
+  },
+);
+
+const words = (line: string) => line.split(" ");
+
+it.each(["FLUSHALL", "FLUSHDB", "SWAPDB 0 1"])(
+  "%s in a command file needs --flush",
+  async (line) => {
+    const target = await startNode();
+    const commands = [line, "SET k v"].map((one) => loadCodec().writeRequest(words(one)));
+    const file = await fileOf(commands);
+    await fill(target);
+    await expect(importTo(target, file)).rejects.toThrow(/ENTROPY_WOULD_DELETE.* delete 40 keys/);
+    expect(await ask(target, "DBSIZE")).toBe(40);
+    await importTo(target, file, "--flush", "skip");
+    expect(await ask(target, "DBSIZE")).toBe(41);
+    await importTo(target, file, "--flush", "apply");
+    expect(await ask(target, "DBSIZE")).toBe(1);
+  },
+);
+
+it("the channel between running nodes still applies a flush", async () => {
+  const [source, target] = [(await startRing(places(2))).node(0), await startNode()];
+  await fill(target);
+  await setTimeout(2);
+  await ask(source, "FLUSHALL");
+  await ask(source, "RINGLET", "SNAPSHOT", "SEND", `127.0.0.1:${target.entropyAddress!.port}`);
+  expect(await ask(target, "DBSIZE")).toBe(0);
+});
