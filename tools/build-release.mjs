@@ -27,6 +27,7 @@ const BUILD_SCRIPTS = {
   "14b285cd": "tools/build.mjs",
   fb668d00: "tools/build.mjs",
   "9d506c69": "tools/build.mjs",
+  "31ed7bd0": "tools/build.mjs",
 };
 
 for (const commit of process.argv.slice(2)) {

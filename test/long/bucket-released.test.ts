@@ -47,9 +47,10 @@ async function expectContents(call: (command: string[]) => Promise<unknown>, pus
   expect(await call(["LRANGE", "list", "0", "-1"])).toEqual(list);
 }
 
-const CASES = breadth<Release[]>([PREVIOUS.release], [PREVIOUS.release, "fb668d00"]).flatMap(
-  (release) => ["home", "backup"].map((role) => ({ release, role })),
-);
+const CASES = breadth<Release[]>(
+  [PREVIOUS.release],
+  [PREVIOUS.release, "9d506c69", "fb668d00"],
+).flatMap((release) => ["home", "backup"].map((role) => ({ release, role })));
 
 it.concurrent.for(CASES)(
   "a $role of $release opens whole, and can be rolled back",

@@ -59,9 +59,9 @@ it.for(RELEASES)(
       await worker.start(context, release);
       const [reply] = await worker.object("member", OPTIONS).send([["GET", "new"]]);
       expect(reply).toMatch(REFUSES_DIRECTORY);
-      // A standalone object can be rolled back unless it has a Bloom filter.
+      // A standalone object can be rolled back.
       expect(await worker.object("standalone", OPTIONS).send([["GET", "new"]])).toEqual(["value"]);
-      expect((await filtered.send([["DBSIZE"]]))[0]).toMatch(REFUSES_DIRECTORY);
+      expect(await filtered.send([["BF.EXISTS", "filter", "a"]])).toEqual(["true"]);
     }
   },
 );

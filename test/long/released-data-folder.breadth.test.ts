@@ -2,7 +2,7 @@
 import { describe } from "vitest";
 import { testDirectoriesOf } from "./package/released-directories.ts";
 
-describe.each(["fb668d00", "14b285cd", "d12fcb36", "b8d9a48f", "1eb10f76"] as const)(
+describe.each(["9d506c69", "fb668d00", "14b285cd", "d12fcb36", "b8d9a48f", "1eb10f76"] as const)(
   "release %s",
   testDirectoriesOf,
 );

@@ -2,4 +2,4 @@
 import { describe } from "vitest";
 import { testTypesOf } from "./package/released-types.ts";
 
-describe.each(["fb668d00", "14b285cd", "d12fcb36"] as const)("release %s", testTypesOf);
+describe.each(["9d506c69", "fb668d00", "14b285cd", "d12fcb36"] as const)("release %s", testTypesOf);

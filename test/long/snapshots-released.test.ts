@@ -8,23 +8,31 @@ import { connect, exportFrom, HOST, runSnapshot } from "../system/migration/serv
 import { temporaryFolder } from "../system/restartable-server.ts";
 import { STREAM_BYTES, writeSlicedKeys } from "../system/snapshot/sliced-keys.ts";
 import { releasedMain } from "./package/released.ts";
+import { storeAs } from "./package/stored-fixtures.ts";
 
 const PLAIN = ["--entropy-allow-plain", "yes"];
 
 it("imports whole collections from the snapshot file of a released ring", async (context) => {
-  const main = releasedMain(context, "9d506c69");
-  const cluster = await startCluster({
-    places: places(2),
-    flags: [...PLAIN, "--entropy-listen", `${HOST}:0`, "--entropy-stream", `${STREAM_BYTES}`],
-    runOf: () => ({ main }),
+  const folder = temporaryFolder();
+  const path = join(folder, "ring.snapshot");
+  await storeAs("9d506c69", "snapshot", folder, async () => {
+    const main = releasedMain(context, "9d506c69");
+    const cluster = await startCluster({
+      places: places(2),
+      flags: [...PLAIN, "--entropy-listen", `${HOST}:0`, "--entropy-stream", `${STREAM_BYTES}`],
+      runOf: () => ({ main }),
+    });
+    await cluster.ready();
+    const source = connect(cluster.members[0]!.port);
+    await writeSlicedKeys(source);
+    await cluster.equal();
+    await exportFrom(source, path, ...PLAIN);
   });
-  await cluster.ready();
-  const source = connect(cluster.members[0]!.port);
-  await writeSlicedKeys(source);
-  await cluster.equal();
-  const path = join(temporaryFolder(), "ring.snapshot");
-  await exportFrom(source, path, ...PLAIN);
-  const contents = await contentsOf(source);
+  const reference = await createNode({ listen: `${HOST}:0` });
+  onTestFinished(() => reference.close());
+  const expected = connect(reference.address.port);
+  await writeSlicedKeys(expected);
+  const contents = await contentsOf(expected);
 
   for (const options of [{}, { strict: "all" }]) {
     const channel = { entropyListen: `${HOST}:0`, entropyAllowPlain: true };

@@ -1,6 +1,7 @@
 // Upgrades strict databases from older releases. Runs alone, because it chooses the leader.
 import { testStrictUpgrade } from "./package/strict-upgrade.ts";
 
+testStrictUpgrade("9d506c69");
 testStrictUpgrade("fb668d00");
 testStrictUpgrade("14b285cd");
 testStrictUpgrade("d12fcb36");

@@ -5,7 +5,7 @@ import { type ClusterMember, places, startCluster } from "../../system/cluster-h
 import { runRinglet } from "../../system/harness.ts";
 import { until } from "../../system/until.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { FORMATS, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
+import { FORMATS, hasFilters, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 import { ask, askLocally, expectSeed, Load, seed } from "./upgrade-load.ts";
 import { CURRENT, startUpgradedRing } from "./upgraded-ring.ts";
 
@@ -95,6 +95,14 @@ export function testMixedRing(release: Release): void {
       }
     }
     for (const member of members) {
+      const [digests, scripted] = await member.send(
+        ["MDIGEST", "missing"],
+        ["EVAL", "return redis.call('MDIGEST', KEYS[1])", "1", "missing"],
+      );
+      expect(digests).toContain(member === last ? "unknown command" : "no MDIGEST command until");
+      expect(scripted![0]).toBe("-");
+    }
+    for (const member of hasFilters(release) ? [] : members) {
       const [added, scripted, exists] = await member.send(
         ["BF.ADD", "filter", "a"],
         ["EVAL", "return redis.call('BF.ADD', KEYS[1], 'a')", "1", "filter"],
@@ -110,6 +118,7 @@ export function testMixedRing(release: Release): void {
 
     await ring.restart(last, CURRENT);
     await switchedTo(LATEST_RING_FORMAT, members);
+    expect(await ask(first, "MDIGEST", "missing")).toEqual([null]);
     expect(await ask(first, "BF.ADD", "filter", "a")).toBe(1);
     expect(await ask(last, "BF.EXISTS", "filter", "a")).toBe(1);
     await load.continues();

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
+import { RING_FORMAT } from "../../../src/base/ring-format.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const EXIT_NO_HISTORY = 3;
@@ -20,14 +21,19 @@ export const FORMATS = {
   "14b285cd": { ringFormat: 5, logVersion: 5 },
   fb668d00: { ringFormat: 6, logVersion: 6 },
   "9d506c69": { ringFormat: 6, logVersion: 7 },
+  "31ed7bd0": { ringFormat: 7, logVersion: 8 },
 } as const;
 
 export type Release = keyof typeof FORMATS;
 
-/** The release before this build (0.6.0). Only breadth tests may run an older release. */
-export const PREVIOUS = { release: "9d506c69", ...FORMATS["9d506c69"] } as const;
+/** The release before this build (0.7.0). Only breadth tests may run an older release. */
+export const PREVIOUS = { release: "31ed7bd0", ...FORMATS["31ed7bd0"] } as const;
 
 export const RELEASES = Object.keys(FORMATS) as Release[];
+
+/** Returns true if a release has Bloom filters. */
+export const hasFilters = (release: Release): boolean =>
+  FORMATS[release].ringFormat >= RING_FORMAT.bloomFilters;
 
 /** Matches the error of a release that is started on a data directory with a newer format. */
 export const REFUSES_DIRECTORY = /(later release|has switched to ring format).*nothing was changed/;

@@ -9,7 +9,7 @@ import { type ClusterMember, places, startCluster } from "../../system/cluster-h
 import { runRinglet } from "../../system/harness.ts";
 import { newDirectory } from "../../system/killed-under-load.ts";
 import { until } from "../../system/until.ts";
-import { FORMATS, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
+import { FORMATS, hasFilters, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 import { CURRENT } from "./upgraded-ring.ts";
 
 const NOTE =
@@ -96,12 +96,13 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
       await member.ready();
       for (const leader of [member, last]) {
         await lead(leader);
-        const [added, scripted, exists] = await member.send(
-          ["BF.ADD", "filter", "a"],
-          ["EVAL", "return redis.call('BF.ADD', 'filter', 'a')", "0"],
+        const command = hasFilters(release) ? ["MDIGEST", "filter"] : ["BF.ADD", "filter", "a"];
+        const [refused, scripted, exists] = await member.send(
+          command,
+          ["EVAL", "return redis.call(unpack(ARGV))", "0", ...command],
           ["EXISTS", "filter"],
         );
-        expect(added).toContain("log version");
+        expect(refused).toContain("log version");
         expect([scripted![0], exists]).toEqual(["-", ":0\r\n"]);
         await load.goesOn();
       }
@@ -127,6 +128,7 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
       }
     }
     if (switches) for (const member of members) await member.logs(SWITCHED);
+    expect(await first.send(["MDIGEST", "filter"])).toEqual(["*1\r\n$-1\r\n"]);
     expect(await first.send(["BF.ADD", "filter", "a"])).toEqual([":1\r\n"]);
     await load.goesOn();
     await load.stop();

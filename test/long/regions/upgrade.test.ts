@@ -6,10 +6,10 @@ import { startRegions, stopRegions } from "./rig.ts";
 
 afterAll(stopRegions);
 
-const SCRIPT = "return redis.call('BF.ADD', KEYS[1], 'a')";
+const SCRIPT = "return redis.call('MDIGEST', KEYS[1])";
 const CASES = [
-  { writes: "primary", command: ["BF.ADD", "filter", "a"] },
-  { writes: "nearest", command: ["EVAL", SCRIPT, 1, "filter"] },
+  { writes: "primary", command: ["MDIGEST", "missing"] },
+  { writes: "nearest", command: ["EVAL", SCRIPT, 1, "missing"] },
 ];
 
 it.for(CASES)(
@@ -22,9 +22,9 @@ it.for(CASES)(
     await rig.at("enam", "SET", "key", "old");
     await asleep(rig, regions);
     await rig.upgrade();
-    expect(await rig.at("weur", ...command)).toBe(1);
+    expect(await rig.at("weur", ...command)).toEqual([null]);
     for (const region of regions) {
-      await expect.poll(() => rig.at(region, "BF.EXISTS", "filter", "a")).toBe(1);
+      await expect.poll(() => rig.at(region, "MDIGEST", "missing")).toEqual([null]);
       expect(await rig.at(region, "GET", "key")).toBe("old");
     }
   },
