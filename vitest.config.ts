@@ -70,8 +70,8 @@ const COMMON = {
   execArgv: WORKER_FLAGS,
   // As long as until() waits.
   expect: { poll: { timeout: 30_000 } },
-  // Mutants and dist/ are built files, which Node.js loads faster than vitest transforms them.
-  server: { deps: { external: [/\/build\/mutants\//, /\/dist\//] } },
+  // These are built files, which Node.js loads faster than vitest transforms them.
+  server: { deps: { external: [/\/build\/(mutants|sim)\//, /\/dist\//] } },
 };
 
 const GLOBAL_SETUP = ["test/system/global-setup.ts"];

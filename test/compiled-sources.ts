@@ -1,18 +1,22 @@
-// A Vite plugin that makes tests import dist/x.js in place of src/x.ts. Vitest turns each use of an
-// import into the call of a getter, which slows down simulated clusters. Node.js loads the compiled
-// modules directly.
+// A Vite plugin that makes tests import dist/x.js in place of src/x.ts, and build/sim/x.js in place of
+// test/sim/x.ts. Vitest turns each use of an import into the call of a getter, which slows down
+// simulated clusters. Node.js loads the compiled modules directly.
 import { dirname, join, relative, resolve } from "node:path";
 import type { Plugin } from "vitest/config";
 
 const ROOT = resolve(import.meta.dirname, "..");
+
+const COMPILED = { src: "dist", "test/sim": "build/sim" };
 
 export const compiledSources: Plugin = {
   name: "compiled-sources",
   enforce: "pre",
   resolveId(specifier, importer) {
     if (importer === undefined || !/^\..*\.tsx?$/.test(specifier)) return;
-    const path = relative(join(ROOT, "src"), resolve(dirname(importer), specifier));
-    if (path.startsWith("..")) return;
-    return join(ROOT, "dist", path.replace(/\.tsx?$/, ".js")).replaceAll("\\", "/");
+    for (const [sources, compiled] of Object.entries(COMPILED)) {
+      const path = relative(join(ROOT, sources), resolve(dirname(importer), specifier));
+      if (path.startsWith("..")) continue;
+      return join(ROOT, compiled, path.replace(/\.tsx?$/, ".js")).replaceAll("\\", "/");
+    }
   },
 };

@@ -20,6 +20,7 @@ import { dirname, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { COMMAND_SOURCES, HOST_FILE, KERNEL_FILE, makeCommands, STORE_FILE } from "./commands.mjs";
 import { compile } from "./compile.mjs";
+import { compileSimulators, SIMULATOR_SOURCES, SIMULATORS } from "./compile-simulators.mjs";
 import { copyDeclarations } from "./declarations.mjs";
 import { LAYOUT_SOURCES, layoutFiles, makeLayouts } from "./layouts.mjs";
 import { requireMatch } from "./must-match.mjs";
@@ -62,6 +63,8 @@ export const stages = [
     stemmersPart(),
   ],
   [distPart()],
+  // The container image is built without the tests.
+  existsSync(join(root, SIMULATOR_SOURCES)) ? [simulatorsPart()] : [],
 ];
 
 export const parts = stages.flat();
@@ -247,6 +250,17 @@ function distPart() {
       await joinModules();
       writeWhole(join(root, BUN_ENTRY), 'export * from "../dist/lib/node.js";\n');
     },
+  };
+}
+
+function simulatorsPart() {
+  return {
+    name: "simulators",
+    isForTests: true,
+    outputs: [`${SIMULATORS}/strict/strict-run.js`],
+    // The stamp stands for the declarations in dist/.
+    inputs: [SIMULATOR_SOURCES, "tools/compile-simulators.mjs", "build/stamps/dist"],
+    make: () => compileSimulators(root),
   };
 }
 

@@ -13,6 +13,20 @@
 // --log prints the members' logs. Exits with code 1 if a history was not linearizable, lost data, or
 // did not finish cleanly. --clock-steps adds steps of all clocks to --strict and --shards.
 import { parseArgs } from "node:util";
+import { runAutopilot } from "../build/sim/autopilot/autopilot-run.js";
+import { runBootstrap } from "../build/sim/autopilot/bootstrap-run.js";
+import { runBucket } from "../build/sim/bucket/bucket-run.js";
+import { runOffline } from "../build/sim/offline/offline-run.js";
+import { ACTIONS } from "../build/sim/operators/actions.js";
+import {
+  MODES,
+  OPERATOR_SITUATIONS,
+  runOperators,
+  SEEDS_PER_ROUND,
+} from "../build/sim/operators/operators-run.js";
+import { shardsRunner } from "../build/sim/shards/shards-run.js";
+import { runStrict, SHORT_MS } from "../build/sim/strict/strict-run.js";
+import { runUsers } from "../build/sim/users/users-run.js";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
 import { nodeCommands } from "../dist/runtime/node/all-commands.js";
 import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
@@ -20,21 +34,7 @@ import { loadCodec } from "../dist/runtime/node/codec.js";
 import { eventLoopTurns } from "../dist/runtime/node/turns.js";
 import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
 import { loadLua } from "../dist/runtime/node/wasm/lua.js";
-import { runAutopilot } from "../dist/sim/autopilot/autopilot-run.js";
-import { runBootstrap } from "../dist/sim/autopilot/bootstrap-run.js";
-import { runBucket } from "../dist/sim/bucket/bucket-run.js";
-import { runOffline } from "../dist/sim/offline/offline-run.js";
-import { ACTIONS } from "../dist/sim/operators/actions.js";
-import {
-  MODES,
-  OPERATOR_SITUATIONS,
-  runOperators,
-  SEEDS_PER_ROUND,
-} from "../dist/sim/operators/operators-run.js";
-import { shardsRunner } from "../dist/sim/shards/shards-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
-import { runStrict, SHORT_MS } from "../dist/sim/strict/strict-run.js";
-import { runUsers } from "../dist/sim/users/users-run.js";
 import { addLogScripts } from "../dist/strict/scripts/scripts.js";
 
 const { values } = parseArgs({

@@ -9,12 +9,12 @@ import { execFileSync } from "node:child_process";
 import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { SHORTCUT_SABOTAGES } from "../build/sim/shortcut-sabotages.js";
 import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
 import { loadCodec } from "../dist/runtime/node/codec.js";
 import { eventLoopTurns } from "../dist/runtime/node/turns.js";
 import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
 import { loadLua, nodeScripts } from "../dist/runtime/node/wasm/lua.js";
-import { SHORTCUT_SABOTAGES } from "../dist/sim/shortcut-sabotages.js";
 import {
   describeRun,
   drawShortPlan,

@@ -1,10 +1,10 @@
 // The negative controls of the autopilot's histories, which tools/histories.mjs --autopilot runs.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Bootstrapper } from "../../src/autopilot/bootstrap.ts";
-import { type AutopilotRunOptions, runAutopilot } from "../../src/sim/autopilot/autopilot-run.ts";
-import { runBootstrap } from "../../src/sim/autopilot/bootstrap-run.ts";
 import type { NodeSabotage } from "../../src/sim/cluster.ts";
 import { breadth } from "../breadth.ts";
+import { type AutopilotRunOptions, runAutopilot } from "../sim/autopilot/autopilot-run.ts";
+import { runBootstrap } from "../sim/autopilot/bootstrap-run.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
 

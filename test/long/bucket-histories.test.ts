@@ -4,10 +4,10 @@
  */
 import { afterAll, expect, it } from "vitest";
 import { eventLoopTurns } from "../../src/runtime/node/turns.ts";
-import { runBucket } from "../../src/sim/bucket/bucket-run.ts";
 import { Sometimes } from "../../src/sim/sometimes.ts";
 import { breadth } from "../breadth.ts";
 import { seedsToSearch } from "../seed.ts";
+import { runBucket } from "../sim/bucket/bucket-run.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 import { firstOfEachChecker } from "./controls.ts";
 
@@ -81,7 +81,7 @@ const CONTROLS: Record<string, Control> = {
     seed: 0,
   },
   "the store ignores conditions after the probe": {
-    file: "sim/bucket/memory-store.ts",
+    file: "test/sim/bucket/memory-store.ts",
     from: "if (this.#objects.has(name)) return false;",
     to: 'if (this.#objects.has(name) && name.startsWith("probe/")) return false;',
     also: IGNORES_RIVALS,
@@ -156,7 +156,11 @@ const CONTROLS: Record<string, Control> = {
     file: "bucket/home.ts",
     from: "MAX_LAG_MS = 10_000",
     to: "MAX_LAG_MS = 1e9",
-    also: { file: "sim/bucket/scene.ts", from: "random.pick(kinds)", to: '"outage of writes"' },
+    also: {
+      file: "test/sim/bucket/scene.ts",
+      from: "random.pick(kinds)",
+      to: '"outage of writes"',
+    },
     checker: "bounded loss",
     seed: 105,
   },
@@ -211,7 +215,7 @@ const ALL = Object.entries(CONTROLS);
 it.each(breadth(firstOfEachChecker(ALL), ALL))("a checker notices if %s", async (name, control) => {
   const mutant = await mutants.load(
     control.also ? [control, control.also] : control,
-    "sim/bucket/bucket-run.ts",
+    "test/sim/bucket/bucket-run.ts",
   );
   const run = mutant.runBucket as typeof runBucket;
   const others = new Set<string>();

@@ -1,9 +1,9 @@
 /** Checks histories of strict databases and shards in which all clocks step, with negative controls. */
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
-import { shardsRunner } from "../../src/sim/shards/shards-run.ts";
-import { runStrict, SHORT_MS } from "../../src/sim/strict/strict-run.ts";
 import { breadth } from "../breadth.ts";
+import { shardsRunner } from "../sim/shards/shards-run.ts";
+import { runStrict, SHORT_MS } from "../sim/strict/strict-run.ts";
 import { Mutants } from "../unit/mutant.ts";
 
 const OPTIONS = { makeKernel: loadTypes, stepsClocks: true };
@@ -30,7 +30,7 @@ describe("the checker detects that", () => {
   it("expired keys and fields are not removed before a step back", async () => {
     const from = "while (store.kernel.sweepDueAt() <= store.now)";
     const change = { file: "strict/machine/machine.ts", from, to: "while (false)" };
-    const mutant = await mutants.load(change, "sim/strict/strict-run.ts");
+    const mutant = await mutants.load(change, "test/sim/strict/strict-run.ts");
     const run = mutant.runStrict as typeof runStrict;
     const { problems } = await run({ ...OPTIONS, seed: "0", durationMs: SHORT_MS });
     expect(problems).toContain("after a clock step, an expired key has returned");
@@ -43,7 +43,7 @@ describe("the checker detects that", () => {
       from: "this.#rewoundMs = totalMs;",
       to: "",
     };
-    const mutant = await mutants.load(change, "sim/shards/shards-run.ts");
+    const mutant = await mutants.load(change, "test/sim/shards/shards-run.ts");
     const { problems } = await (mutant.shardsRunner as typeof shardsRunner)(OPTIONS)("0");
     expect(problems).toContain("after a clock step, the time has not followed");
   });

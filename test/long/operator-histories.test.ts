@@ -2,8 +2,8 @@
 // promises too much, and each protection that is removed on purpose.
 import { afterAll, describe, expect, it } from "vitest";
 import { nodeCommands } from "../../src/runtime/node/all-commands.ts";
-import { type OperatorsRunOptions, runOperators } from "../../src/sim/operators/operators-run.ts";
 import { breadth } from "../breadth.ts";
+import { type OperatorsRunOptions, runOperators } from "../sim/operators/operators-run.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
@@ -83,7 +83,7 @@ describe("the checkers detect that", () => {
   afterAll(() => mutants.remove());
 
   it.each(Object.entries(controls))("%s", async (_, { change, finding, ...choices }) => {
-    const mutant = change && (await mutants.load(change, "sim/operators/operators-run.ts"));
+    const mutant = change && (await mutants.load(change, "test/sim/operators/operators-run.ts"));
     const run = (mutant?.runOperators ?? runOperators) as typeof runOperators;
     const { problems } = await run({ seed: "4", mode: "ring", ...parts, ...choices });
     const findings = problems.map(({ checker, text }) => `${checker}: ${text}`);

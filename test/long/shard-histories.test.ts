@@ -2,8 +2,8 @@
 // detected.
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
-import { SEEDS_PER_ROUND, shardsRunner } from "../../src/sim/shards/shards-run.ts";
 import { seedsToSearch } from "../seed.ts";
+import { SEEDS_PER_ROUND, shardsRunner } from "../sim/shards/shards-run.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 
 interface Control extends Change {
@@ -43,7 +43,7 @@ describe("the checkers detect that", () => {
 
   it.each(Object.keys(BROKEN))("%s", async (rule) => {
     const { finding, joiningDelayMs = 0 } = BROKEN[rule]!;
-    const mutant = await mutants.load(BROKEN[rule]!, "sim/shards/shards-run.ts");
+    const mutant = await mutants.load(BROKEN[rule]!, "test/sim/shards/shards-run.ts");
     const options = { makeKernel: loadTypes, joiningDelayMs };
     const run = (mutant.shardsRunner as typeof shardsRunner)(options);
     let isFound = false;

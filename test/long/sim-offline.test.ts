@@ -5,10 +5,10 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
 import { loadLua } from "../../src/runtime/node/wasm/lua.ts";
-import type { FaultName } from "../../src/sim/offline/faults.ts";
-import type { OfflineRunOptions, runOffline } from "../../src/sim/offline/offline-run.ts";
 import { breadth } from "../breadth.ts";
 import { seedsToSearch } from "../seed.ts";
+import type { FaultName } from "../sim/offline/faults.ts";
+import type { OfflineRunOptions, runOffline } from "../sim/offline/offline-run.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
@@ -150,7 +150,7 @@ beforeAll(async () => {
     from,
     to: `(globalThis.brokenRule === ${JSON.stringify(name)} ? ${to} : ${from})`,
   }));
-  const mutant = await mutants.load(changes, "sim/offline/offline-run.ts");
+  const mutant = await mutants.load(changes, "test/sim/offline/offline-run.ts");
   bundled = mutant.runOffline as typeof runOffline;
 });
 afterAll(() => {

@@ -1,8 +1,8 @@
 // Changes ACL users in the simulator while members are cut off and restarted, some without data.
 import { expect, it } from "vitest";
-import { runUsers } from "../../src/sim/users/users-run.ts";
 import { breadth } from "../breadth.ts";
 import { seedsToSearch } from "../seed.ts";
+import { runUsers } from "../sim/users/users-run.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
 

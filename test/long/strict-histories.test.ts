@@ -12,13 +12,13 @@ import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
 import { loadLua } from "../../src/runtime/node/wasm/lua.ts";
 import { SimDisk } from "../../src/sim/disk.ts";
 import { Random } from "../../src/sim/random.ts";
-import { runStrict, SHORT_MS } from "../../src/sim/strict/strict-run.ts";
 import type { EmbeddedStore } from "../../src/store/embedded-store.ts";
 import { MemoryPersistence } from "../../src/store/memory-persistence.ts";
 import { StrictStore } from "../../src/strict/disk/strict-store.ts";
 import { addLogScripts } from "../../src/strict/scripts/scripts.ts";
 import { breadth } from "../breadth.ts";
 import { seedsToSearch } from "../seed.ts";
+import { runStrict, SHORT_MS } from "../sim/strict/strict-run.ts";
 import { type Change, isOfChecker, Mutants } from "../unit/mutant.ts";
 
 const SEEDS = 30;
@@ -167,7 +167,7 @@ describe("the checkers detect that", () => {
   afterAll(() => mutants.remove());
 
   it.each(breadth(ONE_PER_CHECKER, Object.keys(BROKEN)))("%s", async (rule) => {
-    const mutant = await mutants.load(BROKEN[rule]!, "sim/strict/strict-run.ts");
+    const mutant = await mutants.load(BROKEN[rule]!, "test/sim/strict/strict-run.ts");
     const run = mutant.runStrict as typeof runStrict;
     const { changes = false, scripts = false, isWide = false, isOld = false } = BROKEN[rule]!;
     let found = 0;

@@ -2,11 +2,11 @@
 import { afterAll, expect, it } from "vitest";
 import { nodeCommands } from "../../src/runtime/node/all-commands.ts";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
-import type { runAutopilot } from "../../src/sim/autopilot/autopilot-run.ts";
-import type { runOperators } from "../../src/sim/operators/operators-run.ts";
-import type { shardsRunner } from "../../src/sim/shards/shards-run.ts";
-import type { runStrict } from "../../src/sim/strict/strict-run.ts";
 import { breadth } from "../breadth.ts";
+import type { runAutopilot } from "../sim/autopilot/autopilot-run.ts";
+import type { runOperators } from "../sim/operators/operators-run.ts";
+import type { shardsRunner } from "../sim/shards/shards-run.ts";
+import type { runStrict } from "../sim/strict/strict-run.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
@@ -75,7 +75,7 @@ it.each(breadth(CONTROLS.slice(0, 2), CONTROLS))(
   "%s histories detect that %s",
   async (kind, rule) => {
     const [finding, ...changes] = BROKEN[rule];
-    const mutant = await mutants.load(changes, `sim/${kind}/${kind}-run.ts`);
+    const mutant = await mutants.load(changes, `test/sim/${kind}/${kind}-run.ts`);
     let found = "";
     // Every fifth history of shards ends with restarts.
     for (let seed = 5; seed <= 80 && !finding.test(found); seed += 5) {

@@ -1,8 +1,8 @@
-// Checks src/ against the layer rules of ARCHITECTURE.md, and uses small bad sources to show that
-// each rule detects violations.
-import { readFileSync } from "node:fs";
+// Checks src/ and test/sim/ against the layer rules of ARCHITECTURE.md, and uses small bad sources to
+// show that each rule detects violations.
+import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { checkCheckers } from "../architecture/checkers.ts";
 import { checkFolderOrder, RING_ORDER } from "../architecture/folder-order.ts";
 import { checkGlobals } from "../architecture/globals.ts";
@@ -12,7 +12,13 @@ import {
   readAssembly,
   withoutExceptions,
 } from "../architecture/kernel.ts";
-import { checkCycles, checkExecution, checkImports, LAYERS } from "../architecture/layers.ts";
+import {
+  checkCycles,
+  checkExecution,
+  checkImports,
+  importedFile,
+  LAYERS,
+} from "../architecture/layers.ts";
 import { checkModuleState } from "../architecture/module-state.ts";
 import { SERVER_ORDER } from "../architecture/server-order.ts";
 import {
@@ -49,13 +55,45 @@ it("the diagram in ARCHITECTURE.md shows the layers in the enforced order", () =
   expect(rows.flatMap(([, folders]) => folders!.split(/ +/)).reverse()).toEqual(LAYERS);
 });
 
-describe("the sources in src/", () => {
+const folderAt = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+
+/** Reads src/, and the simulators of test/sim/ as if they were in src/sim/. */
+function* sourcesAndSimulators(): Generator<ParsedSource> {
+  yield* readSources(folderAt("src"), parseSource);
+  yield* readSources(folderAt("test/sim"), (path, text) =>
+    parseSource(`sim/${path}`, text.replaceAll("../src/", "")),
+  );
+}
+
+describe("the sources in src/ and test/sim/", () => {
+  let sources: Source[];
+  let found: Violation[];
+  beforeAll(() => {
+    ({ sources, found } = check(sourcesAndSimulators()));
+  });
+  const isInSrc = (path: string) => existsSync(folderAt(`src/${path}`));
+
   it("follow every layer rule", () => {
-    const folder = fileURLToPath(new URL("../../src", import.meta.url));
-    const { sources, found } = check(readSources(folder, parseSource));
-    expect(sources.map((source) => source.path)).toContain("base/errors.ts");
-    const said = found.map((v) => `src/${v.path}:${v.line} [${v.rule}] ${v.message}`);
+    expect(sources.map((source) => source.path)).toEqual(
+      expect.arrayContaining(["base/errors.ts", "sim/checkers/bucket.ts"]),
+    );
+    const said = found.map(
+      (v) => `${isInSrc(v.path) ? "src" : "test"}/${v.path}:${v.line} [${v.rule}] ${v.message}`,
+    );
     expect(said.join("\n")).toBe("");
+  });
+
+  it("have a simulator's file in src/ only if ringlet/sim needs it", () => {
+    const unused = new Map(sources.map((source) => [source.path, source]));
+    const use = (path = "") => {
+      const source = unused.get(path);
+      unused.delete(path);
+      for (const one of source?.imports ?? []) use(importedFile(source!, one));
+    };
+    use("sim/sim.ts");
+    expect([...unused.keys()].filter((path) => path.startsWith("sim/") && isInSrc(path))).toEqual(
+      [],
+    );
   });
 });
 

@@ -6,8 +6,10 @@ import { rolldown } from "rolldown";
 
 const ROOT = join(import.meta.dirname, "../..");
 
+const pathOf = (file: string) => join(ROOT, file.startsWith("test/sim/") ? "" : "src", file);
+
 export interface Change {
-  /** The path in src/. */
+  /** The path in src/, or a path that begins with test/sim/. */
   readonly file: string;
   /** Must occur exactly once in the file. */
   readonly from: string;
@@ -26,21 +28,21 @@ export class Mutants {
     this.#folder = join(ROOT, "build/mutants", name);
   }
 
-  /** Returns the exports of `module`, a path in src/, bundled with its imports and the changes. */
+  /** Returns the exports of `module`, named as in Change, bundled with its imports and the changes. */
   async load(
     changes: Change | readonly Change[],
     module: string,
   ): Promise<Record<string, unknown>> {
     const sources = new Map<string, string>();
     for (const { file, from, to } of [changes].flat()) {
-      const path = join(ROOT, "src", file);
+      const path = pathOf(file);
       const parts = (sources.get(path) ?? readFileSync(path, "utf8")).split(from);
       if (parts.length !== 2) throw new Error(`«${from}» is ${parts.length - 1} times in ${file}`);
       sources.set(path, parts.join(to));
     }
     const bundle = join(this.#folder, `${this.#count++}.mjs`);
     const build = await rolldown({
-      input: join(ROOT, "src", module),
+      input: pathOf(module),
       external: (specifier) => !specifier.startsWith(".") && !isAbsolute(specifier),
       plugins: [{ name: "mutate", load: (id) => sources.get(id) }],
     });

@@ -1,7 +1,8 @@
 // The simulated deployment of the tests in this folder.
-import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
-import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/instance.ts";
+
 import { World } from "../../../src/sim/world.ts";
+import { Deployment, SETTINGS } from "../../sim/autopilot/deployment.ts";
+import type { InstanceOptions, SimInstance } from "../../sim/autopilot/instance.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 

@@ -3,12 +3,12 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { statusText } from "../../../src/cli/status/status.ts";
 import { describeRing } from "../../../src/ring/report/view.ts";
-import { SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
-import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
-import type { SimInstance } from "../../../src/sim/autopilot/instance.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { breadth } from "../../breadth.ts";
+import { SETTINGS } from "../../sim/autopilot/deployment.ts";
+import { GRACE_MS } from "../../sim/autopilot/episodes.ts";
+import type { SimInstance } from "../../sim/autopilot/instance.ts";
 import { TestDeployment } from "./deployment.ts";
 
 const OF_SERVERS = /--join|rack|token|localdc|ring format/i;

@@ -3,12 +3,12 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { LocalMember } from "../../../src/autopilot/local-member.ts";
 import { autopilotNote } from "../../../src/cli/status/notes.ts";
 import type { Ring } from "../../../src/ring/ring.ts";
-import { SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
-import { GRACE_MS, rollOut, untilExited } from "../../../src/sim/autopilot/episodes.ts";
-import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/instance.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { breadth } from "../../breadth.ts";
+import { SETTINGS } from "../../sim/autopilot/deployment.ts";
+import { GRACE_MS, rollOut, untilExited } from "../../sim/autopilot/episodes.ts";
+import type { InstanceOptions, SimInstance } from "../../sim/autopilot/instance.ts";
 import { TestDeployment } from "./deployment.ts";
 
 let deployment: TestDeployment;

@@ -1,7 +1,7 @@
 // `ringlet recover` among instances on the simulated network.
 import { expect, it, onTestFinished } from "vitest";
-import { Deployment } from "../../../src/sim/autopilot/deployment.ts";
 import { World } from "../../../src/sim/world.ts";
+import { Deployment } from "../../sim/autopilot/deployment.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 

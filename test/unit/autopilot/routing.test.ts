@@ -13,13 +13,13 @@ import { Settings } from "../../../src/base/settings/settings.ts";
 import { nodeOf } from "../../../src/group/membership/member-id.ts";
 import { OwnMember } from "../../../src/group/own-member.ts";
 import { loadClientCodec } from "../../../src/runtime/node/wasm/client-codec.ts";
-import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
-import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
-import type { SimInstance } from "../../../src/sim/autopilot/instance.ts";
 import { World } from "../../../src/sim/world.ts";
 import { EMBEDDED_ADDRESS } from "../../../src/transport/embedded-address.ts";
 import { memoryPipe } from "../../../src/transport/memory-pipe.ts";
 import { breadth } from "../../breadth.ts";
+import { Deployment, SETTINGS } from "../../sim/autopilot/deployment.ts";
+import { GRACE_MS } from "../../sim/autopilot/episodes.ts";
+import type { SimInstance } from "../../sim/autopilot/instance.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 

@@ -1,8 +1,8 @@
 // An owner that dies during its handover, before it has reported its writes as delivered.
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Deployment } from "../../../src/sim/autopilot/deployment.ts";
-import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
 import { World } from "../../../src/sim/world.ts";
+import { Deployment } from "../../sim/autopilot/deployment.ts";
+import { GRACE_MS } from "../../sim/autopilot/episodes.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 

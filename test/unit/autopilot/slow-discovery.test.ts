@@ -3,8 +3,8 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { Discovery, PartialDiscoveryError } from "../../../src/autopilot/discovery.ts";
 import type { HostPort } from "../../../src/base/host-port.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";
-import { Deployment } from "../../../src/sim/autopilot/deployment.ts";
 import { World } from "../../../src/sim/world.ts";
+import { Deployment } from "../../sim/autopilot/deployment.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 

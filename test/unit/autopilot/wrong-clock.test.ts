@@ -1,6 +1,6 @@
 // An instance whose clock is so wrong that the owners would refuse it as a member.
 import { expect, it, onTestFinished } from "vitest";
-import { untilExited } from "../../../src/sim/autopilot/episodes.ts";
+import { untilExited } from "../../sim/autopilot/episodes.ts";
 import { TestDeployment } from "./deployment.ts";
 
 const HOUR_MS = 3_600_000;

@@ -4,8 +4,8 @@ import { openHome } from "../../../src/bucket/home.ts";
 import { loadAt } from "../../../src/bucket/restore.ts";
 import { HomeStream } from "../../../src/doors/resp/home-stream.ts";
 import { archiveOf } from "../../../src/server/archived-values.ts";
-import { Machine } from "../../../src/sim/bucket/machine.ts";
-import { SimTable } from "../../../src/sim/bucket/table.ts";
+import { Machine } from "../../sim/bucket/machine.ts";
+import { SimTable } from "../../sim/bucket/table.ts";
 import { TestClient } from "../server/node-under-test.ts";
 import { contents, restored, standalone } from "./table/archived-node.ts";
 

@@ -1,7 +1,7 @@
 // The retention that a bucket stores, also across terms of release 0.5.0, which stores none.
 import { expect, it } from "vitest";
 import { decodeRecord, encodeRecord, encodeStart } from "../../../src/bucket/format.ts";
-import { PlainSealer } from "../../../src/sim/bucket/memory-store.ts";
+import { PlainSealer } from "../../sim/bucket/memory-store.ts";
 import { DAY_MS, Site } from "./site.ts";
 
 function machineOn(site: Site, day: number) {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { loadConfirmed } from "../../../src/bucket/restore.ts";
 import { bucketStatus } from "../../../src/bucket/status.ts";
-import { SimTable } from "../../../src/sim/bucket/table.ts";
+import { SimTable } from "../../sim/bucket/table.ts";
 import { failure, Site } from "./site.ts";
 
 const remove = (prefix: string, at?: number) => (site: Site) => {

@@ -1,8 +1,8 @@
 // A restore to a time has the writes that were acknowledged before it, or fails.
 import { describe, expect, it } from "vitest";
 import { loadAt } from "../../../src/bucket/restore.ts";
-import type { Machine } from "../../../src/sim/bucket/machine.ts";
-import { SimTable } from "../../../src/sim/bucket/table.ts";
+import type { Machine } from "../../sim/bucket/machine.ts";
+import { SimTable } from "../../sim/bucket/table.ts";
 import { BackedUpCluster } from "./backed-up-cluster.ts";
 import { failure, Site } from "./site.ts";
 

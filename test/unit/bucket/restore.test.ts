@@ -12,8 +12,8 @@ import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { writeRestored } from "../../../src/bucket/restore.ts";
 import { verifyBucket } from "../../../src/bucket/verify.ts";
 import { S3Timeouts } from "../../../src/runtime/node/bucket/s3-timeouts.ts";
-import { PlainSealer } from "../../../src/sim/bucket/memory-store.ts";
-import { SimTable } from "../../../src/sim/bucket/table.ts";
+import { PlainSealer } from "../../sim/bucket/memory-store.ts";
+import { SimTable } from "../../sim/bucket/table.ts";
 import { failure, Site } from "./site.ts";
 
 describe("a restore to a time", () => {

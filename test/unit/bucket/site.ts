@@ -7,9 +7,9 @@ import { type Home, type HomeOptions, openHome } from "../../../src/bucket/home.
 import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { loadAt } from "../../../src/bucket/restore.ts";
 import { eventLoopTurns } from "../../../src/runtime/node/turns.ts";
-import { Machine } from "../../../src/sim/bucket/machine.ts";
-import { SimTable } from "../../../src/sim/bucket/table.ts";
 import { World } from "../../../src/sim/world.ts";
+import { Machine } from "../../sim/bucket/machine.ts";
+import { SimTable } from "../../sim/bucket/table.ts";
 
 export const DAY_MS = 86_400_000;
 const settle = eventLoopTurns();

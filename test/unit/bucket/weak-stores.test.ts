@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { readHead } from "../../../src/bucket/head.ts";
 import { loadAt, writeRestored } from "../../../src/bucket/restore.ts";
-import { SimTable } from "../../../src/sim/bucket/table.ts";
+import { SimTable } from "../../sim/bucket/table.ts";
 import { failure, Site } from "./site.ts";
 
 const FLAWS = {

@@ -14,9 +14,9 @@ import { nodeCommands } from "../../../src/runtime/node/all-commands.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { persistFunctions } from "../../../src/scripts/persisted-functions.ts";
 import { persistScripts } from "../../../src/scripts/persisted-scripts.ts";
-import { SimBrowser } from "../../../src/sim/browser.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
 import { World } from "../../../src/sim/world.ts";
+import { SimBrowser } from "../../sim/browser.ts";
 import { openKernel } from "../store/store-under-test.ts";
 
 const codec = loadCodec();

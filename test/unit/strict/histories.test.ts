@@ -5,10 +5,10 @@ import type { Logger } from "../../../src/base/logger.ts";
 import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/wasm/lua.ts";
-import { runStrict, SHORT_MS } from "../../../src/sim/strict/strict-run.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { addLogScripts } from "../../../src/strict/scripts/scripts.ts";
 import { breadth } from "../../breadth.ts";
+import { runStrict, SHORT_MS } from "../../sim/strict/strict-run.ts";
 
 const SEEDS = Number(process.env.RINGLET_ROUNDS ?? breadth(1, 2));
 const FIRST = Number(process.env.RINGLET_SEED ?? 1);

@@ -1,6 +1,6 @@
 // Gives the ledger checker correct and incorrect reads.
 import { expect, it } from "vitest";
-import { checkLedger } from "../../../../src/sim/checkers/ledger.ts";
+import { checkLedger } from "../../../sim/checkers/ledger.ts";
 
 const SET = { value: "1", acknowledgedMs: 10 };
 const DELETED = { value: null, acknowledgedMs: 20 };

@@ -2,8 +2,8 @@
 // the negative controls are in test/long/.
 import { expect, it } from "vitest";
 import { loadTypes } from "../../../../src/runtime/node/wasm/kernel.ts";
-import { shardsRunner } from "../../../../src/sim/shards/shards-run.ts";
-import { SPLIT_STEPS } from "../../../../src/sim/shards/split-steps.ts";
+import { shardsRunner } from "../../../sim/shards/shards-run.ts";
+import { SPLIT_STEPS } from "../../../sim/shards/split-steps.ts";
 
 const run = shardsRunner({ makeKernel: loadTypes });
 
