@@ -43,7 +43,7 @@ export function requireAdmission(
   args: Arguments,
 ): void {
   const { fullName } = row;
-  if (!node.clustering.ports.isOpenSentinel(session) || !isOpenCommand(fullName)) {
+  if (!node.clustering.ports.isOpenSentinel(session) || !isOpenCommand(fullName, args)) {
     requireLogin(node, session, row);
     if (session.permissions !== undefined) requirePermission(node, session, row, args);
   }

@@ -67,6 +67,7 @@ export class ClientState implements Client {
   #lasting: Map<LastingCommand, { row: CommandRow; args: ListedArguments }> | undefined;
   #noTouch = false;
   #isRedirected = false;
+  #bytesBeforeLogin: number | undefined;
   #isOrderedByKey = false;
   #hostReasons = 0;
   #executorsNotify = false;
@@ -416,6 +417,17 @@ export class ClientState implements Client {
     this.setHostOnly("ticket", false);
   }
 
+  /** Until the client logs in, limits the bytes of its requests instead of their arguments. */
+  limitBeforeLogin(bytes: number): void {
+    this.#bytesBeforeLogin = bytes;
+    this.#writeFlags();
+  }
+
+  /** The limit of a request, if it is not that of the node. */
+  get maxRequestBytes(): number | undefined {
+    return this.#authenticated ? undefined : this.#bytesBeforeLogin;
+  }
+
   /** True if the client gets MOVED for the keys that this member of a ring does not store. */
   get isRedirected(): boolean {
     return this.#isRedirected;
@@ -525,7 +537,8 @@ export class ClientState implements Client {
     if (this.#noTouch) flags |= CONNECTION.noTouch;
     if (this.#isRedirected) flags |= CONNECTION.redirected;
     if (this.#isOrderedByKey) flags |= CONNECTION.orderedByKey;
-    if (!this.#authenticated) flags |= CONNECTION.unauthenticated;
+    if (!this.#authenticated && this.#bytesBeforeLogin === undefined)
+      flags |= CONNECTION.unauthenticated;
     this.#store.memory.words[this.kernelConnection >>> 2] = flags;
   }
 }

@@ -700,7 +700,10 @@ export class RespConnection
     // The size limit applies to a single command. Input after a waiting command may hold many
     // commands.
     const isOne = outcome.later === undefined && !outcome.stopped && !this.isWaiting;
-    if (isOne && left + outcome.wanted > this.#door.maxRequestBytes) {
+    if (
+      isOne &&
+      left + outcome.wanted > (this.session.maxRequestBytes ?? this.#door.maxRequestBytes)
+    ) {
       this.#refuseTooLong();
       return;
     }
@@ -726,7 +729,7 @@ export class RespConnection
     pending.scannedBytes = wanted === 0 ? 0 : this.#door.readBytes(this.kernelConnection);
     if (wanted === 0) return true;
     pending.neededBytes = pending.bytes + wanted;
-    if (pending.neededBytes > this.#door.maxRequestBytes) {
+    if (pending.neededBytes > (this.session.maxRequestBytes ?? this.#door.maxRequestBytes)) {
       this.#refuseTooLong();
     }
     return false;

@@ -9,6 +9,7 @@ import type { Channels } from "../messages/channels.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
 import { ClientPorts, type ClientPortsParts } from "./client-ports.ts";
 import type { followLeader } from "./follow-leader.ts";
+import { MAX_OPEN_REQUEST_BYTES } from "./open-sentinel.ts";
 import type { Redirects } from "./redirects.ts";
 import type { Following, Leading, Replication } from "./replication.ts";
 import { ServingMembers } from "./serving-members.ts";
@@ -109,6 +110,7 @@ export class Clustering {
   noteSentinelClient(session: ClientState): void {
     this.ports.onSentinelPort.add(session);
     session.setHostOnly("sentinel", true);
+    if (this.ports.isOpenSentinel(session)) session.limitBeforeLogin(MAX_OPEN_REQUEST_BYTES);
   }
 
   /** Returns the channels that a connection subscribes to. */

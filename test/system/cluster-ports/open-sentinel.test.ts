@@ -1,4 +1,6 @@
 // --open-sentinel: the Sentinel port serves programs that expect a separate Sentinel process.
+import { once } from "node:events";
+import { connect } from "node:net";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { serveInProcess, startInProcess } from "../cluster/in-process.ts";
@@ -14,6 +16,14 @@ async function startOpen(...flags: string[]) {
     flags: ["--open-sentinel", "files", "--sentinel-port", String(sentinel), ...flags],
   });
   return { port, sentinel };
+}
+
+/** Sends the beginning of a request, and resolves to the first reply. */
+async function replyTo(port: number, bytes: string): Promise<string> {
+  const socket = connect(port, "127.0.0.1");
+  onTestFinished(() => void socket.destroy());
+  socket.write(bytes);
+  return String(await once(socket, "data"));
 }
 
 it("lists one master, whichever names clients ask for", async () => {
@@ -62,6 +72,26 @@ it("limits the subscriptions of a connection", async () => {
   onTestFinished(() => client.disconnect());
   for (let i = 0; i < 100; i++) await client.subscribe(`channel-${i}`);
   await expect(client.subscribe("another")).rejects.toThrow("at most 100 subscriptions");
+});
+
+it("subscribes to many channels with one command, without a login", async () => {
+  const { port, sentinel } = await startOpen("--requirepass", PASSWORD);
+  const client = new Redis({ host: "127.0.0.1", port: sentinel });
+  onTestFinished(() => client.disconnect());
+  const channels = Array.from({ length: 100 }, (_, i) => `channel-${i}`);
+  await expect(client.subscribe(...channels, "another")).rejects.toThrow("at most 100");
+  expect(await client.subscribe(...channels)).toBe(100);
+  await client.unsubscribe(...channels);
+  await expect(client.subscribe("c".repeat(20_000))).rejects.toThrow("NOAUTH");
+  expect(await replyTo(port, "*11\r\n")).toContain("unauthenticated multibulk length");
+});
+
+it.each([
+  ["one long argument", "*2\r\n$4\r\nPING\r\n$200000\r\n"],
+  ["many arguments", `*1000000\r\n${"$1\r\na\r\n".repeat(24_000)}`],
+])("does not buffer a request with %s before a login", async (_, request) => {
+  const { sentinel } = await startOpen("--requirepass", PASSWORD);
+  expect(await replyTo(sentinel, request)).toContain("longer than the limit of a request");
 });
 
 it.each([
