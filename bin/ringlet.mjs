@@ -9,7 +9,7 @@ const has = (path) => existsSync(new URL(`../${path}`, import.meta.url));
 const isDependency = import.meta.url.includes("/node_modules/") && !has(".git");
 
 if (has("src/cli/main.ts") && !isDependency) {
-  process.argv.splice(2, 0, "--quiet", "--run", fileURLToPath(main));
+  process.argv.splice(2, 0, "--quiet", "--unchecked", "--run", fileURLToPath(main));
   await import("../tools/setup.mjs");
 } else if (existsSync(main)) {
   await import(main.href);

@@ -18,12 +18,13 @@ const BUILD = `
   export const BUN_ENTRY = "bin/bun.js";
   export const parts = [{ name: "dist" }];
   export const stages = [parts];
-  export const isFresh = () => existsSync(root + BUN_ENTRY);
-  export function buildTogether() {
+  export const isFresh = (_, { isChecked }) => existsSync(root + (isChecked ? "dist/types" : BUN_ENTRY));
+  export function buildTogether(_, { isChecked }) {
     if (root.includes("node_modules")) throw new Error("cannot build here");
     mkdirSync(root + "dist/cli", { recursive: true });
     writeFileSync(root + "dist/cli/main.js", 'console.log("built:", ...process.argv.slice(2));');
     writeFileSync(root + BUN_ENTRY, "");
+    if (isChecked) mkdirSync(root + "dist/types", { recursive: true });
   }
 `;
 

@@ -32,6 +32,9 @@ export const root = fileURLToPath(new URL("..", import.meta.url));
 /** Bun's entry point. bin/bun.ts explains why it is not in dist/. */
 export const BUN_ENTRY = "bin/bun.js";
 
+/** Ends the stamp of a part that was built without type checks. */
+const UNCHECKED = " unchecked";
+
 const modules = [
   "codec",
   "kernel",
@@ -69,11 +72,15 @@ export const stages = [
 
 export const parts = stages.flat();
 
-/** Returns true if the part's outputs exist and were built from the current sources. */
-export function isFresh(part) {
+/**
+ * Returns true if the part's outputs exist and were built from the current sources. With
+ * `isChecked: false`, a build without type checks, declarations and source maps is enough.
+ */
+export function isFresh(part, { isChecked = true } = {}) {
   if (!part.outputs.every((file) => existsSync(join(root, file)))) return false;
   try {
-    return readFileSync(stampFile(part), "utf8") === contentHash(part);
+    const stamp = readFileSync(stampFile(part), "utf8");
+    return (isChecked ? stamp : stamp.replace(UNCHECKED, "")) === contentHash(part);
   } catch {
     return false;
   }
@@ -81,27 +88,40 @@ export function isFresh(part) {
 
 /**
  * Builds one part and records a hash of its sources. Throws ToolError with the compiler's output.
+ * See isFresh() for the option.
  */
-export async function build(part) {
-  // Hash before building, so that a source that changes during the build leaves the part stale.
-  const hash = contentHash(part);
-  await part.make();
-  mkdirSync(dirname(stampFile(part)), { recursive: true });
-  writeWhole(stampFile(part), hash);
+export function build(part, { isChecked = true } = {}) {
+  const suffix = part.hasChecks && !isChecked ? UNCHECKED : "";
+  return stamping([part], () => part.make({ isChecked }), suffix);
 }
 
 /**
  * Builds parts of one stage in parallel, one per core. If a build fails, waits for the others to
  * finish and then throws its error.
  */
-export async function buildTogether(some) {
-  const left = [...some];
+export async function buildTogether(some, options) {
+  const small = some.filter(({ isSmallModule }) => isSmallModule);
+  const left = some.flatMap((part) => {
+    if (!small.includes(part)) return [() => build(part, options)];
+    return part === small[0] ? [() => stamping(small, () => compileModules(small))] : [];
+  });
   const work = async () => {
-    for (let part = left.shift(); part !== undefined; part = left.shift()) await build(part);
+    for (let task = left.shift(); task !== undefined; task = left.shift()) await task();
   };
   const outcomes = await Promise.allSettled(Array.from({ length: availableParallelism() }, work));
   const failure = outcomes.find(({ status }) => status === "rejected");
   if (failure !== undefined) throw failure.reason;
+}
+
+/** Runs `make`, and then records the sources from which it has built the parts. */
+async function stamping(some, make, suffix = "") {
+  // Hash before building, so that a source that changes during the build leaves the part stale.
+  const stamps = some.map((part) => [stampFile(part), contentHash(part) + suffix]);
+  await make();
+  for (const [file, stamp] of stamps) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeWhole(file, stamp);
+  }
 }
 
 function layoutsPart() {
@@ -147,26 +167,36 @@ function wasmPart(name, transforms = []) {
   const tools = ["asconfig.json", "node_modules/assemblyscript/package.json", ...transforms];
   return {
     name,
+    transforms,
+    isSmallModule: name !== "types" && name !== "kernel",
     outputs: [`build/${name}.wasm`],
     // This is a getter because the kernel imports a file that the previous stage generates.
     get inputs() {
       return [...moduleFiles(`assembly/${name}.ts`), ...tools];
     },
-    async make() {
-      // Write to a temporary file and rename it, so that a partial module is never loaded.
-      const draft = `build/draft-${process.pid}-${name}.wasm`;
-      try {
-        await runScript("node_modules/assemblyscript/bin/asc.js", [
-          `assembly/${name}.ts`,
-          ...["--target", name, "--outFile", draft],
-          ...transforms.flatMap((transform) => ["--transform", `./${transform}`]),
-        ]);
-        renameSync(join(root, draft), join(root, `build/${name}.wasm`));
-      } finally {
-        rmSync(join(root, draft), { force: true });
-      }
-    },
+    make: () => compileModules([{ name, transforms }]),
   };
+}
+
+/** Compiles AssemblyScript modules in one process. */
+async function compileModules(some) {
+  // Write to a temporary file and rename it, so that a partial module is never loaded.
+  const draftOf = (name) => `build/draft-${process.pid}-${name}.wasm`;
+  const jobs = some.map(({ name, transforms }) =>
+    JSON.stringify([
+      `assembly/${name}.ts`,
+      ...["--target", name, "--outFile", draftOf(name)],
+      ...transforms.flatMap((transform) => ["--transform", `./${transform}`]),
+    ]),
+  );
+  try {
+    await runWithBinaryen("tools/compile-modules.mjs", jobs);
+    for (const { name } of some) {
+      renameSync(join(root, draftOf(name)), join(root, `build/${name}.wasm`));
+    }
+  } finally {
+    for (const { name } of some) rmSync(join(root, draftOf(name)), { force: true });
+  }
 }
 
 /**
@@ -182,7 +212,7 @@ function luaPart() {
     async make() {
       mkdirSync(join(root, "build"), { recursive: true });
       const draft = `build/lua.wasm.${process.pid}`;
-      await runScript("tools/lua-patches.mjs", [original, draft]);
+      await runWithBinaryen("tools/lua-patches.mjs", [original, draft]);
       renameSync(join(root, draft), join(root, "build/lua.wasm"));
       copyWhole("tools/lua-licence.txt", "build/lua-licence.txt");
     },
@@ -212,6 +242,7 @@ function distPart() {
   ];
   return {
     name: "dist",
+    hasChecks: true,
     outputs: [
       BUN_ENTRY,
       "dist/cli/main.js",
@@ -235,14 +266,14 @@ function distPart() {
       "tools/notices.mjs",
       ...files.map((file) => `build/${file}`),
     ],
-    async make() {
-      await compile(root);
+    async make({ isChecked }) {
+      await compile(root, { isChecked });
       for (const file of files) copyWhole(`build/${file}`, `dist/${file}`);
       await inlineModule("codec");
       await inlineModule("types");
       for (const name of ["lua", "rdb", "scripts", "search", "stemmers"])
         await inlineModule(name, "web/local");
-      copyDeclarations();
+      if (isChecked) copyDeclarations();
       // Import lazily, because nothing else in this file needs installed packages.
       const { consoleAssets } = await import("./bundle-console.mjs");
       const { joinModules } = await import("./bundle.mjs");
@@ -286,9 +317,13 @@ function replaceModule(file, texts) {
   rmSync(`${script}.map`, { force: true });
 }
 
-/** Runs a JavaScript tool with the current Node.js executable. */
-function runScript(script, args) {
-  return runTool(process.execPath, [join(root, script), ...args], { cwd: root });
+/**
+ * Runs a script that loads Binaryen, which is itself a large WebAssembly module. V8 would spend more
+ * time on optimizing Binaryen than that saves, so it gets only the baseline compiler.
+ */
+function runWithBinaryen(script, args) {
+  const flags = process.versions.bun ? [] : ["--no-wasm-tier-up", "--no-wasm-dynamic-tiering"];
+  return runTool(process.execPath, [...flags, join(root, script), ...args], { cwd: root });
 }
 
 /** Returns an AssemblyScript file and all its direct and indirect imports. */
@@ -367,13 +402,12 @@ if (existsSync(program) && relative(realpathSync(program), fileURLToPath(import.
       process.exit(2);
     }
   }
-  for (const part of parts) {
-    if (named.size > 0 && !named.has(part.name)) continue;
+  for (const stage of stages) {
     try {
-      await build(part);
+      await buildTogether(stage.filter(({ name }) => named.size === 0 || named.has(name)));
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
-      console.error(`build: ${part.name} failed\n${error.message}`);
+      console.error(`build: failed\n${error.message}`);
       process.exit(1);
     }
   }

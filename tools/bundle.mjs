@@ -132,6 +132,7 @@ const GUARDED = ["runtime/node", "migration", "doors", "server", "cli/serve"];
 function guardLateImports() {
   return {
     name: "guard-late-imports",
+    filters: { transform: { code: "import(" } },
     transform(code, id) {
       if (!GUARDED.some((folder) => id.startsWith(join(dist, folder, sep)))) return undefined;
       const guarded = code.replace(/(?<![#.\w])import\("(?!node:)([^"]+)"\)/g, (call, to) => {
@@ -149,6 +150,7 @@ function leaveOutHelp() {
   const description = /(description:\s*)"(?:[^"\\]|\\.)*"/g;
   return {
     name: "leave-out-help",
+    filters: { transform: { id: /-settings\.js$/ } },
     transform: (code, id) =>
       dirname(id) === join(dist, "base/settings") && id.endsWith("-settings.js")
         ? mustReplace(code, description, '$1""')
@@ -160,26 +162,32 @@ const STATIC_IMPORT = /^(?:import|export) (?:[^"]* from )?"([^"]+)";$/gm;
 
 const ANY_IMPORT = new RegExp(`${STATIC_IMPORT.source}|\\bimport\\(`, "m");
 
+const staticImports = new Map();
+
+/** Returns the paths of the modules and the names of the packages that a file statically imports. */
+function importsOf(file) {
+  if (!staticImports.has(file)) {
+    const names = Array.from(readFileSync(file, "utf8").matchAll(STATIC_IMPORT), ([, name]) =>
+      name.startsWith(".") ? join(dirname(file), name) : name,
+    );
+    staticImports.set(file, names);
+  }
+  return staticImports.get(file);
+}
+
 /** Returns a module and all the modules that it statically imports, directly or indirectly. */
 function importedBy(module) {
   const found = new Set([join(dist, `${module}.js`)]);
   // Iterating over a Set also visits the elements added during the loop.
   for (const file of found) {
-    for (const [, name] of readFileSync(file, "utf8").matchAll(STATIC_IMPORT)) {
-      if (name.startsWith(".")) found.add(join(dirname(file), name));
-    }
+    for (const name of importsOf(file)) if (isAbsolute(name)) found.add(name);
   }
   return found;
 }
 
 /** Returns those of `modules` that statically import a package, directly or indirectly. */
 function importersOf(name, modules) {
-  const imports = [...modules].flatMap((file) =>
-    Array.from(readFileSync(file, "utf8").matchAll(STATIC_IMPORT), ([, to]) => ({
-      file,
-      to: to.startsWith(".") ? join(dirname(file), to) : to,
-    })),
-  );
+  const imports = [...modules].flatMap((file) => importsOf(file).map((to) => ({ file, to })));
   const found = new Set([name]);
   for (const imported of found) {
     for (const { file, to } of imports) if (to === imported) found.add(file);
@@ -288,10 +296,10 @@ async function joined(entries, groups, plugins) {
 function leaveWasm() {
   return {
     name: "leave-wasm",
-    resolveId: (specifier) =>
-      /\.wasm(\?module)?$/.test(specifier)
-        ? { id: `../${posix.basename(specifier)}`, external: "absolute" }
-        : undefined,
+    resolveId: {
+      filter: { id: /\.wasm(\?module)?$/ },
+      handler: (specifier) => ({ id: `../${posix.basename(specifier)}`, external: "absolute" }),
+    },
   };
 }
 
@@ -299,10 +307,11 @@ function leaveWasm() {
 function leavePackages() {
   return {
     name: "leave-packages",
-    resolveId: (specifier) =>
-      specifier.startsWith(".") || isAbsolute(specifier)
-        ? undefined
-        : { id: specifier, external: true },
+    resolveId: {
+      filter: { id: /^[^.]/ },
+      handler: (specifier) =>
+        isAbsolute(specifier) ? undefined : { id: specifier, external: true },
+    },
   };
 }
 
@@ -313,6 +322,11 @@ function leavePackages() {
 function embedWasm() {
   return {
     name: "embed-wasm",
+    filters: {
+      transform: { code: "readModule(" },
+      resolveId: { id: /wasm:/ },
+      load: { id: /wasm:/ },
+    },
     transform(code) {
       const imports = new Set();
       const replaced = code.replace(/\breadModule\("(\w+)"\)/g, (_, name) => {
@@ -460,6 +474,7 @@ function keepNamesOfSubclasses() {
   const header = /^(?:export )?class (\w+) extends [\w.]+ \{/gm;
   return {
     name: "keep-names-of-subclasses",
+    filters: { transform: { code: " extends " } },
     transform: (code) => code.replace(header, '$& static name = "$1";'),
   };
 }
@@ -475,6 +490,7 @@ function leaveOutCommandDocs() {
     const field = new RegExp(`\\b${name}:\\s*${value.source},?`, "g");
     return {
       name: `leave-out-${name}`,
+      filters: { transform: { code: `${name}:` } },
       transform: (code, id) =>
         id.startsWith(join(dist, "commands")) ? code.replace(field, "") : undefined,
     };
@@ -485,6 +501,7 @@ function leaveOutCommandDocs() {
 function importWsByCondition() {
   return {
     name: "import-ws-by-condition",
+    filters: { resolveId: { id: /^ws$/ } },
     resolveId: (specifier) => (specifier === "ws" ? { id: "#ws", external: true } : undefined),
   };
 }
@@ -569,6 +586,7 @@ function dropBareImports(code) {
 function importHelp() {
   return {
     name: "import-help",
+    filters: { resolveId: { id: /help\.js$/ } },
     resolveId: (specifier, importer) =>
       importer !== undefined && join(dirname(importer), specifier) === join(dist, `${HELP}.js`)
         ? { id: "../lib/help.js", external: "absolute" }
@@ -584,6 +602,7 @@ function keepPlaces() {
   const place = /__PLACE_OF__\("([^"]+)"\)/g;
   return {
     name: "keep-places",
+    filters: { transform: { code: "import.meta.url" } },
     transform(code, id) {
       if (!id.startsWith(dist) || !code.includes("import.meta.url")) return undefined;
       const path = relative(dist, id).split(sep).join("/");
@@ -610,6 +629,7 @@ function loadLate(name) {
   const proxies = `\0late:${name}`;
   return {
     name: "load-late",
+    filters: { load: { id: /late:|\?/ } },
     resolveId(specifier, importer) {
       if (importer === undefined || !isOfCli(importer)) return undefined;
       if (specifier === name) return proxies;

@@ -1,5 +1,5 @@
-// Compiles src/ into dist/ incrementally. The compiler writes to a folder of its own, because it
-// assumes that nobody changes its output, and the later build steps edit some files in dist/.
+// Compiles src/ into dist/. An incremental compilation writes to a folder of its own, because the
+// compiler assumes that nobody changes its output, and later build steps edit some files in dist/.
 import {
   existsSync,
   mkdirSync,
@@ -16,13 +16,46 @@ import { runTool } from "./run-tool.mjs";
 /** Matches a file that the compiler has written, and captures its path without the extensions. */
 const OUTPUT = /^(?!(?:lib|types)[\\/])(.*?)(?:\.d\.ts|\.js)(?:\.map)?$/;
 
-/** Type-checks and compiles the project in `root`. Throws ToolError with the compiler's output. */
-export async function compile(root) {
-  const [compiled, dist] = [join(root, "build/compiled"), join(root, "dist")];
-  await runCompiler(root, compiled);
+/**
+ * Compiles the project in `root`. With `isChecked`, also checks the types, and writes declarations and
+ * source maps. Throws ToolError with the compiler's output.
+ */
+export async function compile(root, { isChecked = true } = {}) {
+  const dist = join(root, "dist");
   mkdirSync(dist, { recursive: true });
-  for (const folder of [compiled, dist]) removeOrphans(folder, join(root, "src"));
+  removeOrphans(dist, join(root, "src"));
+  if (!isChecked) return stripTypes(root);
+  const compiled = join(root, "build/compiled");
+  await runCompiler(root, compiled);
+  removeOrphans(compiled, join(root, "src"));
   for (const name of outputsIn(compiled)) copyIfChanged(join(compiled, name), join(dist, name));
+}
+
+/**
+ * Writes the same JavaScript as a checked compilation, in a fraction of its time. Each file is
+ * compiled by itself, which the options isolatedModules and verbatimModuleSyntax allow.
+ */
+async function stripTypes(root) {
+  const draft = join(root, "build/stripped");
+  rmSync(draft, { recursive: true, force: true });
+  const flags = ["--declaration", "--sourceMap", "--inlineSources"].flatMap((flag) => [
+    flag,
+    "false",
+  ]);
+  // The compiler is a Go program, and this run is too short to need frequent garbage collections.
+  await tsc(root, draft, ["--noCheck", "--noResolve", ...flags], { GOGC: "400" });
+  const names = outputsIn(draft);
+  for (const folder of new Set(names.map(dirname))) {
+    mkdirSync(join(root, "dist", folder), { recursive: true });
+  }
+  for (const name of names) renameSync(join(draft, name), join(root, "dist", name));
+  rmSync(draft, { recursive: true });
+}
+
+function tsc(root, outDir, flags, env = {}) {
+  const program = join(root, "node_modules/typescript/bin/tsc");
+  const args = [program, "-p", "tsconfig.json", "--outDir", outDir, ...flags];
+  return runTool(process.execPath, args, { cwd: root, env: { ...process.env, ...env } });
 }
 
 async function runCompiler(root, folder) {
@@ -31,12 +64,12 @@ async function runCompiler(root, folder) {
   if (existsSync(running)) rmSync(folder, { recursive: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(running, "");
-  const args = [
-    ...[join(root, "node_modules/typescript/bin/tsc"), "-p", "tsconfig.json", "--outDir", folder],
-    ...["--incremental", "--tsBuildInfoFile", join(folder, "record.tsbuildinfo")],
-  ];
   try {
-    await runTool(process.execPath, args, { cwd: root });
+    await tsc(root, folder, [
+      "--incremental",
+      "--tsBuildInfoFile",
+      join(folder, "record.tsbuildinfo"),
+    ]);
   } finally {
     rmSync(running);
   }

@@ -21,20 +21,21 @@ export function mustReplace(text, pattern, replacement) {
 
 /**
  * Wraps a rolldown plugin for one bundle, which fails unless each hook has had an effect. A hook has
- * no effect if it returns undefined, or the code that it was given.
+ * no effect if it returns undefined, or the code that it was given. `filters` has rolldown's filters
+ * by hook, which save a call into JavaScript for each of thousands of modules and imports.
  */
-export function mustApply({ name, ...hooks }) {
+export function mustApply({ name, filters = {}, ...hooks }) {
   const unused = new Set(Object.keys(hooks));
-  const watched = Object.entries(hooks).map(([hook, run]) => [
-    hook,
-    (...given) => {
+  const watched = Object.entries(hooks).map(([hook, run]) => {
+    const handler = (...given) => {
       const result = run(...given);
       const isUnchanged = hook !== "resolveId" && result === given[0];
       if (result === undefined || isUnchanged) return undefined;
       unused.delete(hook);
       return result;
-    },
-  ]);
+    };
+    return [hook, hook in filters ? { filter: filters[hook], handler } : handler];
+  });
   return {
     name,
     ...Object.fromEntries(watched),

@@ -2,6 +2,9 @@
 // builds whatever has changed. If nothing has changed it returns quickly, and with `--quiet` prints
 // nothing.
 //
+// `--unchecked` builds only what is needed to run Ringlet. It omits the type checks, the
+// declarations, the source maps and the simulators of the tests, which the next full setup adds.
+//
 // `--run <module> [arguments…]` then runs that module in the same process, so that the signals and
 // exit code of `npm start` are those of the program.
 const leastNode = [20, 19];
@@ -22,15 +25,16 @@ if (major < leastNode[0] || (major === leastNode[0] && minor < leastNode[1])) {
 const run = process.argv.indexOf("--run");
 const own = process.argv.slice(2, run === -1 ? undefined : run);
 for (const flag of own) {
-  if (flag === "--quiet") continue;
+  if (flag === "--quiet" || flag === "--unchecked") continue;
   console.error(
-    `setup: unknown argument ${flag}; the options are --quiet and --run <module> [arguments…]`,
+    `setup: unknown argument ${flag}; the options are --quiet, --unchecked and --run <module> [arguments…]`,
   );
   process.exit(2);
 }
 
 const { setUp } = await import("./steps.mjs");
-if (!(await setUp({ quiet: own.includes("--quiet") }))) process.exit(1);
+const options = { quiet: own.includes("--quiet"), isChecked: !own.includes("--unchecked") };
+if (!(await setUp(options))) process.exit(1);
 
 if (run !== -1) {
   const { resolve } = await import("node:path");

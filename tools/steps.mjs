@@ -23,11 +23,13 @@ const installStamp = join(modules, ".ringlet-setup");
 
 /**
  * Installs and builds as needed, printing one line per step to stderr. Returns true if the checkout
- * is ready. Otherwise prints the error and returns false.
+ * is ready. Otherwise prints the error and returns false. With `isChecked: false`, builds only what
+ * is needed to run Ringlet.
  */
-export async function setUp({ quiet }) {
+export async function setUp({ quiet, isChecked = true }) {
+  const isStale = (part) => (isChecked || !part.isForTests) && !isFresh(part, { isChecked });
   stopPnpmInstalls();
-  if (isReady()) {
+  if (isInstalled() && !parts.some(isStale)) {
     if (!quiet) say("everything is up to date");
     return true;
   }
@@ -51,10 +53,10 @@ export async function setUp({ quiet }) {
       writeFileSync(installStamp, installIdentity());
     }
     for (const stage of stages) {
-      const stale = stage.filter((part) => !isFresh(part));
+      const stale = stage.filter(isStale);
       if (stale.length === 0) continue;
       const names = stale.map(({ name }) => name).join(", ");
-      await step(`building ${names}`, () => buildTogether(stale));
+      await step(`building ${names}`, () => buildTogether(stale, { isChecked }));
     }
     return true;
   } catch (error) {
@@ -101,10 +103,6 @@ async function buildElsewhere() {
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
-}
-
-function isReady() {
-  return isInstalled() && parts.every(isFresh);
 }
 
 /**

@@ -1,7 +1,8 @@
 // Tests which parts the setup rebuilds when a source file of the WebAssembly modules changes.
 import { execFileSync } from "node:child_process";
+import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 
 interface Part {
   readonly name: string;
@@ -10,7 +11,8 @@ interface Part {
 }
 
 const module: string = "../../tools/build.mjs";
-const { parts }: { parts: readonly Part[] } = await import(module);
+const { build, isFresh, ...loaded } = await import(module);
+const parts: readonly Part[] = loaded.parts;
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -30,4 +32,15 @@ it("the kernel's commands are build inputs of the kernel, but not of the codec",
     true,
   );
   expect(inputsOf("codec").filter((file) => file.startsWith("assembly/kernel/"))).toEqual([]);
+});
+
+it("an unchecked build of dist/ serves a start, but not the tests or the package", async () => {
+  const dist = parts.find(({ name }) => name === "dist");
+  const part = { ...dist, name: "test-of-stamps", inputs: ["LICENSE"], outputs: [], make() {} };
+  onTestFinished(() => rmSync(`${root}build/stamps/${part.name}`));
+  const freshness = () => [isFresh(part, { isChecked: false }), isFresh(part)];
+  await build(part, { isChecked: false });
+  expect(freshness()).toEqual([true, false]);
+  await build(part);
+  expect(freshness()).toEqual([true, true]);
 });

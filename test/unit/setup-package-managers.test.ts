@@ -32,6 +32,17 @@ it("setup installs with npm when Yarn has started it, and preserves yarn.lock", 
   expect(readFileSync(join(folder, "yarn.lock"), "utf8")).toBe("# of Yarn 4\n");
 });
 
+it("only the scripts that run Ringlet omit the type checks and the declarations", () => {
+  const { folder, run } = standInAt("clone");
+  const { scripts } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+  const unchecked = Object.keys(scripts).filter((name) => scripts[name].includes("--unchecked"));
+  expect(unchecked).toEqual(["dev", "start", "example"]);
+  expect(run(["bin/ringlet.mjs", "serve"]).stdout).toBe("built: serve\n");
+  expect(existsSync(join(folder, "dist/types"))).toBe(false);
+  expect(run(["tools/setup.mjs"], { npm_lifecycle_event: "prepare" }).status).toBe(0);
+  expect(existsSync(join(folder, "dist/types"))).toBe(true);
+});
+
 it("setup stops pnpm from replacing the installed packages before each script", () => {
   const { folder, run } = standInAt("clone");
   expect(run(["tools/setup.mjs"], { npm_config_user_agent: "pnpm/12.0.0" }).status).toBe(0);
