@@ -46,5 +46,6 @@ export { xxh3 } from "./xxh3";
 export { awaitHash, readyKeys, takeReady } from "./table/awaited";
 export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";
 export { floorNodeOf, floorOf } from "./records/floors";
+export { collectionPart, collectionPartBytes } from "./merge/parts";
 export { setFloor } from "./merge/flush";
 export { tableFieldsOnly as fieldsOnlyCount, tableWithFields as withFieldsCount } from "./table/table";

@@ -43,12 +43,7 @@ export interface EntropyParts {
 
 /** Databases that are stored outside the node's main table. */
 export interface OtherTables extends RecordsLog {
-  /**
-   * Resolves when the tables include every write acknowledged before the call, or when they cannot
-   * catch up.
-   */
-  catchUp(): Promise<void>;
-  /** Like catchUp(), but resolves to false if the tables cannot catch up. */
+  /** Resolves to true when the tables include every write acknowledged before the call. */
   isCaughtUp(): Promise<boolean>;
   /** The table of these databases. Undefined while the member has no state yet. */
   readonly store: EmbeddedStore | undefined;

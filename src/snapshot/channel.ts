@@ -15,7 +15,7 @@ import { badSetting, readPeers } from "./addresses.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { EntropyReceiver } from "./receiver.ts";
 import { type SentSnapshot, sendSnapshot } from "./send-snapshot.ts";
-import type { StreamSink, StreamSource } from "./snapshot.ts";
+import type { SnapshotRequest, StreamSink, StreamSource } from "./snapshot.ts";
 import type { StagingParts } from "./staged-bytes.ts";
 
 export interface EntropyChannelParts {
@@ -134,10 +134,11 @@ export class EntropyChannel {
   }
 
   /** Sends a snapshot of this node. See sendSnapshot(). */
-  async send(to: HostPort): Promise<SentSnapshot> {
+  async send(to: HostPort, request?: SnapshotRequest): Promise<SentSnapshot> {
     const { isForNodes, log } = this.#parts;
     const sent = await sendSnapshot(to, {
       ...this.#parts,
+      request,
       goesOn: () => !this.#closed,
       sent: (bytes) => {
         this.streamsSent++;
@@ -157,14 +158,18 @@ export class EntropyChannel {
    * Runs RINGLET SNAPSHOT SEND, and resolves to a function that writes its reply. `isDivided` is true
    * if other members have the rest of the keys.
    */
-  async sendForClient(to: string, isDivided = false): Promise<(reply: RespWriter) => void> {
+  async sendForClient(
+    to: string,
+    isDivided = false,
+    request?: SnapshotRequest,
+  ): Promise<(reply: RespWriter) => void> {
     const address = parseHostPort(to);
     if (address === undefined) {
       return (reply) =>
         reply.error("ERR expected the host:port of the entropy channel that receives the snapshot");
     }
     try {
-      const { streams, bytes, taken } = await this.send(address);
+      const { streams, bytes, taken } = await this.send(address, request);
       const { counts: _, ...totals } = taken ?? {};
       const rows = Object.entries({ streams, bytes, ...totals, ...(isDivided && { divided: 1 }) });
       return (reply) => {

@@ -1,9 +1,10 @@
-// Decodes the elements of a collection from a plain snapshot record, which has no merge state. The
-// layout is described in assembly/kernel/disk/elements.ts.
+// Decodes the elements of a collection in a snapshot record. The layouts are described in
+// assembly/kernel/disk/elements.ts and assembly/kernel/merge/state-format.ts.
 
 import { RingletError } from "../base/errors.ts";
 import { ELEMENT_AT, LIST_RUN_AT } from "../base/layouts/collections.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
+import { STATE_AT, STATE_ELEMENT_AT, STATE_ELEMENT_FLAG } from "../base/layouts/merge-states.ts";
 import { FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { moduleFormatOf } from "../rdb/module-values.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
@@ -17,8 +18,8 @@ import { typeOfKind } from "../store/types/registry.ts";
 export interface CollectionElements {
   readonly type: string;
   readonly items: readonly Uint8Array[];
-  /** The hash fields that expire, with their expiry in ms since the epoch. */
-  readonly expiring: readonly (readonly [field: Uint8Array, expiry: number])[];
+  /** The expiry of each hash field in ms since the epoch, or 0. */
+  readonly expiries: readonly number[];
 }
 
 const SCORE_BYTES = 8;
@@ -32,21 +33,21 @@ export interface PlainElement {
   readonly expiry: number;
 }
 
-/** Decodes a complete collection. Throws RingletError BAD_FRAME if it is malformed. */
+/** Decodes a collection, or a part of one. Throws RingletError BAD_FRAME if it is malformed. */
 export function readElements(frame: Uint8Array, write: WriteFrame): CollectionElements {
   const kind = write.value[0]!;
   const module = moduleFormatOf(kind);
   const items: Uint8Array[] = [];
-  const expiring: [Uint8Array, number][] = [];
+  const expiries: number[] = [];
   for (const { name, value, expiry } of plainElements(frame, write)) {
     check(module?.isValid({ name, value }) ?? true);
     items.push(name);
     if (kind === KIND.hash || kind === KIND.stream) items.push(value);
-    if (expiry !== 0) expiring.push([name, expiry]);
+    if (kind === KIND.hash) expiries.push(expiry);
     if (kind !== KIND.zset) continue;
     items.push(scoreText(new DataView(value.buffer, value.byteOffset).getFloat64(0, true)));
   }
-  return { type: typeOfKind(kind)!.name, items, expiring };
+  return { type: typeOfKind(kind)!.name, items, expiries };
 }
 
 /** Yields the elements of a collection, or of a part of one. Throws RingletError BAD_FRAME. */
@@ -94,6 +95,40 @@ export function* plainElements(
     }
     yield { name, value: held, expiry };
   }
+}
+
+/** Yields the live elements of a merge state as plain ones. Throws RingletError BAD_FRAME. */
+export function* liveElements(state: Uint8Array): Generator<PlainElement, void, void> {
+  const data = new DataView(state.buffer, state.byteOffset, state.length);
+  check(state.length >= STATE_AT.elements);
+  let at: number = STATE_AT.elements;
+  const take = (length: number): number => {
+    check(length <= state.length - at);
+    at += length;
+    return at - length;
+  };
+  for (let left = data.getUint32(STATE_AT.count, true); left > 0; left--) {
+    const start = take(STATE_ELEMENT_AT.name);
+    const flags = state[start + STATE_ELEMENT_AT.flags]!;
+    const name = state.subarray(
+      take(data.getUint32(start + STATE_ELEMENT_AT.nameLength, true)),
+      at,
+    );
+    const value = state.subarray(
+      take(data.getUint32(start + STATE_ELEMENT_AT.valueLength, true)),
+      at,
+    );
+    const hasExpiry = (flags & STATE_ELEMENT_FLAG.hasExpiry) !== 0;
+    const expiry = hasExpiry ? Number(data.getBigUint64(take(ELEMENT_BYTES.expiry), true)) : 0;
+    if (flags & STATE_ELEMENT_FLAG.hasExtra) take(data.getUint32(take(4), true));
+    if (state[start + STATE_ELEMENT_AT.isLive] === 0) continue;
+    check(state[0] !== KIND.zset || value.length === SCORE_BYTES);
+    // The name of a list element is its place.
+    yield state[0] === KIND.list
+      ? { name: value, value: NOTHING, expiry }
+      : { name, value, expiry };
+  }
+  check(at === state.length);
 }
 
 function scoreText(score: number): Uint8Array {

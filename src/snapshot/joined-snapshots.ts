@@ -1,20 +1,12 @@
-// Combines the snapshot sources and sinks of a node whose databases are in several stores.
+// Combines the snapshot sinks of a node whose databases are in several stores.
 
 import {
   addTaken,
   NOTHING_TAKEN,
   type StreamBytes,
   type StreamSink,
-  type StreamSource,
   type TakenStream,
 } from "./snapshot.ts";
-
-/** Concatenates the streams of all sources. */
-export const joinedSources = (sources: () => Promise<readonly StreamSource[]>): StreamSource => ({
-  async *streams(maxBytes) {
-    for (const source of await sources()) yield* source.streams(maxBytes);
-  },
-});
 
 /** Passes each stream to every sink. Each sink applies the records of its own databases. */
 export const joinedSinks = (sinks: () => readonly StreamSink[]): StreamSink => ({

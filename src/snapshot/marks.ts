@@ -19,6 +19,7 @@ import { u32At } from "../base/little-endian.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import { FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
 import { shownKey } from "../rdb/shown-key.ts";
+import type { SnapshotRequest } from "./snapshot.ts";
 
 interface OfKey {
   readonly database: number;
@@ -61,6 +62,17 @@ export const isMark = (frame: Uint8Array): boolean =>
 /** Returns true if a frame adds elements to the plain collection of the previous frame. */
 export const continuesValue = (frame: Uint8Array): boolean =>
   frame[FRAME_AT.type] === FRAME.write && frame[FRAME_AT.aux] === AUX.changed;
+
+/** Returns the marks with which every stream of a snapshot starts. */
+export const salvageMarks = ({ isSalvage }: SnapshotRequest): Mark[] =>
+  isSalvage
+    ? [
+        {
+          type: "incomplete",
+          reason: "it was salvaged from one member, which may lack acknowledged writes",
+        },
+      ]
+    : [];
 
 export function encodeMark(mark: Mark): Uint8Array {
   if (mark.type === "incomplete") {

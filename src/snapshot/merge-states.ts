@@ -5,12 +5,14 @@
  */
 
 import { FieldWriter } from "../base/fields.ts";
+import { ELEMENT_BYTES, LIST_RUN_AT } from "../base/layouts/collections.ts";
 import {
   LIST_PLACE,
   STATE_AT,
   STATE_ELEMENT_AT,
   STATE_ELEMENT_FLAG,
 } from "../base/layouts/merge-states.ts";
+import { u32At } from "../base/little-endian.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { moduleFormatOf } from "../rdb/module-values.ts";
@@ -20,6 +22,7 @@ import { type Applied, applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { malformedState } from "../store/replication/object-state-error.ts";
 import { type PlainElement, plainElements } from "./collection-elements.ts";
+import { continuesValue } from "./marks.ts";
 
 const FRAME_BYTES = 1024 * 1024;
 
@@ -77,7 +80,7 @@ function* stateFramesOf(frame: Uint8Array): Generator<Uint8Array, void, void> {
   const kind = write.value[0]!;
   let elements: Uint8Array[] = [];
   let bytes = 0;
-  let index = 0;
+  let index = kind === KIND.list ? firstRank(frame, write) : 0;
   for (const element of plainElements(frame, write)) {
     if (bytes >= FRAME_BYTES) {
       yield stateFrame(write, kind, elements);
@@ -91,6 +94,11 @@ function* stateFramesOf(frame: Uint8Array): Generator<Uint8Array, void, void> {
     bytes += elements.at(-1)!.length;
   }
   yield stateFrame(write, kind, elements);
+}
+
+/** Returns the rank of a list's first element in a frame. The parts of a list are numbered from 2^63. */
+function firstRank(frame: Uint8Array, { value }: WriteFrame): number {
+  return continuesValue(frame) ? u32At(value, ELEMENT_BYTES.head + LIST_RUN_AT.from) : 0;
 }
 
 /** Returns the place of a list element that RPUSH added (assembly/kernel/types/list-places.ts). */

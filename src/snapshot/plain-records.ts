@@ -110,7 +110,7 @@ export class PlainRecords {
 }
 
 /** Encodes what a client would see at a key of a ring. An empty collection becomes a tombstone. */
-function plainFrames(
+export function plainFrames(
   store: EmbeddedStore,
   database: number,
   key: Uint8Array,

@@ -12,6 +12,7 @@ import { sendStream } from "./sending-stream.ts";
 import {
   addTaken,
   NOTHING_TAKEN,
+  type SnapshotRequest,
   type StreamBytes,
   type StreamSource,
   type TakenStream,
@@ -25,6 +26,7 @@ export interface SendSnapshotParts {
   /** Encrypts the streams. If undefined, they are not encrypted. */
   readonly cipher: EntropyCipher | undefined;
   readonly source: StreamSource;
+  readonly request?: SnapshotRequest | undefined;
   /**
    * Called before each stream. Returning false aborts with CLOSED. By default, all streams are
    * sent.
@@ -59,7 +61,7 @@ export async function sendSnapshot(to: HostPort, parts: SendSnapshotParts): Prom
   const { settings, source } = parts;
   let [streams, bytes] = [0, 0];
   let taken: TakenStream | undefined = NOTHING_TAKEN;
-  for await (const stream of source.streams(settings.get("entropyStreamBytes"))) {
+  for await (const stream of source.streams(settings.get("entropyStreamBytes"), parts.request)) {
     if (parts.goesOn?.() === false) throw new RingletError("CLOSED", "the node is closing");
     const outcome = await send(to, stream, parts);
     parts.sent?.(stream.size);

@@ -11,13 +11,21 @@ export interface StreamBytes {
   pieces(): AsyncIterable<Uint8Array>;
 }
 
+/** What the receiver of a snapshot has asked for. */
+export interface SnapshotRequest {
+  /** True if the receiver reads marks (marks.ts). */
+  readonly withMarks?: boolean;
+  /** True if a member sends what it has, without catching up. The streams are marked as incomplete. */
+  readonly isSalvage?: boolean;
+}
+
 /** Produces the streams of a snapshot. */
 export interface StreamSource {
   /**
    * Yields at least one stream. Each has at most `maxBytes`, unless a single record is larger, and
    * is valid until the next stream is requested. Throws if the snapshot cannot be read to the end.
    */
-  streams(maxBytes: number): AsyncIterable<StreamBytes>;
+  streams(maxBytes: number, request?: SnapshotRequest): AsyncIterable<StreamBytes>;
 }
 
 /** Applies incoming streams. */

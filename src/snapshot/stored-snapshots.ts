@@ -50,9 +50,9 @@ export const sinkInHome = (sink: StreamSink, parts: HomeParts): StreamSink => ({
 
 /** Sends a stream only when a reply with the same data could be sent. */
 export const sourceInHome = (source: StreamSource, parts: HomeParts): StreamSource => ({
-  async *streams(maxBytes) {
-    for await (const stream of source.streams(maxBytes)) {
-      if (!(await waitForHome(parts, "settled"))) {
+  async *streams(maxBytes, request) {
+    for await (const stream of source.streams(maxBytes, request)) {
+      if (!request?.isSalvage && !(await waitForHome(parts, "settled"))) {
         throw new EntropyError(
           "ENTROPY_SOURCE",
           "the node has lost its bucket, so the snapshot is incomplete. Export it again",

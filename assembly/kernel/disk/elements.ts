@@ -2,7 +2,8 @@
 // with FRAME_OBJECT, and its value lists elements:
 //
 //   0 u8 kind   1 u8 encoding flags
-//   2 u8 1 for a large collection (the elements of a large list have numbers)   3 u8 0
+//   2 u8 1 for a large collection (the elements of a large list have numbers)
+//   3 u8 1 in a snapshot if another part of the collection follows, and otherwise 0
 //   4 operations, each starting with its type byte:
 //     SET       u32 name length, u32 value length, name, value
 //               Sets the named element. In a sorted set, the value is an f64 score.
@@ -49,7 +50,7 @@ export const ELEMENT_EXPIRING: u8 = <u8>ELEMENT.expiring;
 const HEAD_BYTES: u32 = ELEMENT_BYTES.head;
 const RUN_BYTES: u32 = ELEMENT_BYTES.run;
 /** The first number of a small list. */
-const MIDDLE: u64 = 1 << 63;
+export const MIDDLE: u64 = 1 << 63;
 
 /** True if the next record to encode is a large collection that has not been encoded before. */
 let isWhole: bool = false;
@@ -275,11 +276,11 @@ function putLeaf(at: u32, leaf: u32, end: u32, kind: u32, number: u64): u32 {
   return to;
 }
 
-function setBytes(kind: u32, length: u32, bytes: u32, expiry: u64): u32 {
+export function setBytes(kind: u32, length: u32, bytes: u32, expiry: u64): u32 {
   return 9 + length + (kind == SORTED_SET ? 8 : bytes) + (expiry != 0 ? 8 : 0);
 }
 
-function putSet(at: u32, kind: u32, name: u32, length: u32, value: u32, bytes: u32, expiry: u64): u32 {
+export function putSet(at: u32, kind: u32, name: u32, length: u32, value: u32, bytes: u32, expiry: u64): u32 {
   const second = kind == SORTED_SET ? 8 : bytes;
   store<u8>(at, expiry != 0 ? ELEMENT_EXPIRING : ELEMENT_SET);
   store<u32>(at, length, ELEMENT_AT.nameLength);

@@ -8,4 +8,4 @@ export { insistOnRemovals } from "../table/room";
 export { freeRemoved, freeRemovedAt } from "./freeing";
 export { overfilledStart, overfilledTake } from "./overfilled-filters";
 export { revivedStart, revivedTake } from "./revived";
-export { encodeBuried, scanSelect, scanState } from "./scan";
+export { encodeBuried, scanRemoved, scanSelect, scanState } from "./scan";

@@ -88,6 +88,20 @@ export function scanState(cursor: u32, length: u32, bytes: u32, asWords: bool): 
   return putCursor(PHASE_REMOVED, began, 0, 0);
 }
 
+/**
+ * Encodes the tombstones of the collection that encodeState() has opened, from a hash on and up to
+ * about `bytes`. Returns the hash at which the next slice starts, or 0 at the end.
+ */
+export function scanRemoved(from: u64, bytes: u32): u64 {
+  const state = stateOf(record);
+  scanSelect(0, u64.MAX_VALUE, 0, 0, 0);
+  listsWords = false;
+  maxBytes = bytes;
+  visited = 0;
+  position = from;
+  return removedCount(state) == 0 || scanHashed(state + REMOVED_AT, false) ? 0 : position;
+}
+
 function putCursor(phase: u8, began: u64, name: u32, length: u32): u32 {
   const at = encodedTake(CURSOR_BYTES + length);
   if (at == 0) return 0;

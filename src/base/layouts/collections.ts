@@ -32,6 +32,8 @@ export const ELEMENTS_AT = {
   encoding: 1,
   /** u8: 1 for a large collection. The elements of a large list have numbers. */
   isLarge: 2,
+  /** u8: 1 in a snapshot if another part of the collection follows. */
+  hasMore: 3,
 } as const;
 
 /** Replaces the encoding flags when the kernel should determine the encoding itself. */

@@ -471,6 +471,15 @@ export const SNAPSHOT_FLAGS = [
     flagOnly: true,
   },
   {
+    name: "salvage",
+    value: "",
+    isSwitch: true,
+    description:
+      "For the export of a native snapshot: write the data of this one member as it is, even if the member cannot catch up with its cluster. The file is marked as incomplete.",
+    default: "off",
+    flagOnly: true,
+  },
+  {
     name: "flush",
     value: "apply|skip",
     description:

@@ -27,7 +27,7 @@ import { syncName } from "../../runtime/node/files/sync-name.ts";
 import { countRecords } from "../../snapshot/count-records.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import { type SealOptions, sealStream } from "../../snapshot/seal-stream.ts";
-import type { StreamBytes, StreamSource, TakenStream } from "../../snapshot/snapshot.ts";
+import type { StreamBytes, StreamSource } from "../../snapshot/snapshot.ts";
 import { withWholeKeys } from "../../snapshot/whole-keys.ts";
 
 const MAGIC = "RINGSNAP";
@@ -39,6 +39,12 @@ const COUNT_BYTES = 4;
 const READ_BYTES = 1024 * 1024;
 /** Maximum size of a stream header. */
 const MAX_HEADER_BYTES = DEFAULT_HEADER_BYTES;
+
+/** The offset and the length of a stream in a file. */
+export interface StreamPlace {
+  readonly start: number;
+  readonly length: number;
+}
 
 /** Writes a snapshot file under a temporary name, and renames it once it is complete. */
 export class SnapshotWriter {
@@ -70,9 +76,13 @@ export class SnapshotWriter {
     return this.#streams;
   }
 
+  /** The path of the file until it is complete. */
+  get temporaryPath(): string {
+    return this.#part;
+  }
+
   /** Appends a stream, and reports the size of the file. The previous call must have finished. */
-  async append(stream: StreamBytes, report?: (bytes: number) => void): Promise<TakenStream> {
-    const records = await countRecords(this.#codec, stream);
+  async append(stream: StreamBytes, report?: (bytes: number) => void): Promise<StreamPlace> {
     const start = this.#at;
     let at = start + LENGTH_BYTES;
     for await (const bytes of sealStream(this.#codec, stream, this.#seal)) {
@@ -83,7 +93,7 @@ export class SnapshotWriter {
     this.#write(lengthBytes(at - start - LENGTH_BYTES), start);
     this.#at = at;
     this.#streams++;
-    return { records, applied: records, refused: 0, elsewhere: 0 };
+    return { start: start + LENGTH_BYTES, length: at - start - LENGTH_BYTES };
   }
 
   /** Completes the file, syncs it, and renames it to its final name. */
@@ -177,7 +187,7 @@ export class SnapshotReader implements StreamSource {
         if (this.#read(at, COUNT_BYTES).readUInt32BE() === streams) return;
         throw this.#broken("its stream count is wrong");
       }
-      yield this.#open(at, length);
+      yield this.streamAt({ start: at, length });
       at += length;
     }
   }
@@ -186,7 +196,7 @@ export class SnapshotReader implements StreamSource {
    * Opens the stream at an offset. Its size comes from its header, and each read decodes it from
    * the start.
    */
-  #open(start: number, length: number): StreamBytes {
+  streamAt({ start, length }: StreamPlace): StreamBytes {
     const beginning = this.#codec.openSnapshot(this.#opening);
     const headBytes = Math.min(length, NEGOTIATION_BYTES + MAX_HEADER_BYTES);
     this.#reading(() => {

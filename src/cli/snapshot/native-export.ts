@@ -6,14 +6,18 @@ import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import { InTurn } from "../../snapshot/in-turn.ts";
+import { encodeMark, salvageMarks } from "../../snapshot/marks.ts";
 import { EntropyReceiver } from "../../snapshot/receiver.ts";
+import { streamOf } from "../../snapshot/snapshot.ts";
+import { MARKED_HEAD } from "../../snapshot/snapshot-body.ts";
+import type { NodeAccess } from "../connect/node-access.ts";
 import { askNode, replyText } from "../connect/node-session.ts";
 import { membersText, type Parts, streamsText } from "./channel-parts.ts";
+import { CheckedWriter } from "./checked-writer.ts";
 import { withConnection } from "./connection.ts";
-import { SnapshotWriter } from "./file.ts";
 import { findMembers } from "./members.ts";
 import type { MigrationCheck } from "./migration-check.ts";
-import type { SnapshotOptions } from "./snapshot-options.ts";
+import { SALVAGE_ADVICE, type SnapshotOptions } from "./snapshot-options.ts";
 
 /** Maximum concurrent connections during an export. A node sends its streams one at a time. */
 const EXPORT_CONNECTIONS = 4;
@@ -21,21 +25,17 @@ const EXPORT_CONNECTIONS = 4;
 export async function exportTo(
   file: string,
   options: SnapshotOptions,
-  { codec, cipher, settings, progress }: Parts,
+  parts: Parts,
   migration: MigrationCheck,
 ): Promise<string> {
-  const writer = new SnapshotWriter(file, codec, {
-    cipher,
-    headerBytes: settings.get("entropyHeaderBytes"),
-    bufferBytes: settings.get("entropyBufferBytes"),
-  });
-  const countWritten = (bytes: number) => progress.count("exporting", bytes, undefined, "bytes");
+  const { codec, cipher, settings, progress } = parts;
+  const writer = new CheckedWriter(file, parts);
   let refusal: RingletError | undefined;
   const receiver = new EntropyReceiver({
     runtime: nodeRuntime,
     codec,
     cipher,
-    sink: new InTurn().sink({ take: (stream) => writer.append(stream, countWritten) }),
+    sink: new InTurn().sink(writer),
     openScratch: scratchFiles(""),
     allowPlain: settings.get("entropyAllowPlain"),
     limits: {
@@ -50,26 +50,26 @@ export async function exportTo(
     },
   });
   try {
-    const cluster = await findMembers(options, { codec, progress });
+    const cluster = options.salvages ? undefined : await findMembers(options, { codec, progress });
     await withConnection(options, { codec, progress }, migration.run);
     const listener = await tcpTransport().listen(options.receiveAt, (stream) =>
       receiver.accept(stream),
     );
     try {
       const { host, port } = listener;
-      const command = ["RINGLET", "SNAPSHOT", "SEND", formatHostPort({ host, port })];
-      const sent = { streams: 0, records: 0, bytes: 0 };
+      const to = formatHostPort({ host, port });
+      const sent = { streams: 0, bytes: 0 };
       for (const access of cluster?.members.map((member) => member.access) ?? [options]) {
-        const reply = await askNode(access, command);
+        const reply = await requestSnapshot(access, to, options.salvages, writer);
         if (reply instanceof RingletError) throw refusal ?? reply;
         const numbers = numbersOf(reply);
-        if (numbers.divided && cluster === undefined) {
+        if (numbers.divided && cluster === undefined && !options.salvages) {
           throw new EntropyError(
             "ENTROPY_INCOMPLETE",
             "the node has only a part of the keys, and does not name the other members; nothing was written. Allow this user to run RINGLET MEMBERS",
           );
         }
-        for (const name of ["streams", "records", "bytes"] as const) sent[name] += numbers[name]!;
+        for (const name of ["streams", "bytes"] as const) sent[name] += numbers[name]!;
       }
       await cluster?.requireUnmoved("nothing was written");
       await withConnection(options, { codec, progress }, migration.run);
@@ -79,17 +79,79 @@ export async function exportTo(
           `the node reported ${sent.streams} streams, but ${writer.streams} arrived; nothing was written`,
         );
       }
+      await writer.checked();
       writer.finish();
       const from = cluster === undefined ? "" : ` from ${membersText(cluster)}`;
-      return `exported ${sent.records} records in ${streamsText(sent.streams)} (${sent.bytes} bytes)${from} to ${file}${await indexesNote(options)}${cluster ? "" : await shareNote(options)}`;
+      const notes = [
+        writer.verification.note,
+        options.salvages ? INCOMPLETE_NOTE : "",
+        await indexesNote(options),
+        cluster ? "" : await shareNote(options),
+        await capacityNote(options, parts),
+      ];
+      return `exported ${writer.records} records in ${streamsText(sent.streams)} (${sent.bytes} bytes)${from} to ${file}${notes.join("")}`;
     } finally {
       receiver.close();
       await listener.close();
     }
   } catch (error) {
-    writer.abandon();
+    await writer.abandon();
     throw error;
   }
+}
+
+/** Matches the failures of an export that come from missing members. */
+const LACKS_MEMBERS =
+  /refused \w+: (CLUSTERDOWN|LOADING|NOQUORUM) |Failed to achieve Quorum|could be incomplete|has no leader|no replica of some keys/;
+
+/** Adds the command that saves a lone member's data to the error of an export that needs a cluster. */
+export function withSalvageAdvice(error: unknown, { web, instance }: SnapshotOptions): unknown {
+  const mayHaveChannel = web === undefined && instance === undefined;
+  if (!(mayHaveChannel && error instanceof RingletError && LACKS_MEMBERS.test(error.message)))
+    return error;
+  return new RingletError(error.code, `${error.message}. ${SALVAGE_ADVICE}`, { cause: error });
+}
+
+const INCOMPLETE_NOTE =
+  "; INCOMPLETE: the file has only the data of this member, which may lack acknowledged writes";
+
+/** Matches the refusal of the options of RINGLET SNAPSHOT SEND by releases up to 0.7.0. */
+const LACKS_OPTIONS = /^ERR wrong number of arguments/;
+
+/** Makes a node send its snapshot, and resolves to its reply. */
+async function requestSnapshot(
+  access: NodeAccess,
+  to: string,
+  salvages: boolean,
+  writer: CheckedWriter,
+): Promise<unknown> {
+  const command = ["RINGLET", "SNAPSHOT", "SEND", to];
+  const reply = await askNode(access, [...command, "MARKS", ...(salvages ? ["SALVAGE"] : [])]);
+  if (!(reply instanceof RingletError && LACKS_OPTIONS.test(reply.message))) return reply;
+  // Such a node sends its data even if it is behind, and cannot mark it as incomplete.
+  if (salvages) {
+    const marks = salvageMarks({ isSalvage: true }).map(encodeMark);
+    await writer.addOwn(streamOf([MARKED_HEAD, ...marks]));
+  } else await requireReads(access);
+  return askNode(access, command);
+}
+
+/** Rejects with EntropyError if a node cannot answer a read at its configured level. */
+async function requireReads(access: NodeAccess): Promise<void> {
+  const reply = await askNode(access, ["EXISTS", "ringlet:snapshot:probe"]);
+  if (!(reply instanceof RingletError) || /^(NOPERM|MOVED|ASK) /.test(reply.message)) return;
+  throw new EntropyError(
+    "ENTROPY_INCOMPLETE",
+    `the member cannot answer reads, so it may lack acknowledged writes (${reply.message}); nothing was written. Start the members that are down, or add --salvage to save the incomplete data of this member`,
+  );
+}
+
+/** Returns a warning if an empty node with the same settings might refuse the file. */
+async function capacityNote(options: SnapshotOptions, parts: Parts): Promise<string> {
+  if (options.salvages) return "";
+  const { restoreNote } = await import("../../migration/rdb/fit-memory.ts");
+  // The file is complete by now, so the export succeeds even if the node does not answer.
+  return withConnection(options, parts, (node) => restoreNote([node])).catch(() => "");
 }
 
 /** Returns a warning if the node is a ring member that stores only a part of the keys. */

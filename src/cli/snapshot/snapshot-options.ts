@@ -18,6 +18,9 @@ export type FlushChoice = (typeof FLUSH_CHOICES)[number];
 const DEFAULT_RDB_FILE = "ringlet.rdb";
 const DEFAULT_NATIVE_FILE = "ringlet.snapshot";
 
+export const SALVAGE_ADVICE =
+  "To save the incomplete data of a member that has lost its cluster, start it with --entropy-listen and the key files, and run ringlet snapshot export --salvage with the same key files";
+
 export interface SnapshotOptions extends NodeAccess {
   readonly action: "export" | "import";
   readonly file: string;
@@ -37,12 +40,15 @@ export interface SnapshotOptions extends NodeAccess {
   readonly skipsUnsupported: boolean;
   /** For import: what happens to the flushes in a native or command snapshot. */
   readonly flush: FlushChoice | undefined;
+  /** For export: whether to write the data of one member that may be behind. */
+  readonly salvages: boolean;
   readonly settings: Partial<SettingValues>;
 }
 
 /** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions {
-  const [file, node, receiveAt, to, targetFlag, skipFunctions, skipUnsupported] = SNAPSHOT_FLAGS;
+  const [file, node, receiveAt, to, targetFlag, skipFunctions, skipUnsupported, salvage] =
+    SNAPSHOT_FLAGS;
   const settings = readSettings(given, SNAPSHOT_SETTINGS);
   const target = given.last(targetFlag);
   if (target !== undefined && action !== "export") {
@@ -79,6 +85,12 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
   if (flush !== undefined && action !== "import") {
     throw new UsageError("--flush is for the import of a native or command snapshot");
   }
+  const salvages = given.last(salvage) !== undefined;
+  if (salvages && (action !== "export" || writesRdb)) {
+    throw new UsageError(
+      `--salvage is for the export of a native snapshot. ${SALVAGE_ADVICE}. To get an RDB file, import that snapshot into a standalone node, and export from there`,
+    );
+  }
   const hasNoChannel = (access.web ?? access.instance) !== undefined;
   if (hasNoChannel && (usesChannel || hasTo)) {
     throw new UsageError(
@@ -100,6 +112,7 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
     skipsFunctions,
     skipsUnsupported,
     flush: flush && readChoice(flush, FLUSH_CHOICES),
+    salvages,
     settings,
   };
 }

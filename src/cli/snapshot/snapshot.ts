@@ -16,7 +16,7 @@ import { CannotAskError, CannotSnapshotError } from "../refusals.ts";
 import { channelOf, cipherOf } from "./channel-parts.ts";
 import { enableFailover, withConnection } from "./connection.ts";
 import { MigrationCheck } from "./migration-check.ts";
-import { exportTo } from "./native-export.ts";
+import { exportTo, withSalvageAdvice } from "./native-export.ts";
 import { importAof, importSnapshot } from "./native-import.ts";
 import { ProgressLines, type ProgressStream } from "./progress.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
@@ -40,7 +40,9 @@ export async function snapshot(
 
 async function runExport(options: SnapshotOptions, progress: Progress): Promise<string> {
   const migration = new MigrationCheck();
-  const summary = await writeExport(options, progress, migration);
+  const summary = await writeExport(options, progress, migration).catch((error: unknown) => {
+    throw withSalvageAdvice(error, options);
+  });
   return summary + (options.web ? LEFT_OUT : await usersNote(options)) + migration.note;
 }
 

@@ -2,24 +2,25 @@
 // for servers that have no stamps.
 
 import { fromLatin1 } from "../../base/latin1.ts";
+import { ELEMENTS_AT } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { TAG } from "../../base/layouts/records.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead, type WriteFrame } from "../../link/frame.ts";
 import { moduleFormatOf } from "../../rdb/module-values.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
-import { continuesFilter } from "../../store/replication/filter-frames.ts";
 import { decodeHashState } from "../../store/replication/hash-state.ts";
 import { isNewer, stampFrom } from "../../store/replication/stamp.ts";
 import { plainElements, readElements } from "../collection-elements.ts";
 import { isSameKey, type KeyInDatabase } from "../collection-slices.ts";
-import { expiring, word } from "./command-words.ts";
+import { continuesValue, missingPart } from "../marks.ts";
+import { expiring, word, words } from "./command-words.ts";
 import { FilterRecords } from "./filter-records.ts";
-import { Additions, expiringField, type IsFull, replacing } from "./key-commands.ts";
+import { Additions, type IsFull } from "./key-commands.ts";
 import type { Command } from "./read-commands.ts";
-import { commandsOfStream } from "./stream-commands.ts";
-import { streamOfElements } from "./stream-elements.ts";
-import { commandsOfItems, commandsOfModule } from "./value-commands.ts";
+import { StreamCommands } from "./stream-commands.ts";
+import { StreamDecoder } from "./stream-elements.ts";
+import { additionsOf } from "./value-commands.ts";
 
 /** The commands for one record, or some of those for a Bloom filter. */
 export interface RecordCommands {
@@ -37,6 +38,8 @@ export class RecordTranslator {
   readonly #filters = new FilterRecords();
   /** The key of the last hash record. A large hash spans several records. */
   #last: KeyInDatabase | undefined;
+  /** The last stream, which may have further parts. */
+  #stream: { readonly decoder: StreamDecoder; commands?: StreamCommands } | undefined;
 
   /** `now` returns the time in ms since the epoch. */
   constructor(now: () => number) {
@@ -47,7 +50,7 @@ export class RecordTranslator {
   *translate(frame: Uint8Array): Generator<RecordCommands, void, void> {
     if (frameHead(frame).type !== FRAME.write) return;
     const write = decodeWrite(frame);
-    if (!continuesFilter(frame)) {
+    if (!continuesValue(frame)) {
       this.#filters.discard(write.key);
       this.#filters.requireComplete();
     }
@@ -92,23 +95,37 @@ export class RecordTranslator {
   #collection(frame: Uint8Array, write: WriteFrame): RecordCommands | undefined {
     const { database, key, expiry } = write;
     if (expiry !== 0n && Number(expiry) <= this.#now()) return undefined;
-    const kind = write.value[0]!;
-    if (moduleFormatOf(kind) !== undefined) {
-      const elements = plainElements(frame, write);
-      const commands = [...commandsOfModule(kind, key, elements, expiryTime(Number(expiry)))];
-      return { database, commands, continues: false };
-    }
-    const { type, items, expiring: fields } = readElements(frame, write);
-    if (type === "stream") {
-      const made = commandsOfStream(key, streamOfElements(items));
-      const commands = replacing(key, made, expiryTime(Number(expiry)));
-      return { database, commands, continues: false };
-    }
+    const continues = continuesValue(frame);
     const commands = [
-      ...commandsOfItems(type, key, items, expiryTime(Number(expiry))),
-      ...fields.map(([field, at]) => expiringField(key, field, at)),
+      ...(continues ? [] : [[DEL, key]]),
+      ...this.#additions(frame, write),
+      // A key that expires between two parts must not come back without its expiry.
+      ...expiring(key, expiryTime(Number(expiry))),
     ];
-    return { database, commands, continues: false };
+    return { database, commands, continues };
+  }
+
+  #additions(frame: Uint8Array, write: WriteFrame): Command[] {
+    const { key, value } = write;
+    const module = moduleFormatOf(value[0]!);
+    if (module !== undefined)
+      return Array.from(module.commandsOf(key, plainElements(frame, write)), words);
+    const { type, items, expiries } = readElements(frame, write);
+    if (type !== "stream") return additionsOf(type, key, items, expiries);
+    if (!continuesValue(frame)) this.#stream = { decoder: new StreamDecoder() };
+    const stream = this.#stream;
+    if (stream === undefined) throw missingPart(write, "its first part is missing");
+    const writer = () => {
+      stream.commands ??= new StreamCommands(key.slice(), stream.decoder.state().groups);
+      return stream.commands;
+    };
+    const commands: Command[][] = [];
+    for (let at = 0; at < items.length; at += 2) {
+      const entry = stream.decoder.add(items[at]!, items[at + 1]!);
+      if (entry !== undefined) commands.push(writer().add(entry));
+    }
+    if (value[ELEMENTS_AT.hasMore] === 0) commands.push(writer().end(stream.decoder.state()));
+    return commands.flat();
   }
 
   #hash(write: WriteFrame): RecordCommands | undefined {

@@ -18,7 +18,13 @@ import { readItems } from "../../commands/stream/items.ts";
 import { FIRST_EPOCH, progressOf, unionOf } from "../../commands/stream/progress.ts";
 import { factsPartOf, sumOfFacts } from "../../commands/stream/stream-value.ts";
 import { view } from "../../link/frame.ts";
-import type { GroupData, PendingOfGroup, StreamData } from "./stream-commands.ts";
+import type {
+  GroupData,
+  PendingOfGroup,
+  StreamData,
+  StreamEntry,
+  StreamState,
+} from "./stream-commands.ts";
 
 /** The length of the type and the group's number, with which the names of its elements start. */
 const PREFIX_BYTES = GROUPS.length + 4;
@@ -30,36 +36,66 @@ interface Element {
 
 /** Decodes a stream. `items` holds alternating names and values, in stored order. */
 export function streamOfElements(items: readonly Uint8Array[]): StreamData {
-  const facts: Element[] = [];
-  const groups: Element[] = [];
-  const entries: Element[] = [];
-  const owned = new Map<string, Element[]>();
+  const decoder = new StreamDecoder();
+  const entries: StreamEntry[] = [];
   for (let at = 0; at < items.length; at += 2) {
-    const name = latin1(items[at]!);
-    const element = { name, value: items[at + 1]! };
-    if (name < GROUPS) facts.push(element);
-    else if (name < CONSUMERS) groups.push(element);
-    else if (!name.startsWith(ZERO_ID)) entries.push(element);
-    else {
-      const prefix = name.slice(0, PREFIX_BYTES);
-      if (!owned.has(prefix)) owned.set(prefix, []);
-      owned.get(prefix)!.push(element);
-    }
+    const entry = decoder.add(items[at]!, items[at + 1]!);
+    if (entry !== undefined) entries.push(entry);
   }
-  const { lastId, maxDeletedId, removed } = sumOfFacts(facts.map(factsPartOf));
-  return {
-    entries: entries.map(({ name, value }) => ({ id: formatId(name), items: readItems(value) })),
-    lastId: formatId(laterOf(lastId, entries.at(-1)?.name ?? ZERO_ID)),
-    past: { added: removed + entries.length, maxDeletedId: formatId(maxDeletedId) },
-    groups: groups.map((group) => groupOf(group, owned, entries)),
-  };
+  return { entries, ...decoder.state() };
 }
 
-function groupOf(
-  { name, value }: Element,
-  owned: ReadonlyMap<string, readonly Element[]>,
-  entries: readonly Element[],
-): GroupData {
+/** Decodes the elements of a stream in stored order, in which the entries come last. */
+export class StreamDecoder {
+  readonly #facts: Element[] = [];
+  readonly #groupElements: Element[] = [];
+  readonly #owned = new Map<string, Element[]>();
+  #groups: Group[] | undefined;
+  #length = 0;
+  #topId = ZERO_ID;
+
+  /** Returns the entry if the element is one. */
+  add(bytes: Uint8Array, value: Uint8Array): StreamEntry | undefined {
+    const name = latin1(bytes);
+    if (name >= CONSUMERS && !name.startsWith(ZERO_ID)) {
+      this.#length++;
+      this.#topId = name;
+      for (const group of this.#allGroups()) group.noteEntry(name, value);
+      return { id: formatId(name), items: readItems(value) };
+    }
+    const element = { name, value: value.slice() };
+    if (name < GROUPS) this.#facts.push(element);
+    else if (name < CONSUMERS) this.#groupElements.push(element);
+    else {
+      const prefix = name.slice(0, PREFIX_BYTES);
+      if (!this.#owned.has(prefix)) this.#owned.set(prefix, []);
+      this.#owned.get(prefix)!.push(element);
+    }
+    return undefined;
+  }
+
+  /** Returns the state for the entries so far. Only entries may be added afterwards. */
+  state(): StreamState {
+    const { lastId, maxDeletedId, removed } = sumOfFacts(this.#facts.map(factsPartOf));
+    return {
+      lastId: formatId(laterOf(lastId, this.#topId)),
+      past: { added: removed + this.#length, maxDeletedId: formatId(maxDeletedId) },
+      groups: this.#allGroups().map((group) => group.data()),
+    };
+  }
+
+  #allGroups(): Group[] {
+    this.#groups ??= this.#groupElements.map((group) => groupOf(group, this.#owned));
+    return this.#groups;
+  }
+}
+
+interface Group {
+  noteEntry(id: string, value: Uint8Array): void;
+  data(): GroupData;
+}
+
+function groupOf({ name, value }: Element, owned: ReadonlyMap<string, readonly Element[]>): Group {
   const number = view(value).getUint32(0, true);
   const ofType = (type: string) => owned.get(type + numbered(number)) ?? [];
   const { start, lastId, entriesRead, ranges } = unionOf(
@@ -72,21 +108,20 @@ function groupOf(
     ofType(PROGRESS).map((element) => progressOf(element.value)),
   );
   // As in DUMP, the late entries of a ring become pending for nobody.
-  const late = (start === lastId ? [] : entries)
-    .filter(({ name: id }) => id > start && id <= lastId)
-    .filter((entry) => findRange(ranges, writerOf(entry.value), entry.name) === undefined)
-    .map(({ name: id }) => ({
-      id: formatId(id),
-      consumer: fromLatin1(NO_CONSUMER),
-      deliveredMs: 0,
-      deliveries: 0,
-    }));
+  const late: PendingOfGroup[] = [];
+  const consumer = fromLatin1(NO_CONSUMER);
   return {
-    name: fromLatin1(name.slice(GROUPS.length)),
-    lastId: formatId(lastId),
-    entriesRead: entriesRead < 0 ? undefined : entriesRead,
-    consumers: ofType(CONSUMERS).map((element) => fromLatin1(element.name.slice(PREFIX_BYTES))),
-    pending: [...late, ...ofType(PENDING).map(pendingOf)],
+    noteEntry(id, entry) {
+      if (id > start && id <= lastId && findRange(ranges, writerOf(entry), id) === undefined)
+        late.push({ id: formatId(id), consumer, deliveredMs: 0, deliveries: 0 });
+    },
+    data: () => ({
+      name: fromLatin1(name.slice(GROUPS.length)),
+      lastId: formatId(lastId),
+      entriesRead: entriesRead < 0 ? undefined : entriesRead,
+      consumers: ofType(CONSUMERS).map((element) => fromLatin1(element.name.slice(PREFIX_BYTES))),
+      pending: [...late, ...ofType(PENDING).map(pendingOf)],
+    }),
   };
 }
 

@@ -1,73 +1,63 @@
 // Produces a snapshot of a node's own table as commands, for receivers that cannot read Ringlet
 // records.
 
-import { concat } from "../../codec/concat.ts";
-import { writeRequest } from "../../codec/request-writer.ts";
-import { continuesFilter } from "../../store/replication/filter-frames.ts";
 import { splitFrames } from "../../store/replication/state-frames.ts";
 import { inStreams, type Unit } from "../in-streams.ts";
-import { inPlainBatches, type PlainRecordsParts } from "../plain-records.ts";
-import type { StreamBytes, StreamSource } from "../snapshot.ts";
-import { readTable, type TableSourceParts } from "../table-source.ts";
+import type { SnapshotRequest, StreamBytes, StreamSource } from "../snapshot.ts";
+import { type Group, TableGroups, type TableGroupsParts } from "../table-groups.ts";
 import { nextTurn } from "../turns.ts";
-import { selecting } from "./command-words.ts";
+import { CommandUnits } from "./command-units.ts";
 import type { Command } from "./read-commands.ts";
 import { RecordTranslator } from "./record-commands.ts";
 
 export class TableCommands implements StreamSource {
-  readonly #parts: TableSourceParts & PlainRecordsParts;
+  readonly #parts: TableGroupsParts;
 
-  constructor(parts: TableSourceParts & PlainRecordsParts) {
+  constructor(parts: TableGroupsParts) {
     this.#parts = parts;
   }
 
-  streams(maxBytes: number): AsyncIterable<StreamBytes> {
-    return inStreams(this.#units(maxBytes), maxBytes, this.#parts.staging, NOTHING);
+  streams(maxBytes: number, request: SnapshotRequest = {}): AsyncIterable<StreamBytes> {
+    const units = new CommandUnits(request);
+    return inStreams(this.#units(maxBytes, units), maxBytes, this.#parts.staging, units.empty);
   }
 
-  async *#units(maxBytes: number): AsyncGenerator<Unit> {
-    const translator = new RecordTranslator(() => this.#parts.runtime.now());
-    const units = new CommandUnits();
-    const { runtime, store } = this.#parts;
-    const batches = this.#frames(maxBytes);
-    for await (const frames of store.hasRingKernel
-      ? inPlainBatches(batches, this.#parts)
-      : batches) {
-      for (const frame of frames) {
-        if (continuesFilter(frame)) await nextTurn(runtime);
-        for (const record of translator.translate(frame)) {
-          yield* units.of(record.database, record);
-          if (record.continues) await nextTurn(runtime);
+  async *#units(maxBytes: number, units: CommandUnits): AsyncGenerator<Unit> {
+    const { runtime } = this.#parts;
+    const { withMarks } = units;
+    const groups = new TableGroups(this.#parts, {
+      form: "plain",
+      withDigests: withMarks,
+      maxBytes,
+    });
+    for await (const group of groups.read()) {
+      // The commands must have the same keys as the digests.
+      const time = withMarks ? group.time : runtime.now();
+      const translator = new RecordTranslator(() => time);
+      if ("chunks" in group) {
+        for (const frame of group.chunks.flatMap(splitFrames)) {
+          const commands = [...translator.translate(frame)].flatMap((record) => record.commands);
+          if (commands.length > 0) yield* units.commands(group.database, commands);
+          if (!withMarks) units.endGroup();
         }
+      } else {
+        yield* units.value(group, this.#commandsOf(group, translator));
+      }
+      translator.end();
+      if (group.digests !== undefined) yield* units.mark(group.database, group.digests);
+      units.endGroup();
+    }
+  }
+
+  async *#commandsOf(
+    { value }: Extract<Group, { key: Uint8Array }>,
+    translator: RecordTranslator,
+  ): AsyncGenerator<readonly Command[]> {
+    for await (const frame of value.frames()) {
+      for (const { commands } of translator.translate(frame)) {
+        yield commands;
+        await nextTurn(this.#parts.runtime);
       }
     }
-    translator.end();
-  }
-
-  async *#frames(maxBytes: number): AsyncGenerator<readonly Uint8Array[]> {
-    for await (const part of readTable(this.#parts, maxBytes)) yield splitFrames(part);
   }
 }
-
-/** Encodes commands as stream units, so that every stream starts with a SELECT. */
-export class CommandUnits {
-  #database = -1;
-  #start: Uint8Array = NOTHING;
-
-  *of(
-    database: number,
-    { commands, continues }: { readonly commands: readonly Command[]; readonly continues: boolean },
-  ): Generator<Unit> {
-    const bytes = concat(commands.map((command) => writeRequest(command)));
-    if (database !== this.#database) {
-      const isFirst = this.#database === -1;
-      this.#database = database;
-      this.#start = writeRequest(selecting(database));
-      // The first unit needs no separate SELECT, because a new stream starts with one.
-      if (!isFirst) yield { bytes: this.#start, start: NOTHING };
-    }
-    yield { bytes, start: this.#start, continues };
-  }
-}
-
-const NOTHING = new Uint8Array(0);

@@ -60,6 +60,8 @@ export interface MergeKernelExports {
    * the next cursor. Returns the length of that cursor, or 0 at the end.
    */
   scanState(cursor: number, length: number, maxBytes: number, asWords: number): number;
+  /** Like scanState(), for the tombstones from a hash on. Returns the next hash, or 0 at the end. */
+  scanRemoved(from: bigint, maxBytes: number): bigint;
   /** Appends the tombstones up to `horizon` of the elements that are live in a received state. */
   encodeBuried(value: number, length: number, horizon: bigint): void;
   /** Sets whether copyWalk() skips the keys that this node no longer replicates (1) or not (0). */

@@ -143,6 +143,13 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   collectionRelease(after: number): void;
   /** Changes how many bytes the kernel may retain for its current readers. */
   collectionAllow(bytes: number): void;
+  /**
+   * Encodes the elements of the open collection from a rank on that fit in `room` bytes, for a state
+   * frame (1) or a plain frame (0). Returns their number.
+   */
+  collectionPart(rank: number, asState: number, to: number, room: number): number;
+  /** Returns the length of that part, or the space that its first element would have needed. */
+  collectionPartBytes(): number;
   /** Completes a change to the open collection. */
   collectionSettle(): void;
   /** Returns the address of the value of a module type's element, or 0 if it is missing. */

@@ -64,6 +64,25 @@ export function scanState(
 }
 
 /**
+ * Returns state frames with the tombstones of a key's elements from a cursor on, and the next cursor.
+ * The first and the last cursor are 0. Returns undefined if there are none. Throws OutOfMemory.
+ */
+export function scanTombstones(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+  cursor: bigint,
+  maxBytes: number,
+): { readonly bytes: Uint8Array; readonly next: bigint } | undefined {
+  const { kernel } = store;
+  const count = kernel.encodeState(database, store.place(key).pointer, key.length, FRAME_BYTES);
+  const emptyLength = kernel.encodedLength();
+  const next = count > 0 ? kernel.scanRemoved(cursor, maxBytes) : 0n;
+  const bytes = takeChecked(store);
+  return bytes.length > emptyLength || next !== 0n ? { bytes, next } : undefined;
+}
+
+/**
  * Returns a state frame with the tombstones up to `horizon` whose elements are live in a state frame
  * that has just been applied. Returns undefined if there are none. Throws OutOfMemory.
  */

@@ -77,6 +77,8 @@ export interface PageOptions {
    * standalone node, it receives the keys of all records that the kernel's walk leaves to the host.
    */
   readonly onLarge?: (database: number, key: Uint8Array) => void;
+  /** Supplies the frames of the records that the kernel's walk leaves to the host. */
+  readonly framesOf?: (key: Uint8Array) => Iterable<Uint8Array>;
 }
 
 /** A page. Each part consists of complete frames. */
@@ -115,6 +117,15 @@ export class TablePages {
 
   /** Reads one page. Throws OutOfMemory. */
   read(place: PagePlace, pageOptions: PageOptions): TablePage {
+    return this.#readPage(place, pageOptions, MAX_STEPS);
+  }
+
+  /** Like read(), but takes one step of the walk, so that the page has the keys of one database. */
+  readStep(place: PagePlace, pageOptions: PageOptions): TablePage {
+    return this.#readPage(place, pageOptions, 1);
+  }
+
+  #readPage(place: PagePlace, pageOptions: PageOptions, maxSteps: number): TablePage {
     const { kernel } = this.#store;
     kernel.copyOnlyBy(pageOptions.by ?? ANY_NODE);
     if (!this.#store.hasRingKernel)
@@ -122,7 +133,7 @@ export class TablePages {
     if (pageOptions.isMoving) kernel.copyMoving(1);
     if (pageOptions.isForReplica) kernel.copySkipForeign(1);
     try {
-      return this.#read(place, pageOptions);
+      return this.#read(place, pageOptions, maxSteps);
     } finally {
       kernel.copyOnlyBy(ANY_NODE);
       if (pageOptions.isMoving) kernel.copyMoving(0);
@@ -140,11 +151,15 @@ export class TablePages {
     return this.#brief.bytes.subarray(at, this.#brief.length);
   }
 
-  #read(from: PagePlace, pageOptions: PageOptions): TablePage {
+  #read(from: PagePlace, pageOptions: PageOptions, maxSteps: number): TablePage {
     const page: Filling = { parts: [], bytes: 0, steps: 0 };
     this.#brief.length = 0;
     let place = from;
-    while (place.database < DATABASES && !isFull(page, pageOptions)) {
+    while (
+      place.database < DATABASES &&
+      page.bytes < pageOptions.pageBytes &&
+      page.steps < maxSteps
+    ) {
       const { scans, after } =
         place.within === undefined
           ? this.#readRecords(place, page, pageOptions)
@@ -185,6 +200,10 @@ export class TablePages {
     options: PageOptions,
   ): Scan[] {
     if (frames !== undefined) return this.#readFilter(key, frames, page);
+    if (options.framesOf !== undefined) {
+      for (const part of options.framesOf(key)) add(page, part);
+      return [];
+    }
     const store = this.#store;
     const { until, onLarge, pageBytes } = options;
     const maxBytes = onLarge
@@ -329,8 +348,4 @@ function addPendingSlice(page: Filling, [first]: readonly Scan[]): void {
   if (first?.pending === undefined) return;
   add(page, first.pending);
   first.pending = undefined;
-}
-
-function isFull({ bytes, steps }: Filling, { pageBytes }: PageOptions): boolean {
-  return bytes >= pageBytes || steps >= MAX_STEPS;
 }

@@ -1,29 +1,10 @@
 // Tests streams in the snapshot of a standalone node, both as records and as commands for Redis
 // servers.
 import { describe, expect, it } from "vitest";
-import type { Runtime } from "../../../src/base/runtime.ts";
-import { frameHead } from "../../../src/link/frame.ts";
 import { RecordTranslator } from "../../../src/snapshot/commands/record-commands.ts";
 import { checkRecord } from "../../../src/snapshot/snapshot-body.ts";
-import { readTable } from "../../../src/snapshot/table-source.ts";
 import { Harness } from "../store/harness.ts";
-
-const runtime = {
-  after: (_: number, task: () => void) => setImmediate(task),
-} as unknown as Runtime;
-
-/** The records of a store, one frame each. */
-async function recordsOf({ store }: Harness): Promise<Uint8Array[]> {
-  const frames: Uint8Array[] = [];
-  for await (const part of readTable({ store, runtime }, 1024 * 1024)) {
-    for (let at = 0; at < part.length; ) {
-      const { length } = frameHead(part, at);
-      frames.push(part.slice(at, at + length));
-      at += length;
-    }
-  }
-  return frames;
-}
+import { recordsOf } from "./sent-streams.ts";
 
 function fill(harness: Harness): void {
   for (let i = 1; i <= 5; i++) harness.run("XADD", "s", `${i}-1`, "f", `v${i}`, "g", "w");
@@ -44,7 +25,8 @@ describe("a stream in a snapshot", () => {
   it("passes record validation", async () => {
     const harness = new Harness({ types: true });
     fill(harness);
-    for (const frame of await recordsOf(harness)) expect(() => checkRecord(frame)).not.toThrow();
+    for (const frame of await recordsOf(harness.store))
+      expect(() => checkRecord(frame)).not.toThrow();
   });
 
   it("is rebuilt from commands with its entries, groups and pending entries", async () => {
@@ -52,7 +34,7 @@ describe("a stream in a snapshot", () => {
     fill(harness);
     const other = new Harness({ types: true });
     const translator = new RecordTranslator(() => 0);
-    for (const frame of await recordsOf(harness)) {
+    for (const frame of await recordsOf(harness.store)) {
       for (const command of [...translator.translate(frame)].flatMap(({ commands }) => commands)) {
         expect(other.raw(...command)).not.toMatch(/^-/);
       }

@@ -8,8 +8,8 @@ export const snapshot: SessionCommand = subcommand(
   RINGLET,
   {
     name: "snapshot",
-    arity: 4,
-    syntax: "SEND host:port",
+    arity: -4,
+    syntax: "SEND host:port [MARKS] [SALVAGE]",
     since: "1.0.0",
     complexity: "O(N) where N is the number of entries on the node.",
     flags: ["admin", "noscript", "loading", "stale"],
@@ -17,6 +17,12 @@ export const snapshot: SessionCommand = subcommand(
   },
   ({ host, args, inTransaction }) => {
     if (args.word(2) !== "send") throw syntaxError();
+    const request = { withMarks: false, isSalvage: false };
+    for (let at = 4; at < args.length; at++) {
+      if (args.word(at) === "marks") request.withMarks = true;
+      else if (args.word(at) === "salvage") request.isSalvage = true;
+      else throw syntaxError();
+    }
     if (inTransaction) {
       throw new CommandError("ERR RINGLET SNAPSHOT is not possible in a transaction");
     }
@@ -25,6 +31,6 @@ export const snapshot: SessionCommand = subcommand(
         `ERR this node has no entropy channel: ${host.runtime.advice?.sendSnapshot ?? "start it with --entropy-listen and the key files"}`,
       );
     }
-    return host.entropy.sendForClient(args.text(3), host.keyOwners?.isDivided);
+    return host.entropy.sendForClient(args.text(3), host.keyOwners?.isDivided, request);
   },
 );

@@ -8,16 +8,16 @@ import { decodeWrite } from "../../../../src/link/frame.ts";
 import type { StoredShard } from "../../../../src/ring/membership/document.ts";
 import { nodeRuntime } from "../../../../src/runtime/node/node-runtime.ts";
 import type { SearchEngine } from "../../../../src/search/engine.ts";
-import { readTable } from "../../../../src/snapshot/table-source.ts";
+import { TableGroups } from "../../../../src/snapshot/table-groups.ts";
 import { isGap, readChange } from "../../../../src/store/changes/change.ts";
 import { ChangeStreams } from "../../../../src/store/changes/streams.ts";
-import { splitFrames } from "../../../../src/store/replication/state-frames.ts";
 import { encodeBegin, encodeSplit, SECRET_BYTES } from "../../../../src/strict/log/entry.ts";
 import { OwnedSlots } from "../../../../src/strict/shards/owned-slots.ts";
 import { ShardMap } from "../../../../src/strict/shards/shard-map.ts";
 import { begun, halves } from "../../../../src/strict/split/edits.ts";
 import { SplitState } from "../../../../src/strict/split/split-state.ts";
 import { encodeStep, type SplitStep } from "../../../../src/strict/split/split-step.ts";
+import { recordsOf, sourceParts } from "../../snapshot/sent-streams.ts";
 import { decodeReply } from "../../store/decode-reply.ts";
 import { Member } from "../machine-under-test.ts";
 
@@ -91,17 +91,15 @@ describe("until the keys that have moved are deleted", () => {
 
   it("an export leaves them out, and fails if the split happens while it runs", async () => {
     const member = filled();
-    const parts = { store: member.machine.store!, runtime: nodeRuntime };
-    const early = readTable(parts, 512);
+    const store = member.machine.store!;
+    const options = { form: "stored", withDigests: false, maxBytes: 512 } as const;
+    const early = new TableGroups(sourceParts(store), options).read();
     await early.next();
     apply(member, SPLIT);
     await expect(async () => {
       for await (const _ of early);
     }).rejects.toThrow("the shard was split");
-    const keys: string[] = [];
-    for await (const part of readTable(parts, 512)) {
-      keys.push(...splitFrames(part).map((frame) => latin1(decodeWrite(frame).key)));
-    }
+    const keys = (await recordsOf(store)).map((frame) => latin1(decodeWrite(frame).key));
     expect([...new Set(keys)].sort()).toEqual(STAYING);
   });
 });

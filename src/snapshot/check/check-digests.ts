@@ -1,0 +1,227 @@
+// Checks that the records or commands of a stream decode to the keys that its digests describe.
+
+import { latin1 } from "../../base/latin1.ts";
+import { FILTER } from "../../base/layouts/filters.ts";
+import { FRAME_AT } from "../../base/layouts/frames.ts";
+import { sameBytes } from "../../base/same-bytes.ts";
+import type { RespRequestFace } from "../../codec/resp-request.ts";
+import { isSameKey as isSameDigest, type KeyDigest } from "../../digest/key-digest.ts";
+import type { Verification } from "../../digest/verification.ts";
+import { decodeWrite, FRAME, FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
+import { isHeader, isStoredElement } from "../../store/bloom/elements.ts";
+import { kindOf } from "../any-snapshot.ts";
+import type { PlainElement } from "../collection-elements.ts";
+import { isSameKey, writeOf } from "../collection-slices.ts";
+import { nameOf, readMarkedCommands } from "../commands/read-commands.ts";
+import { countRecords } from "../count-records.ts";
+import { type DigestsMark, decodeMark, digestsIn, isMark } from "../marks.ts";
+import { beginningOf, type StreamBytes } from "../snapshot.ts";
+import {
+  checkingRecords,
+  checkRecord,
+  hasMarks,
+  readFrames,
+  readMarkedFrames,
+} from "../snapshot-body.ts";
+import { CommandDigest } from "./command-digest.ts";
+import { elementsOf, RecordDigest } from "./record-digest.ts";
+
+type Pause = () => Promise<void>;
+
+/**
+ * Adds the outcome of each key to `verification`, and resolves to the number of records or commands.
+ * `pause` is awaited between batches. Rejects like countRecords().
+ */
+export async function checkDigests(
+  codec: Pick<RespRequestFace, "parseRequests">,
+  stream: StreamBytes,
+  verification: Verification,
+  pause?: Pause,
+): Promise<number> {
+  const head = await beginningOf(stream);
+  const keys = new DecodedKeys(verification);
+  if (kindOf(head) === "commands") return checkCommands(codec, stream, keys, pause);
+  if (hasMarks(head)) return new RecordCheck(stream, keys).run(pause);
+  const count = await countRecords(codec, stream);
+  verification.skip("no digest", count);
+  return count;
+}
+
+/** More keys than this are never followed by their digests. */
+const MAX_WAITING_KEYS = 100_000;
+
+/** The digests of the decoded keys since the last DIGESTS mark. */
+class DecodedKeys {
+  readonly #verification: Verification;
+  readonly #digests = new Map<string, KeyDigest>();
+  #database = 0;
+
+  constructor(verification: Verification) {
+    this.#verification = verification;
+  }
+
+  add(database: number, key: Uint8Array, digest: KeyDigest | undefined): void {
+    if (database !== this.#database || this.#digests.size >= MAX_WAITING_KEYS) this.end();
+    this.#database = database;
+    if (digest !== undefined) this.#digests.set(latin1(key), digest);
+    else this.#digests.delete(latin1(key));
+  }
+
+  compare(mark: DigestsMark): void {
+    const verification = this.#verification;
+    if (mark.database !== this.#database) this.end();
+    let unlisted = this.#digests.size;
+    for (const entry of digestsIn(mark)) {
+      const decoded = this.#digests.get(latin1(entry.key));
+      if (decoded !== undefined) unlisted--;
+      if (decoded !== undefined && isSameDigest(decoded, entry)) verification.verified++;
+      else verification.differs(mark.database, entry.key, decoded ? "different" : "missing");
+    }
+    verification.skip("no digest", unlisted);
+    this.#digests.clear();
+  }
+
+  end(): void {
+    this.#verification.skip("no digest", this.#digests.size);
+    this.#digests.clear();
+  }
+}
+
+async function checkCommands(
+  codec: Pick<RespRequestFace, "parseRequests">,
+  stream: StreamBytes,
+  keys: DecodedKeys,
+  pause?: Pause,
+): Promise<number> {
+  let [count, database] = [0, 0];
+  let open: { readonly key: Uint8Array; readonly digest: CommandDigest } | undefined;
+  const close = () => {
+    if (open !== undefined) keys.add(database, open.key, open.digest.finish());
+    open = undefined;
+  };
+  for await (const items of readMarkedCommands(codec, stream)) {
+    for (const item of items) {
+      if ("type" in item) {
+        close();
+        if (item.type === "digests") keys.compare(item);
+        continue;
+      }
+      count++;
+      const name = nameOf(item);
+      // Only XGROUP has its key after a subcommand.
+      const key = item[name === "xgroup" ? 2 : 1] ?? item[0]!;
+      const replaces = name === "select" || name === "del" || name === "set";
+      if (open !== undefined && (replaces || !sameBytes(open.key, key))) close();
+      if (name === "select") database = Number(latin1(key));
+      else {
+        open ??= { key, digest: new CommandDigest() };
+        if (name !== "del") open.digest.add(name, item);
+      }
+    }
+    await pause?.();
+  }
+  close();
+  keys.end();
+  return count;
+}
+
+class RecordCheck {
+  readonly #stream: StreamBytes;
+  readonly #keys: DecodedKeys;
+  /** The frames of small keys, which wait for the time in their DIGESTS mark. */
+  readonly #waiting: Uint8Array[] = [];
+  /** The value whose parts are being read. Its digest is created with the first part. */
+  #value: { readonly time: number; digest?: RecordDigest } | undefined;
+  /** The headers of the stream's Bloom filters, which can follow their blocks. */
+  #filterHeaders: Map<string, PlainElement> | undefined;
+
+  constructor(stream: StreamBytes, keys: DecodedKeys) {
+    this.#stream = stream;
+    this.#keys = keys;
+  }
+
+  async run(pause?: Pause): Promise<number> {
+    let count = 0;
+    for await (const frames of readMarkedFrames(this.#stream)) {
+      if (this.#filterHeaders === undefined && checkingRecords(() => frames.some(isOfFilter)))
+        this.#filterHeaders = await filterHeadersIn(this.#stream);
+      checkingRecords(() => {
+        for (const frame of frames) {
+          if (isMark(frame)) this.#takeMark(frame);
+          else {
+            count++;
+            this.#takeRecord(frame);
+          }
+        }
+      });
+      await pause?.();
+    }
+    checkingRecords(() => this.#digestWaiting(0));
+    this.#keys.end();
+    return count;
+  }
+
+  #takeMark(frame: Uint8Array): void {
+    const mark = decodeMark(frame);
+    if (mark.type === "first") this.#value = { time: mark.time };
+    else if (mark.type === "last") {
+      this.#keys.add(mark.database, mark.key, this.#value?.digest?.finish());
+      this.#value = undefined;
+    } else if (mark.type === "digests") {
+      this.#digestWaiting(mark.time);
+      this.#keys.compare(mark);
+    }
+  }
+
+  #takeRecord(frame: Uint8Array): void {
+    const value = this.#value;
+    if (frame[FRAME_AT.type] !== FRAME.write) checkRecord(frame);
+    else if (value !== undefined) {
+      const write = decodeWrite(frame);
+      value.digest ??= this.#newDigest(write, value.time);
+      value.digest.add(frame, write);
+    } else if (this.#waiting.push(frame) >= MAX_WAITING_KEYS) this.#digestWaiting(0);
+  }
+
+  #digestWaiting(time: number): void {
+    const frames = this.#waiting.splice(0);
+    const writes = frames.map(decodeWrite);
+    let digest: RecordDigest | undefined;
+    for (const [at, write] of writes.entries()) {
+      digest ??= this.#newDigest(write, time);
+      digest.add(frames[at]!, write);
+      // A merge state with long tombstones can have several frames.
+      if ((write.flags & FRAME_FLAG.object) !== 0 && isSameKey(write, writes[at + 1])) continue;
+      this.#keys.add(write.database, write.key, digest.finish());
+      digest = undefined;
+    }
+  }
+
+  #newDigest(write: WriteFrame, time: number): RecordDigest {
+    return new RecordDigest(time, this.#filterHeaders?.get(placeOf(write)));
+  }
+}
+
+const placeOf = ({ database, key }: WriteFrame): string => `${database} ${latin1(key)}`;
+
+const isOfFilter = (frame: Uint8Array): boolean =>
+  (frame[FRAME_AT.flags]! & FRAME_FLAG.object) !== 0 && writeOf(frame)?.value[0] === FILTER.kind;
+
+async function filterHeadersIn(stream: StreamBytes): Promise<Map<string, PlainElement>> {
+  const headers = new Map<string, PlainElement>();
+  for await (const frames of readFrames(stream)) {
+    checkingRecords(() => {
+      for (const frame of frames.filter(isOfFilter)) {
+        const write = decodeWrite(frame);
+        const header = [...elementsOf(frame, write)].find(isHeader);
+        if (header === undefined || !isStoredElement(header)) continue;
+        headers.set(placeOf(write), {
+          ...header,
+          name: header.name.slice(),
+          value: header.value.slice(),
+        });
+      }
+    });
+  }
+  return headers;
+}

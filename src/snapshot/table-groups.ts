@@ -1,0 +1,229 @@
+// Reads a table for a snapshot. Each key is read at one moment, together with its digest. The digests
+// come from a walk of their own, so that they also reveal a key that the frames leave out.
+
+import { latin1 } from "../base/latin1.ts";
+import { digestNow, digestOfString } from "../digest/stored-digest.ts";
+import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
+import type { Database, Entry } from "../store/database.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { expiryTime } from "../store/far-expiry.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
+import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
+import { peekRecord } from "../store/records.ts";
+import { isLargeFilter } from "../store/replication/filter-frames.ts";
+import { PART_BYTES } from "../store/replication/frozen-parts.ts";
+import { elementFrame, recordFrames } from "../store/replication/record-frames.ts";
+import { knownElements, splitFrames } from "../store/replication/state-frames.ts";
+import { type PagePlace, TablePages } from "../store/replication/table-pages.ts";
+import { isMergeState } from "./collection-slices.ts";
+import { EntropyError } from "./entropy-error.ts";
+import { LargeValue, type LargeValueParts } from "./large-value.ts";
+import { DigestList, type DigestsMark } from "./marks.ts";
+import { plainFrames } from "./plain-records.ts";
+import { nextTurn, TURN_BYTES } from "./turns.ts";
+
+export interface TableGroupsParts extends Pick<LargeValueParts, "store" | "runtime" | "staging"> {
+  /** True if the table is one shard. Its floors are not sent, or they would delete the others' keys. */
+  readonly isShard?: boolean | undefined;
+  /** Returns a promise while a ring applies a change to a key in slices. */
+  readonly merging?: LargeValueParts["changing"] | undefined;
+}
+
+export interface GroupOptions {
+  /**
+   * How collections are encoded: as the table stores them, as plain elements even in a ring, or as
+   * stored, but with plain hashes in the form that every release reads.
+   */
+  readonly form: "stored" | "plain" | "oldest";
+  readonly withDigests: boolean;
+  /** The approximate maximum size of a group of small keys. */
+  readonly maxBytes: number;
+}
+
+/** Some small keys, or one large value. It is valid until the next group is requested. */
+export type Group = {
+  readonly database: number;
+  /** The time up to which expiries had been applied. */
+  readonly time: number;
+  readonly digests: DigestsMark | undefined;
+} & (
+  | { /** Each chunk has complete frames. */ readonly chunks: readonly Uint8Array[] }
+  | { readonly key: Uint8Array; readonly value: LargeValue }
+);
+
+/** A merge state with more elements and tombstones is read in parts. */
+const MAX_STATE_ELEMENTS = 8192;
+/** The time after which clients may run, in ms. */
+const TURN_MS = 2;
+
+export class TableGroups {
+  readonly #parts: TableGroupsParts;
+  readonly #options: GroupOptions;
+  readonly #store: EmbeddedStore;
+  readonly #digests = new DigestList();
+
+  constructor(parts: TableGroupsParts, options: GroupOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#store = parts.store;
+  }
+
+  /** Yields all records, and lets clients run in between. Throws EntropyError or OutOfMemory. */
+  async *read(): AsyncGenerator<Group> {
+    const { store, runtime } = this.#parts;
+    const { foreign } = store;
+    const pages = new TablePages(store, TURN_BYTES);
+    try {
+      let turnEnd = runtime.monotonic() + TURN_MS;
+      for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
+        // A suspended script has made only some of its writes.
+        while (store.changes.isHeld) await store.changes.released();
+        const { group, large, next } = this.#readPage(pages, place);
+        if (group !== undefined) yield group;
+        for (const key of large.values()) yield* this.#readLarge(place.database, key);
+        place = next;
+        if (runtime.monotonic() >= turnEnd || group !== undefined) {
+          await nextTurn(runtime);
+          turnEnd = runtime.monotonic() + TURN_MS;
+        }
+        if (store.foreign !== foreign) {
+          throw new EntropyError(
+            "ENTROPY_SOURCE",
+            "the shard was split while it was exported, so the snapshot is incomplete. Export it again",
+          );
+        }
+      }
+    } finally {
+      pages.release();
+    }
+  }
+
+  /** Reads the next small keys of a database, and lists the large ones among them. */
+  #readPage(pages: TablePages, place: PagePlace) {
+    const { form, withDigests, maxBytes } = this.#options;
+    const { foreign, hasRingKernel } = this.#store;
+    const { database } = place;
+    const large = new Map<string, Uint8Array>();
+    const { parts, next } = pages.readStep(place, {
+      since: 0n,
+      until: LATEST_STAMP,
+      link: ANY_LINK,
+      pageBytes: Math.min(TURN_BYTES, maxBytes),
+      isForDisk: form !== "oldest",
+      framesOf: (key) => {
+        if (foreign?.has(key)) return [];
+        if (!this.#isLarge(database, key)) return this.#framesOf(database, key);
+        large.set(latin1(key), key.slice());
+        return [];
+      },
+    });
+    let chunks = parts.map((part) => foreign?.ownFrames(part) ?? part);
+    // A floor is always a chunk of its own.
+    const isLeftOut = (chunk: Uint8Array) =>
+      chunk.length === 0 || (this.#parts.isShard && frameHead(chunk).type === FRAME.floor);
+    chunks = chunks.filter((chunk) => !isLeftOut(chunk));
+    if (form === "plain" && hasRingKernel) {
+      // The kernel's walk encodes counters as merge states.
+      chunks = chunks
+        .flatMap(splitFrames)
+        .flatMap((frame) =>
+          isMergeState(frame) ? this.#framesOf(database, decodeWrite(frame).key) : [frame],
+        );
+    }
+    if (withDigests) this.#digestRange(place, next.database === database ? next.cursor : 0, large);
+    const group = this.#group(database, chunks);
+    const isEmpty = chunks.length === 0 && !group.digests?.entries.length;
+    return { group: isEmpty ? undefined : group, large, next };
+  }
+
+  #isLarge(database: number, key: Uint8Array): boolean {
+    const store = this.#store;
+    const table = store.databases[database]!;
+    if (this.#parts.merging?.(database, key) !== undefined) return true;
+    const entry = peekRecord(store, database, store.place(key));
+    if (entry === 0 || !table.isObject(entry)) return false;
+    const bytes = table.objectBytes(entry);
+    if (bytes > PART_BYTES || (bytes > 0 && isLargeFilter(store, database, key))) return true;
+    return store.hasRingKernel && knownElements(store, database, key) > MAX_STATE_ELEMENTS;
+  }
+
+  /** Encodes a key in one step. */
+  #framesOf(database: number, key: Uint8Array): Uint8Array[] {
+    const store = this.#store;
+    const { form } = this.#options;
+    if (store.hasRingKernel && form === "plain") return [...plainFrames(store, database, key)];
+    if (store.hasRingKernel || form === "oldest") return recordFrames(store, database, key);
+    const entry = peekRecord(store, database, store.place(key));
+    const isCollection = entry !== 0 && store.databases[database]!.isObject(entry);
+    return isCollection ? [elementFrame(store, entry)] : recordFrames(store, database, key);
+  }
+
+  /** Adds the digests of the keys whose hashes are below `end`, or of all further keys if that is 0. */
+  #digestRange({ database, cursor }: PagePlace, end: number, large: ReadonlyMap<string, unknown>) {
+    const store = this.#store;
+    const table = store.databases[database]!;
+    for (let at = cursor; ; ) {
+      const { entries, next } = table.walk(at);
+      const isLast = next === 0 || (end !== 0 && next >= end);
+      // Opening a collection can remove expired fields, which invalidates the other entries.
+      const collections: Uint8Array[] = [];
+      for (const entry of entries) {
+        const key = table.keyView(entry);
+        if ((large.size > 0 && large.has(latin1(key))) || store.foreign?.has(key)) continue;
+        if (at === cursor || isLast) {
+          const hash = store.types.hashOfKey(key.byteOffset, key.length) >>> 0;
+          if (hash < cursor || (end !== 0 && hash >= end)) continue;
+        }
+        if (table.isObject(entry)) collections.push(key.slice());
+        else this.#digestString(table, entry);
+      }
+      for (const key of collections) this.#digestKey(database, key);
+      if (isLast) return;
+      at = next;
+    }
+  }
+
+  #digestString(table: Database, entry: Entry): void {
+    const { digest } = digestOfString(this.#store, entry);
+    const stored = table.expiry(entry);
+    const expiry = stored === 0 ? 0n : expiryTime(stored);
+    this.#digests.add(table.keyView(entry), { digest, expiry, fieldExpiry: 0 });
+  }
+
+  #digestKey(database: number, key: Uint8Array): void {
+    const digest = digestNow(this.#store, database, key);
+    if (digest !== undefined) this.#digests.add(key, digest);
+  }
+
+  #group(database: number, chunks: readonly Uint8Array[]): Group {
+    const time = this.#store.expiredUpTo;
+    return { database, time, chunks, digests: this.#takeDigests(database, time) };
+  }
+
+  #takeDigests(database: number, time: number): DigestsMark | undefined {
+    return this.#options.withDigests ? this.#digests.take(database, time) : undefined;
+  }
+
+  async *#readLarge(database: number, key: Uint8Array): AsyncGenerator<Group> {
+    const { changes, hasRingKernel } = this.#store;
+    const { form, withDigests } = this.#options;
+    const value = new LargeValue({
+      ...this.#parts,
+      asState: hasRingKernel && form !== "plain",
+      withDigests,
+      changing: () => (changes.isHeld ? changes.released() : this.#parts.merging?.(database, key)),
+    });
+    try {
+      const replaced = await value.read(database, key, () => {
+        const chunks = this.#framesOf(database, key);
+        if (withDigests) this.#digestKey(database, key);
+        return this.#group(database, chunks);
+      });
+      const { time, digest } = value;
+      if (digest !== undefined) this.#digests.add(key, digest);
+      yield replaced ?? { database, time, key, value, digests: this.#takeDigests(database, time) };
+    } finally {
+      value.release();
+    }
+  }
+}
