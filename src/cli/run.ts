@@ -130,6 +130,12 @@ async function runInvocation(invocation: Invocation, host: Host): Promise<number
       stdout.write(`${await migrate(invocation.options, stderr)}\n`);
       return 0;
     }
+    case "compare": {
+      const { compare } = await import("./compare/compare.ts");
+      const { text, code } = await compare(invocation.options, stderr);
+      stdout.write(text);
+      return code;
+    }
     case "repair": {
       const { text, isWhole } = await repair(invocation.options);
       stdout.write(text);

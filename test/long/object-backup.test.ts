@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { afterAll, describe, expect, it, type TestContext } from "vitest";
 import { contentsOf } from "../system/migration/contents.ts";
 import { runLines, runSnapshotWith, startServer } from "../system/migration/servers.ts";
+import { runInProcess } from "../system/run-in-process.ts";
 import { cli } from "../system/shell/run-cli.ts";
 import {
   addAllData,
@@ -68,6 +69,8 @@ it("a backup restores an object and shards whose storage was destroyed", async (
     expect(await snapshot("export", again, url)).not.toContain("wrong shard");
     expect(await contentsOfFile(again)).toEqual(contents);
   }
+  const compared = await runInProcess(["compare", origin, `${origin}/many/3`], { env: LOGIN });
+  expect(compared.stdout).toMatch(/\nequal: \d{3} keys are equal\n$/);
 });
 
 it("ringlet cli sends commands to an object and to shards", async (context) => {
@@ -99,6 +102,9 @@ it("redis-server loads an export of shards, which has each key once", async (con
   const flags = ["--dbfilename", basename(backup)];
   const server = await startServer(context, "redis-server", dirname(backup), ...flags);
   expect(await server.client.mget("a", "c")).toEqual(["right", "stray"]);
+  const atServer = `127.0.0.1:${server.port}`;
+  const compared = await runInProcess(["compare", url, atServer], { env: LOGIN });
+  expect(compared.stdout).toMatch(/\nequal: \d{3} keys are equal\n$/);
   await server.client.del("a", "c");
   expect(await contentsOf(server)).toEqual(contents);
 });

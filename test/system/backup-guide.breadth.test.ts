@@ -16,7 +16,8 @@ done
 `;
 
 const START_COMMANDS = {
-  "Standalone node": commandsOf("Testing a backup"),
+  "Standalone node":
+    "npx ringlet serve --listen 127.0.0.1:7001 --stats-listen 127.0.0.1:7201 --data data &\n",
   "Strict databases": cluster("--strict all"),
   Ring: cluster("--read-consistency dc_quorum --write-consistency dc_quorum"),
 };
@@ -52,6 +53,10 @@ it.for([
   await send("SET greeting hello EXAT 99999999999");
   await send("-n 2 HSET user name Ann");
   await shell.run(commandsOf(exportSection));
+  const [startEmpty, restoreAndCompare] = blocksOf("docs/operations/backup.md", "Testing a backup");
+  await shell.start(startEmpty!.text);
+  await shell.listens(7011);
+  expect(await shell.run(restoreAndCompare!.text)).toContain("equal: 2 keys are equal");
   await stop();
   await shell.run(commandsOf("Offline backup of the data directory"));
 

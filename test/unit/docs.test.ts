@@ -16,6 +16,7 @@ import {
   STATUS_FLAGS,
 } from "../../src/cli/arguments/flags.ts";
 import { BUCKET_FLAGS } from "../../src/cli/bucket/bucket-flags.ts";
+import { COMPARE_FLAGS } from "../../src/cli/compare/compare-flags.ts";
 import { SHELL_FLAGS } from "../../src/cli/shell/shell-flags.ts";
 import { type Argument, parseSyntax } from "../../src/commands/syntax.ts";
 import { readConfiguration } from "../../src/conf/configuration.ts";
@@ -44,6 +45,7 @@ const FLAGS_OF_ALL = [
   SHARD_FLAGS,
   ALL_SNAPSHOT_FLAGS,
   BUCKET_FLAGS,
+  COMPARE_FLAGS,
 ];
 const isKnown = (flag: string) =>
   OF_OTHERS.test(flag) || FLAGS_OF_ALL.flat().some(({ name }) => `--${name}` === flag);

@@ -27,6 +27,7 @@ import {
   STATUS_FLAGS,
 } from "../../src/cli/arguments/flags.ts";
 import { BUCKET_FLAGS } from "../../src/cli/bucket/bucket-flags.ts";
+import { COMPARE_FLAGS } from "../../src/cli/compare/compare-flags.ts";
 import { SHELL_FLAGS } from "../../src/cli/shell/shell-flags.ts";
 import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { markdownTable } from "./table.ts";
@@ -64,6 +65,7 @@ const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
   "ringlet-group": ownFlags(GROUP_FLAGS),
   "ringlet-recover": ownFlags(RECOVER_FLAGS),
   "ringlet-migrate": ownFlags(MIGRATE_FLAGS),
+  "ringlet-compare": COMPARE_FLAGS,
   "ringlet-shard": ownFlags(SHARD_FLAGS),
   "ringlet-snapshot": ownFlags(SNAPSHOT_FLAGS),
   "ringlet-bucket": BUCKET_FLAGS,

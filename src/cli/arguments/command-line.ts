@@ -19,6 +19,8 @@ export type CommandLine =
       readonly action: string;
       /** The values of each flag that was given. */
       readonly flags: ReadonlyMap<string, readonly string[]>;
+      /** The positional arguments of a command that reads them itself. */
+      readonly operands: readonly string[];
     };
 
 /** Parses the arguments that follow the program name. Throws UsageError. */
@@ -74,7 +76,7 @@ export function readCommandLine(written: readonly string[]): CommandLine {
   }
   const command = commandOf(word);
   if (command === "cli") throw new UsageError("write the flags after cli: ringlet cli [flags]");
-  const { actions = [], takes, runsWithoutAction }: Command = COMMANDS[command];
+  const { actions = [], takes, runsWithoutAction, hasOperands }: Command = COMMANDS[command];
   // Check flags before positional arguments. Otherwise the value of an unknown flag would be
   // reported as an unexpected argument.
   const flags = new Map<string, string[]>();
@@ -94,6 +96,7 @@ export function readCommandLine(written: readonly string[]): CommandLine {
     }
     flags.set("conf-file", more.splice(0, 1));
   }
+  const operands = hasOperands ? more.splice(0) : [];
   const [action = "", value] = actions.length === 0 ? ["", ...more] : more;
   const isTaken = value !== undefined && takes !== undefined && !flags.has(takes);
   if (isTaken) flags.set(takes, [value]);
@@ -116,7 +119,7 @@ export function readCommandLine(written: readonly string[]): CommandLine {
   if (actions.length > 0 && !actions.includes(action) && !hasNoAction) {
     throw new UsageError(wrongAction(command, actions, action));
   }
-  return { asks: "run", command, action, flags };
+  return { asks: "run", command, action, flags, operands };
 }
 
 /** Completes a `--strict-shards` that has no value, so that the flag also works as a switch. */

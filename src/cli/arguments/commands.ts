@@ -2,6 +2,7 @@
 
 import type { Flag } from "../../base/settings/flag.ts";
 import { BUCKET_FLAGS } from "../bucket/bucket-flags.ts";
+import { COMPARE_FLAGS } from "../compare/compare-flags.ts";
 import { SHELL_FLAGS } from "../shell/shell-flags.ts";
 import {
   ALL_SNAPSHOT_FLAGS,
@@ -35,10 +36,14 @@ export interface Command {
   readonly shortcuts?: readonly string[];
   /** The flag whose value can also be given as a positional argument. */
   readonly takes?: string;
+  /** Whether the command reads its positional arguments itself. */
+  readonly hasOperands?: boolean;
   /** Names that users might guess for this command. Used for suggestions. */
   readonly alsoCalled?: readonly string[];
   /** Example command lines for the help text. */
   readonly examples: readonly string[];
+  /** Paragraphs for the end of the help text. */
+  readonly notes?: readonly string[];
 }
 
 export const COMMANDS = {
@@ -251,6 +256,34 @@ export const COMMANDS = {
       "ringlet migrate --from redis://10.0.0.9:6379 --node 10.0.0.1",
       "ringlet migrate status --node 10.0.0.1",
       "ringlet migrate cutover --node 10.0.0.1",
+    ],
+  },
+  compare: {
+    summary: "Compare the data of two Ringlet, Redis or Valkey servers.",
+    flags: COMPARE_FLAGS,
+    first: [
+      "json",
+      "expiry-tolerance",
+      "max-listed",
+      "keys-only",
+      "a-cacert",
+      "a-cert",
+      "a-key",
+      "b-cacert",
+      "b-cert",
+      "b-key",
+    ],
+    usage: "<A> <B> [flags]",
+    hasOperands: true,
+    alsoCalled: ["diff", "verify", "cmp"],
+    examples: [
+      "ringlet compare redis://10.0.0.9:6379 10.0.0.1:8102",
+      "ringlet compare 10.0.0.1 https://my-redis.example.workers.dev --json",
+      "ringlet compare --a-instance 10.0.0.1 127.0.0.1:7011",
+    ],
+    notes: [
+      "A and B are each a host, host:port, the path of a Unix socket or a URL, of any one member. The passwords come from the URLs, from RINGLET_A_PASSWORD and RINGLET_B_PASSWORD, or for both from RINGLET_PASSWORD.",
+      "The exit code is 0 if the data is equal, 1 if it differs, and 2 if the comparison could not start or could not verify everything.",
     ],
   },
   bucket: {

@@ -15,6 +15,12 @@ export const PASSWORD_VARIABLE = "RINGLET_PASSWORD";
 /** The environment variable for the password of the source of `ringlet migrate`. */
 export const SOURCE_PASSWORD_VARIABLE = "RINGLET_FROM_PASSWORD";
 
+/** The environment variables for the passwords of the two servers of `ringlet compare`. */
+export const SIDE_PASSWORD_VARIABLES = {
+  A: "RINGLET_A_PASSWORD",
+  B: "RINGLET_B_PASSWORD",
+} as const;
+
 /** The environment variables for the key of a bucket, and for that of the target of a restore. */
 export const KEY_VARIABLE = "RINGLET_BUCKET_KEY";
 export const TARGET_KEY_VARIABLE = "RINGLET_TO_BUCKET_KEY";
@@ -49,6 +55,7 @@ export function unknownVariables(environment: Environment, command: CommandName)
     PREVIOUS_SECRET_VARIABLE,
     PASSWORD_VARIABLE,
     SOURCE_PASSWORD_VARIABLE,
+    ...Object.values(SIDE_PASSWORD_VARIABLES),
     KEY_VARIABLE,
     TARGET_KEY_VARIABLE,
   ]);

@@ -12,8 +12,7 @@ export function helpText(): string {
     (name) => `  ringlet ${name.padEnd(most)}  ${COMMANDS[name].summary}\n`,
   );
   return `ringlet ${RINGLET_VERSION}: a replicated Redis. For flags, run ringlet <command> --help.
-${commands.join("")}
-Quick start:
+${commands.join("")}Quick start:
   ringlet serve             a standalone node on 127.0.0.1:8102
   ringlet serve redis.conf  a node with the settings and data of your Redis
   ringlet dev               a test cluster of three nodes on this machine
@@ -35,6 +34,7 @@ export function commandHelp(name: CommandName, isWhole: boolean): string {
   const choices = actions?.join("|");
   const action = command.runsWithoutAction === true ? `[${choices}]` : choices;
   const notes = [
+    ...(command.notes ?? []),
     ...(isShort
       ? [
           `These are ${shown.length} of ${flags.length} flags: ringlet ${name} --help all lists the others.`,

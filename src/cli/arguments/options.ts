@@ -8,6 +8,7 @@ import { type MemberOptions, readMember, readPlan, refuseOthers } from "../admin
 import { readRecover } from "../admin/recover.ts";
 import { readShard, type ShardOptions } from "../admin/shard-options.ts";
 import { type BucketOptions, readBucket } from "../bucket/bucket-options.ts";
+import { type CompareOptions, readCompare } from "../compare/compare-options.ts";
 import type { AskOptions } from "../connect/ask.ts";
 import {
   NODE_SCHEME,
@@ -68,6 +69,7 @@ export type Invocation =
   | { readonly command: "member"; readonly options: MemberOptions }
   | { readonly command: "recover"; readonly options: MemberOptions }
   | { readonly command: "migrate"; readonly options: MigrateOptions }
+  | { readonly command: "compare"; readonly options: CompareOptions }
   | { readonly command: "make-strict"; readonly options: MakeStrictOptions }
   | { readonly command: "shard"; readonly options: ShardOptions }
   | { readonly command: "repair"; readonly options: NodeAccess }
@@ -116,7 +118,10 @@ export function readInvocation(
     return { command: "help", of: "cli", isWhole: options === "all flags" };
   }
   const urlFlag = args[0] === "bucket" ? "bucket" : "node";
-  const line = readCommandLine(args.map((arg, i) => withUrlFlag(urlFlag, arg, args[i - 1])));
+  const keepsUrls = args.find((arg) => !arg.startsWith("-")) === "compare";
+  const line = readCommandLine(
+    keepsUrls ? args : args.map((arg, i) => withUrlFlag(urlFlag, arg, args[i - 1])),
+  );
   if (line.asks === "help") return { command: "help", of: line.of, isWhole: line.isWhole };
   if (line.asks === "version") return { command: "version" };
   const { command, action, flags } = line;
@@ -145,6 +150,8 @@ export function readInvocation(
       return { command, options: readBucket(action, given) };
     case "migrate":
       return { command, options: readMigrate(action, given) };
+    case "compare":
+      return { command, options: readCompare(line.operands, given) };
     case "make-strict":
       return { command, options: readMakeStrict(given) };
     case "shard":

@@ -66,22 +66,36 @@ export const WEB_SCHEME = /^\s*(?:http|ws)(s?):\/\//i;
 /** Reads --node or --instance, the TLS flags and the credentials. Throws UsageError. */
 export function readNodeAccess(given: GivenFlags): NodeAccess {
   const [instance, secretFile] = INSTANCE_FLAGS.map((flag) => given.last(flag));
-  if (instance !== undefined) return readInstanceAccess(given, instance, secretFile);
+  if (instance !== undefined) {
+    if (given.last(NODE_FLAG) === undefined) return readInstanceAccess(given, instance, secretFile);
+    throw new UsageError("--node and --instance both name the node: give only one of them");
+  }
   // The variable may be meant for a server in the same environment.
   if (secretFile?.from.startsWith("--")) {
     throw new UsageError(
       `${secretFile.from} applies only with --instance: give the peer address of an instance, as in --instance 10.0.0.1`,
     );
   }
-  const named = parseNode(given.lastOrDefault(NODE_FLAG), DEFAULT_PORT);
-  return readAccess(given, named, TLS_FLAGS, PASSWORD_VARIABLES);
+  return readAddressAccess(given, given.lastOrDefault(NODE_FLAG), TLS_FLAGS, PASSWORD_VARIABLES);
 }
 
-/** Reads no password, because the cluster secret grants full access. */
-function readInstanceAccess(given: GivenFlags, named: Given, file: Given | undefined): NodeAccess {
-  if (given.last(NODE_FLAG) !== undefined) {
-    throw new UsageError("--node and --instance both name the node: give only one of them");
-  }
+/** Reads an address with its TLS flags, and the first of `variables` that is set. Throws UsageError. */
+export function readAddressAccess(
+  given: GivenFlags,
+  address: Given,
+  flags: TlsFlags,
+  variables: readonly string[],
+): NodeAccess {
+  return readAccess(given, parseNode(address, DEFAULT_PORT), flags, variables);
+}
+
+/** Reads no password, because the cluster secret grants full access. Throws UsageError. */
+export function readInstanceAccess(
+  given: GivenFlags,
+  named: Given,
+  file: Given | undefined,
+  flags: TlsFlags = TLS_FLAGS,
+): NodeAccess {
   const text = unquoted(named.value);
   const address = text.replace(/^ws:\/\/(.*?)\/?$/i, "$1");
   const node = /[/@?]/.test(address) ? undefined : parseHostOrPort(address, DEFAULT_PEER_PORT);
@@ -97,7 +111,7 @@ function readInstanceAccess(given: GivenFlags, named: Given, file: Given | undef
     );
   }
   const instance = { ...secret, isFile: file !== undefined, isWebSocket: address !== text };
-  const tls = readTls(given, false);
+  const tls = readTls(given, false, flags);
   if (tls !== undefined && instance.isWebSocket) {
     throw new UsageError("a ws:// instance does not use TLS: leave out --cacert, --cert and --key");
   }
@@ -125,7 +139,7 @@ export function addressOf({ node, web, tls }: NodeAccess): string {
 }
 
 /** The flags for the CA, the client certificate and its key. */
-type TlsFlags = readonly [Flag, Flag, Flag];
+export type TlsFlags = readonly [Flag, Flag, Flag];
 
 function readAccess(
   given: GivenFlags,

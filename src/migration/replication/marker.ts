@@ -32,7 +32,7 @@ export interface Marker {
 }
 
 /** Returns the marker's fields, or none if there is no marker. Database 0 must be selected. */
-export async function readMarker(node: NodeConnection): Promise<Marker> {
+export async function readMarker(node: Pick<NodeConnection, "probe">): Promise<Marker> {
   return markerOf(await node.probe("HGETALL", MARKER_KEY));
 }
 
@@ -61,7 +61,10 @@ export async function findMarker(node: NodeConnection): Promise<Marker> {
 }
 
 /** Resolves to true if the migration that wrote `marker` is still running. */
-export async function isRunning(node: NodeConnection, marker: Marker): Promise<boolean> {
+export async function isRunning(
+  node: Pick<NodeConnection, "probe">,
+  marker: Marker,
+): Promise<boolean> {
   if (marker.heartbeat === undefined || marker.state === "failed") return false;
   for (let waited = 0; waited < HEARTBEAT_TIMEOUT_MS; waited += POLL_MS) {
     await sleep(POLL_MS);

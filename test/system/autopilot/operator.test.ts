@@ -11,6 +11,7 @@ import { Authority } from "../certificates.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { type RingletProcess, runRinglet, startRinglet } from "../harness.ts";
 import { loggerInto } from "../in-process.ts";
+import { startStandalone } from "../migration/servers.ts";
 import { runInProcess } from "../run-in-process.ts";
 import { until } from "../until.ts";
 import { APP } from "./stopping-app.ts";
@@ -123,6 +124,12 @@ it("runs commands through a standby, with the secret from a file, and logs the a
   });
   expect(await execute("GET", "saved")).toBe(value);
   await expect.poll(standby.log).toMatch(/An operator at \S+ has connected .* full access/);
+});
+
+it("compares the data of an instance with a server", async () => {
+  const { port: other } = await startStandalone();
+  const { stdout } = await runHere("compare", "--b-instance", at(standby)[1]!, `${other}`);
+  expect(stdout).toContain('missing in A      db 0 key "saved"\ndifferent: ');
 });
 
 it("names owners by their addresses in `ring` and `group`", async () => {

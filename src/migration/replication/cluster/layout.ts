@@ -34,7 +34,9 @@ export interface Layout {
 }
 
 /** Rejects with SourceError. */
-export async function readLayout(connection: SourceConnection): Promise<Layout> {
+export async function readLayout(
+  connection: Pick<SourceConnection, "ask" | "unexpected">,
+): Promise<Layout> {
   const nodes: ClusterNode[] = [];
   const primaries: ClusterPrimary[] = [];
   const openSlots: number[] = [];

@@ -102,7 +102,7 @@ describe("an invalid command line gets a one-line error with a hint:", () => {
     ],
     [
       ["start"],
-      "there is no command start. Did you mean serve? There are serve, dev, cli, ring, status, group, member, recover, repair, make-strict, shard, snapshot, migrate, bucket (see ringlet --help)",
+      "there is no command start. Did you mean serve? There are serve, dev, cli, ring, status, group, member, recover, repair, make-strict, shard, snapshot, migrate, compare, bucket (see ringlet --help)",
     ],
     [["statsu"], "there is no command statsu. Did you mean status? There are"],
     [["banana"], "there is no command banana. There are"],

@@ -1,0 +1,178 @@
+// Compares two servers by content. For each database, it reads every key that A lists on both sides,
+// and then the keys that only B lists.
+
+import { performance } from "../../runtime/node/real-time.ts";
+import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
+import type { Progress } from "../progress.ts";
+import { compareIndexes, compareLibraries } from "./definitions.ts";
+import type { Findings } from "./findings.ts";
+import { KeyJudge, type ReadBoth } from "./key-judge.ts";
+import { isMarker, isMigrating, readUnshifted } from "./running-migration.ts";
+import { CompareError } from "./server.ts";
+import type { Side } from "./side.ts";
+
+export interface ComparisonOptions {
+  readonly toleranceMs: number;
+  readonly isKeysOnly: boolean;
+  readonly progress: Progress;
+  /** A larger database is compared in several passes, because each key takes up to 32 bytes. */
+  readonly keysPerPass?: number;
+}
+
+const KEYS_PER_PASS = 2 ** 23;
+/** The pages that are read at a time, so that the servers work while replies are processed. */
+const PAGES_IN_FLIGHT = 3;
+
+/** Records the results in `findings`, including the reason if the comparison ends early. */
+export async function compareSides(
+  a: Side,
+  b: Side,
+  findings: Findings,
+  options: ComparisonOptions,
+): Promise<void> {
+  try {
+    await new Comparison(a, b, findings, options).run();
+  } catch (error) {
+    if (!(error instanceof CompareError)) throw error;
+    findings.addProblem(`the comparison stopped early, because ${error.message}`);
+  }
+}
+
+class Comparison {
+  readonly #sides: readonly [Side, Side];
+  readonly #findings: Findings;
+  readonly #options: ComparisonOptions;
+  /** The sides into which `ringlet migrate` is copying. */
+  readonly #targets = new Set<Side>();
+  #doneKeys = 0;
+  #expectedKeys = 0;
+
+  constructor(a: Side, b: Side, findings: Findings, options: ComparisonOptions) {
+    this.#sides = [a, b];
+    this.#findings = findings;
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const startedAt = performance.now();
+    const findings = this.#findings;
+    const { isKeysOnly } = this.#options;
+    await this.#select(0);
+    for (const side of this.#sides) {
+      await side.requireWholeScans(() => 0);
+      this.#describe(side);
+      if (await isMigrating(side, findings)) this.#targets.add(side);
+    }
+    if (!isKeysOnly) await compareLibraries(...this.#sides, findings);
+    for (const [database, keys] of await this.#countKeys()) {
+      if (!(await this.#select(database))) continue;
+      if (!isKeysOnly) await compareIndexes(...this.#sides, database, findings);
+      await this.#compareKeys(database, keys);
+    }
+    for (const side of this.#sides)
+      await side.requireWholeScans(() => performance.now() - startedAt);
+  }
+
+  #describe({ name, servers }: Side): void {
+    for (const server of servers) {
+      if (server.levelRefusal !== undefined) {
+        this.#findings.addProblem(
+          `${name} may have been read without a quorum: ${server.refusal("RINGLET CONSISTENCY", server.levelRefusal)}. Give the user +ringlet|consistency`,
+        );
+      }
+      if (!server.isRinglet && server.info.get("master_link_status") === "down") {
+        this.#findings.notes.add(`${name} is a replica that is not connected to its primary`);
+      }
+    }
+  }
+
+  /** Resolves to the databases, each with the larger of its two sizes. */
+  async #countKeys(): Promise<Map<number, number>> {
+    const infos = this.#sides.flatMap(({ servers }) => servers.map(({ info }) => info));
+    // Redis can have more databases than Ringlet. Without INFO, only SELECT finds the last one.
+    const end = infos.some(({ size }) => size === 0) ? Number.POSITIVE_INFINITY : DATABASES;
+    const sizes = new Map<number, number>();
+    const count = async (database: number) => {
+      const isSelected = await this.#select(database);
+      if (isSelected && !this.#sides.some((side) => side.hasDatabase)) return false;
+      if (!isSelected) return database < DATABASES;
+      const keys = Math.max(...(await Promise.all(this.#sides.map((side) => side.countKeys()))));
+      sizes.set(database, keys);
+      this.#expectedKeys += keys;
+      return true;
+    };
+    for (let database = 0; database < end && (await count(database)); database++);
+    for (const name of infos.flatMap((info) => [...info.keys()])) {
+      const database = Number(/^db(\d+)$/.exec(name)?.[1]);
+      if (database >= DATABASES && !sizes.has(database)) await count(database);
+    }
+    return sizes;
+  }
+
+  /** Resolves to false if a side refuses the database. */
+  async #select(database: number): Promise<boolean> {
+    const refusals = await Promise.all(this.#sides.map((side) => side.select(database)));
+    const refusal = refusals.find(Boolean);
+    if (refusal !== undefined) this.#findings.addProblem(`some databases were skipped: ${refusal}`);
+    return refusal === undefined;
+  }
+
+  async #compareKeys(database: number, size: number): Promise<void> {
+    const { toleranceMs, progress, keysPerPass = KEYS_PER_PASS } = this.#options;
+    const judge = new KeyJudge(database, this.#readBoth, this.#findings, toleranceMs);
+    const passes = Math.max(1, Math.ceil(size / keysPerPass));
+    for (let pass = 0; pass < passes; pass++) {
+      let known: KnownKeys | undefined;
+      const isNew = (key: Uint8Array) => {
+        if (passes > 1 && hashOf(key) % passes !== pass) return false;
+        if (this.#targets.size > 0 && isMarker(database, key)) return false;
+        known ??= new KnownKeys(Math.floor(Math.random() * 2 ** 32));
+        return known.add(database, key);
+      };
+      for (const side of this.#sides) await this.#compareListed(side, isNew, judge);
+    }
+    while (judge.waitingKeys > 0) {
+      progress.show(() => `looking again at ${judge.waitingKeys} keys of database ${database}`);
+      await judge.lookAgain();
+    }
+  }
+
+  async #compareListed(side: Side, isNew: (key: Uint8Array) => boolean, judge: KeyJudge) {
+    const looks: Promise<void>[] = [];
+    const look = async (keys: readonly Uint8Array[]) => {
+      await judge.firstLook(keys);
+      this.#doneKeys += keys.length;
+    };
+    try {
+      for await (const listed of side.scan()) {
+        const keys = listed.filter(isNew);
+        if (keys.length > 0) {
+          looks.push(look(keys));
+          looks.at(-1)!.catch(() => {});
+        }
+        if (looks.length === PAGES_IN_FLIGHT) await looks.shift();
+        await judge.catchUp();
+        this.#options.progress.count("comparing", this.#doneKeys, this.#expectedKeys, "keys");
+      }
+      await Promise.all(looks);
+    } finally {
+      await Promise.allSettled(looks);
+    }
+  }
+
+  readonly #readBoth: ReadBoth = (keys, isRepeated) => {
+    const read = (side: Side) =>
+      this.#targets.has(side)
+        ? readUnshifted(side, keys, isRepeated)
+        : side.read(keys, { needsTypes: isRepeated });
+    return Promise.all([read(this.#sides[0]), read(this.#sides[1])]);
+  };
+}
+
+/** FNV-1a */
+function hashOf(key: Uint8Array): number {
+  let hash = 0x811c9dc5;
+  for (const byte of key) hash = Math.imul(hash ^ byte, 0x01000193);
+  return hash >>> 8;
+}

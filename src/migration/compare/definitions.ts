@@ -1,0 +1,118 @@
+// Compares function libraries and the definitions of search indexes.
+
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { Bytes } from "../../client/text/bytes.ts";
+import type { RespValue } from "../../codec/resp-value.ts";
+import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import type { Finding, Findings } from "./findings.ts";
+import type { Server } from "./server.ts";
+import type { Side } from "./side.ts";
+
+/** The variants of each definition, by subject and name. Only a cluster can have several. */
+type Definitions = Map<Finding["subject"], Map<Bytes, Set<string>>>;
+
+/** A server has refused to list its definitions. */
+class Refusal extends Error {}
+
+/** Stands for the definition of an index on a server that reports only its name. */
+const UNKNOWN = "?";
+const NO_FUNCTIONS = /^ERR (a ring runs no functions|this node runs no scripts)/;
+const NO_SEARCH = /^ERR (unknown command|this node has no search|.*ft\._(dump|list))/i;
+const ADVICE = "Allow the command, or add --keys-only";
+
+export const compareLibraries = (a: Side, b: Side, findings: Findings): Promise<void> =>
+  compare([a, b], readLibraries, "function libraries", undefined, findings);
+
+/** Both sides must have selected `database`. */
+export const compareIndexes = (a: Side, b: Side, database: number, findings: Findings) =>
+  compare([a, b], readIndexes, "search indexes", database, findings);
+
+type Add = (subject: Finding["subject"], name: Bytes, definition: string) => void;
+
+async function compare(
+  sides: readonly Side[],
+  read: (server: Server, add: Add, database: number) => Promise<void>,
+  plural: string,
+  database: number | undefined,
+  findings: Findings,
+): Promise<void> {
+  const found: Definitions[] = [];
+  for (const side of sides) {
+    const definitions: Definitions = new Map();
+    const add: Add = (subject, name, definition) => {
+      const names = definitions.get(subject) ?? new Map<Bytes, Set<string>>();
+      definitions.set(
+        subject,
+        names.set(name, (names.get(name) ?? new Set<string>()).add(definition)),
+      );
+    };
+    try {
+      for (const server of side.hasDatabase ? side.servers : [])
+        await read(server, add, database ?? 0);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      findings.addProblem(`the ${plural} of ${side.name}: ${error.message}. ${ADVICE}`);
+      return;
+    }
+    found.push(definitions);
+  }
+  report(found[0]!, found[1]!, database, findings);
+}
+
+function report(a: Definitions, b: Definitions, database: number | undefined, findings: Findings) {
+  const isByName = [a, b].some((side) =>
+    [...(side.get("index")?.values() ?? [])].some((variants) => variants.has(UNKNOWN)),
+  );
+  if (isByName)
+    findings.notes.add("the search indexes of Redis and Valkey are compared only by name");
+  for (const subject of isByName ? (["index"] as const) : new Set([...a.keys(), ...b.keys()])) {
+    const [ofA, ofB] = [a.get(subject), b.get(subject)];
+    for (const name of new Set([...(ofA?.keys() ?? []), ...(ofB?.keys() ?? [])])) {
+      const [one, other] = [ofA?.get(name), ofB?.get(name)];
+      const isEqual = one?.size === other?.size && [...(one ?? [])].every((it) => other!.has(it));
+      const kind = one === undefined ? "missingInA" : other === undefined ? "missingInB" : "value";
+      if (kind === "value" && (isEqual || isByName)) continue;
+      findings.add(subject, database, fromLatin1(name), { kind });
+    }
+  }
+}
+
+async function readLibraries(server: Server, add: Add): Promise<void> {
+  const reply = await server.ask("FUNCTION", "LIST", "WITHCODE");
+  const error = errorOf(reply);
+  if (error !== undefined) {
+    const isBeforeFunctions = Number.parseInt(server.info.get("redis_version") ?? "", 10) < 7;
+    if (isBeforeFunctions || NO_FUNCTIONS.test(error)) return;
+    throw new Refusal(server.refusal("FUNCTION LIST", error));
+  }
+  for (const library of itemsOf(reply)) {
+    const fields = wordsOf(library);
+    const field = (name: string) =>
+      fields[fields.findIndex((one, at) => at % 2 === 0 && one === name) + 1]!;
+    add("library", field("library_name"), field("library_code"));
+  }
+}
+
+async function readIndexes(server: Server, add: Add, database: number): Promise<void> {
+  // Redis has indexes only in database 0, and lists them in every database.
+  if (database !== 0 && !server.isRinglet && !server.info.has("valkey_version")) return;
+  const command = server.isRinglet ? "FT._DUMP" : "FT._LIST";
+  const reply = await server.ask(command);
+  const error = errorOf(reply);
+  if (error !== undefined && !NO_SEARCH.test(error))
+    throw new Refusal(server.refusal(command, error));
+  for (const item of itemsOf(reply)) {
+    if (server.isRinglet) addCommand(wordsOf(item), add);
+    else add("index", latin1(bytesOf(item)), UNKNOWN);
+  }
+}
+
+/** Terms are added one by one, because servers may order and group them differently. */
+function addCommand([command, name = "", ...rest]: readonly Bytes[], add: Add): void {
+  if (command === "FT.DICTADD") for (const term of rest) add("dictionary", name, term);
+  else if (command === "FT.SYNUPDATE") {
+    for (const term of rest.slice(2)) add("synonyms", name, JSON.stringify([rest[0], term]));
+  } else add(command === "FT.ALIASUPDATE" ? "alias" : "index", name, JSON.stringify(rest));
+}
+
+const wordsOf = (reply: RespValue): Bytes[] => itemsOf(reply).map((item) => latin1(bytesOf(item)));
