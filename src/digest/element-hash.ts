@@ -18,6 +18,15 @@ export class ElementHash {
     return (BigInt(this.#highSum >>> 0) << 32n) | BigInt(this.#lowSum >>> 0);
   }
 
+  /** The two halves of `sum`, as signed integers. */
+  get lowSum(): number {
+    return this.#lowSum;
+  }
+
+  get highSum(): number {
+    return this.#highSum;
+  }
+
   /** Adds the sum of other elements. */
   addSum(sum: bigint): void {
     this.#lowSum = (this.#lowSum + Number(BigInt.asIntN(32, sum))) | 0;

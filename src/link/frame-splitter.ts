@@ -1,6 +1,6 @@
 /** Splits a byte stream into version 2 frames. The input may be split at any byte. */
 import { RingletError } from "../base/errors.ts";
-import { FRAME_BYTES, view } from "./frame.ts";
+import { FRAME_BYTES, frameLength } from "./frame.ts";
 
 export class FrameSplitter {
   readonly #maxFrameBytes: number;
@@ -63,7 +63,7 @@ export class FrameSplitter {
   }
 
   #lengthAt(bytes: Uint8Array, at: number): number {
-    const length = view(bytes).getUint32(at, true);
+    const length = frameLength(bytes, at);
     if (length < FRAME_BYTES.header) {
       throw new RingletError("BAD_FRAME", `a frame has an invalid length of ${length} bytes`);
     }

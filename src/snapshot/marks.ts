@@ -122,10 +122,38 @@ export class DigestList {
 
   /** Copies the key. */
   add(key: Uint8Array, { digest, expiry, fieldExpiry }: Omit<DigestEntry, "key">): void {
+    const at = this.#append(key.length, expiry !== 0n, fieldExpiry !== 0);
+    const keyAt = this.#length - key.length;
+    this.#data.setBigUint64(at, digest, true);
+    if (expiry !== 0n) this.#data.setBigUint64(at + ENTRY_AT.rest, expiry, true);
+    if (fieldExpiry !== 0) this.#data.setFloat64(keyAt - TIME_BYTES, fieldExpiry, true);
+    this.#bytes.set(key, keyAt);
+  }
+
+  /** Like add(), but creates no object. The digest and the key are in `bytes`, and no field expires. */
+  addFrom(
+    bytes: Uint8Array,
+    digestAt: number,
+    keyAt: number,
+    keyEnd: number,
+    expiry: number,
+  ): void {
+    const at = this.#append(keyEnd - keyAt, expiry !== 0, false);
+    const list = this.#bytes;
+    for (let i = 0; i < ENTRY_AT.keyLength; i++) list[at + i] = bytes[digestAt + i]!;
+    if (expiry !== 0) {
+      this.#data.setUint32(at + ENTRY_AT.rest, expiry, true);
+      this.#data.setUint32(at + ENTRY_AT.rest + 4, expiry / 2 ** 32, true);
+    }
+    for (let from = keyEnd, to = this.#length; from > keyAt; ) list[--to] = bytes[--from]!;
+  }
+
+  /** Makes space for an entry, and returns its offset. */
+  #append(keyLength: number, hasExpiry: boolean, hasFieldExpiry: boolean): number {
     const lengthAndFlags =
-      key.length |
-      (expiry === 0n ? 0 : ENTRY_FLAG.hasExpiry) |
-      (fieldExpiry === 0 ? 0 : ENTRY_FLAG.hasFieldExpiry);
+      keyLength |
+      (hasExpiry ? ENTRY_FLAG.hasExpiry : 0) |
+      (hasFieldExpiry ? ENTRY_FLAG.hasFieldExpiry : 0);
     const at = this.#length;
     this.#length += entryBytes(lengthAndFlags);
     if (this.#length > this.#bytes.length) {
@@ -134,12 +162,8 @@ export class DigestList {
       this.#bytes = larger;
       this.#data = view(larger);
     }
-    const keyAt = this.#length - key.length;
-    this.#data.setBigUint64(at, digest, true);
     this.#data.setInt32(at + ENTRY_AT.keyLength, lengthAndFlags, true);
-    if (expiry !== 0n) this.#data.setBigUint64(at + ENTRY_AT.rest, expiry, true);
-    if (fieldExpiry !== 0) this.#data.setFloat64(keyAt - TIME_BYTES, fieldExpiry, true);
-    this.#bytes.set(key, keyAt);
+    return at;
   }
 
   /** Returns a mark with the entries so far, and empties the list. */
@@ -165,6 +189,20 @@ export function* digestsIn({ entries }: DigestsMark): Generator<DigestEntry, voi
       expiry: hasExpiry ? data.getBigUint64(at + ENTRY_AT.rest, true) : 0n,
       fieldExpiry: hasFieldExpiry ? data.getFloat64(keyAt - TIME_BYTES, true) : 0,
     };
+    at = end;
+  }
+}
+
+/** Like digestsIn(), but passes the offsets in `entries`. `expiryAt` is 0 if the key has no expiry. */
+export function visitDigests(
+  { entries }: DigestsMark,
+  visit: (digestAt: number, expiryAt: number, keyAt: number, end: number) => void,
+): void {
+  for (let at = 0; at < entries.length; ) {
+    const lengthAndFlags = u32At(entries, at + ENTRY_AT.keyLength);
+    const end = at + entryBytes(lengthAndFlags);
+    const expiryAt = lengthAndFlags & ENTRY_FLAG.hasExpiry ? at + ENTRY_AT.rest : 0;
+    visit(at, expiryAt, end - (lengthAndFlags & KEY_LENGTH_MASK), end);
     at = end;
   }
 }

@@ -2,11 +2,11 @@
 // come from a walk of their own, so that they also reveal a key that the frames leave out.
 
 import { latin1 } from "../base/latin1.ts";
-import { digestNow, digestOfString } from "../digest/stored-digest.ts";
+import { digestNow } from "../digest/stored-digest.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { Database, Entry } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { expiryTime } from "../store/far-expiry.ts";
+import { NEAR_MS } from "../store/far-expiry.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { peekRecord } from "../store/records.ts";
@@ -55,6 +55,7 @@ export type Group = {
 const MAX_STATE_ELEMENTS = 8192;
 /** The time after which clients may run, in ms. */
 const TURN_MS = 2;
+const DIGEST_BYTES = 8;
 
 export class TableGroups {
   readonly #parts: TableGroupsParts;
@@ -162,32 +163,39 @@ export class TableGroups {
   #digestRange({ database, cursor }: PagePlace, end: number, large: ReadonlyMap<string, unknown>) {
     const store = this.#store;
     const table = store.databases[database]!;
+    const { foreign } = store;
+    const isFiltered = large.size > 0 || foreign !== undefined;
     for (let at = cursor; ; ) {
       const { entries, next } = table.walk(at);
       const isLast = next === 0 || (end !== 0 && next >= end);
       // Opening a collection can remove expired fields, which invalidates the other entries.
-      const collections: Uint8Array[] = [];
+      const others: Uint8Array[] = [];
       for (const entry of entries) {
-        const key = table.keyView(entry);
-        if ((large.size > 0 && large.has(latin1(key))) || store.foreign?.has(key)) continue;
+        if (isFiltered && (large.has(table.keyText(entry)) || foreign?.has(table.keyView(entry))))
+          continue;
         if (at === cursor || isLast) {
-          const hash = store.types.hashOfKey(key.byteOffset, key.length) >>> 0;
+          const { byteOffset, length } = table.keyView(entry);
+          const hash = store.types.hashOfKey(byteOffset, length) >>> 0;
           if (hash < cursor || (end !== 0 && hash >= end)) continue;
         }
-        if (table.isObject(entry)) collections.push(key.slice());
-        else this.#digestString(table, entry);
+        if (!this.#digestString(table, entry)) others.push(table.key(entry));
       }
-      for (const key of collections) this.#digestKey(database, key);
+      for (const key of others) this.#digestKey(database, key);
       if (isLast) return;
       at = next;
     }
   }
 
-  #digestString(table: Database, entry: Entry): void {
-    const { digest } = digestOfString(this.#store, entry);
-    const stored = table.expiry(entry);
-    const expiry = stored === 0 ? 0n : expiryTime(stored);
-    this.#digests.add(table.keyView(entry), { digest, expiry, fieldExpiry: 0 });
+  /** Returns false, with nothing added, unless the entry is a string that the kernel digests. */
+  #digestString(table: Database, entry: Entry): boolean {
+    const { memory, records, types } = this.#store;
+    const expiry = table.expiry(entry);
+    if (table.isObject(entry) || expiry >= NEAR_MS) return false;
+    const digestAt = this.#store.reserveScratch(DIGEST_BYTES);
+    if (types.storeDigest(entry, digestAt) === 0) return false;
+    const keyAt = records.key(memory.words, entry);
+    this.#digests.addFrom(memory.bytes, digestAt, keyAt, table.valuePointer(entry), expiry);
+    return true;
   }
 
   #digestKey(database: number, key: Uint8Array): void {

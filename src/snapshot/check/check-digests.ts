@@ -24,6 +24,7 @@ import {
   readMarkedFrames,
 } from "../snapshot-body.ts";
 import { CommandDigest } from "./command-digest.ts";
+import { GroupSum } from "./group-sum.ts";
 import { elementsOf, RecordDigest } from "./record-digest.ts";
 
 type Pause = () => Promise<void>;
@@ -52,12 +53,16 @@ const MAX_WAITING_KEYS = 100_000;
 
 /** The digests of the decoded keys since the last DIGESTS mark. */
 class DecodedKeys {
-  readonly #verification: Verification;
+  readonly verification: Verification;
   readonly #digests = new Map<string, KeyDigest>();
   #database = 0;
 
   constructor(verification: Verification) {
-    this.#verification = verification;
+    this.verification = verification;
+  }
+
+  get isEmpty(): boolean {
+    return this.#digests.size === 0;
   }
 
   add(database: number, key: Uint8Array, digest: KeyDigest | undefined): void {
@@ -68,7 +73,7 @@ class DecodedKeys {
   }
 
   compare(mark: DigestsMark): void {
-    const verification = this.#verification;
+    const { verification } = this;
     if (mark.database !== this.#database) this.end();
     let unlisted = this.#digests.size;
     for (const entry of digestsIn(mark)) {
@@ -82,7 +87,7 @@ class DecodedKeys {
   }
 
   end(): void {
-    this.#verification.skip("no digest", this.#digests.size);
+    this.verification.skip("no digest", this.#digests.size);
     this.#digests.clear();
   }
 }
@@ -168,8 +173,19 @@ class RecordCheck {
       this.#keys.add(mark.database, mark.key, this.#value?.digest?.finish());
       this.#value = undefined;
     } else if (mark.type === "digests") {
-      this.#digestWaiting(mark.time);
-      this.#keys.compare(mark);
+      const sum = new GroupSum(mark);
+      this.#digest(
+        this.#waiting.filter((frame) => !sum.addString(frame)),
+        mark.time,
+        sum,
+      );
+      if (this.#keys.isEmpty && sum.isEqual) {
+        this.#keys.verification.verified += sum.count;
+        this.#waiting.length = 0;
+      } else {
+        this.#digestWaiting(mark.time);
+        this.#keys.compare(mark);
+      }
     }
   }
 
@@ -184,7 +200,10 @@ class RecordCheck {
   }
 
   #digestWaiting(time: number): void {
-    const frames = this.#waiting.splice(0);
+    this.#digest(this.#waiting.splice(0), time, this.#keys);
+  }
+
+  #digest(frames: readonly Uint8Array[], time: number, keys: DecodedKeys | GroupSum): void {
     const writes = frames.map(decodeWrite);
     let digest: RecordDigest | undefined;
     for (const [at, write] of writes.entries()) {
@@ -192,7 +211,7 @@ class RecordCheck {
       digest.add(frames[at]!, write);
       // A merge state with long tombstones can have several frames.
       if ((write.flags & FRAME_FLAG.object) !== 0 && isSameKey(write, writes[at + 1])) continue;
-      this.#keys.add(write.database, write.key, digest.finish());
+      keys.add(write.database, write.key, digest.finish());
       digest = undefined;
     }
   }

@@ -35,8 +35,11 @@ export class TableCommands implements StreamSource {
       const time = withMarks ? group.time : runtime.now();
       const translator = new RecordTranslator(() => time);
       if ("chunks" in group) {
-        for (const frame of group.chunks.flatMap(splitFrames)) {
-          const commands = [...translator.translate(frame)].flatMap((record) => record.commands);
+        const keys = group.chunks
+          .flatMap(splitFrames)
+          .map((frame) => [...translator.translate(frame)].flatMap(({ commands }) => commands));
+        // Without digests, a stream can end after any key.
+        for (const commands of withMarks ? [keys.flat()] : keys) {
           if (commands.length > 0) yield* units.commands(group.database, commands);
           if (!withMarks) units.endGroup();
         }
