@@ -1,7 +1,7 @@
 // Chooses the source of the snapshots that a node sends, and makes sure that a member has all
 // acknowledged writes first.
 
-import { fetchAcknowledgedWrites } from "../ring/catch-up/acknowledged-writes.ts";
+import { fetchAcknowledgedWrites } from "../ring/anti-entropy/acknowledged-writes.ts";
 import { keyListOf } from "../ring/commands/claims/key-lists.ts";
 import { parseLevel } from "../ring/quorum/levels.ts";
 import { ServerCommands } from "../snapshot/commands/server-commands.ts";

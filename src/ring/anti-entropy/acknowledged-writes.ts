@@ -3,11 +3,11 @@
 
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
-import { type AntiEntropy, comparesRanges } from "../anti-entropy/anti-entropy.ts";
 import type { Peer } from "../peers/peers.ts";
 import type { Member } from "../placement/topology.ts";
 import { type ConsistencyLevel, countsEveryDatacenter, neededReplicas } from "../quorum/levels.ts";
 import type { RingPort } from "../ring-api.ts";
+import { type AntiEntropy, comparesRanges } from "./anti-entropy.ts";
 
 export interface CatchingUpRing
   extends Pick<
@@ -48,10 +48,12 @@ export async function fetchAcknowledgedWrites(
 }
 
 function unavailability(ring: CatchingUpRing): string | undefined {
-  const { self, members } = ring.topology;
+  const { self } = ring.topology;
   if (ring.refusal !== undefined) return ring.refusal.replace(/^[A-Z]+ /, "");
   if (ring.isFenced) return "it has lost its data, and has not finished copying it";
-  if (members.length > 1 && ring.incomplete?.has(self))
+  // No other member can have acknowledged a write that a sole replica has refused.
+  const isReplicated = ring.sets.some(({ local, remote }) => local.length + remote.length > 1);
+  if (isReplicated && ring.incomplete?.has(self))
     return "it lacks writes that its memory or its disk could not store";
   return undefined;
 }
