@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { FOLLOWING, startMigration, startSource } from "../migration/migration.ts";
 import {
   connect,
@@ -55,7 +56,10 @@ function appendOnlyFile(...lines: string[]): string {
   return path;
 }
 
-describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
+/** The table in ../moves/ also exports filters from strict databases. */
+const MODES = ["standalone", "ring", "strict"] as const;
+
+describe.each(MODES.slice(0, breadth(2, 3)))("%s", (mode) => {
   const open = useMode(mode, { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" });
 
   it("imports the filters of Redis, and exports them with the same bits", async () => {

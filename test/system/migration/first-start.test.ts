@@ -1,4 +1,5 @@
 /** What a starting node does with the data files of Redis and Valkey in `dir`. */
+
 import { createHash } from "node:crypto";
 import {
   existsSync,
@@ -17,6 +18,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import type { RedisFiles } from "../../../src/runtime/node/redis-files-option.ts";
+import { breadth } from "../../breadth.ts";
 import { runRinglet, startNode } from "../harness.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
@@ -100,8 +102,11 @@ const touch = (path: string, seconds: number) => utimesSync(path, seconds, secon
 const warned = (...texts: string[]) => texts.map((text) => expect.stringContaining(text));
 const NEVER_UPDATED = "never updates Redis's append-only files";
 
+/** real-servers.test.ts imports the files of each server. */
+const SERVERS = ["redis-server", "redis-8.8", "valkey-9.1"] as const;
+
 describe("the first start", () => {
-  it.for(["redis-server", "redis-8.8", "valkey-9.1"] as const)(
+  it.for(SERVERS.slice(0, breadth(1, 3)))(
     "imports the files of %s, and leaves them unchanged",
     async (name, context) => {
       const dir = temporaryFolder();

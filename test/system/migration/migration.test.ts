@@ -22,11 +22,14 @@ const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() retur
 const COMPLETE = "the target has every write";
 const SEEDS = Array.from({ length: breadth(1, 6) }, (_, index) => index + 1);
 
-describe.for([
+const SOURCES = [
   ["redis-server", "no"],
   ["redis-8.8", "yes"],
   ["valkey-9.1", "yes"],
-] as const)("from %s, diskless: %s", ([name, diskless]) => {
+] as const;
+
+// Valkey is also the source of the migration to strict databases below.
+describe.for(SOURCES.slice(0, breadth(2, 3)))("from %s, diskless: %s", ([name, diskless]) => {
   it.for(SEEDS)(
     "a node gets every write despite a cut connection, seed %i",
     async (seed, context) => {

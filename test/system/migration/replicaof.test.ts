@@ -1,5 +1,7 @@
 /** REPLICAOF on a standalone node, against real servers. */
+
 import { describe, expect, it } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { CuttableProxy } from "../proxy.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
@@ -19,8 +21,11 @@ async function caughtUp({ client }: Endpoint): Promise<void> {
   expect(await client.wait(1, 0)).toBe("1");
 }
 
+/** migration.test.ts follows each server with the same code. */
+const SERVERS = ["redis-8.8", "valkey-9.1", "redis-server"] as const;
+
 describe("REPLICAOF", () => {
-  it.for(["redis-server", "redis-8.8", "valkey-9.1"] as const)(
+  it.for(SERVERS.slice(0, breadth(2, 3)))(
     "follows %s under load and across a cut connection",
     async (name, context) => {
       const source = await startSource(context, name, "--repl-backlog-size", "100mb");
