@@ -92,7 +92,7 @@ let now: i64 = 0;
 let writesCommands = false;
 let filtersSlots = false;
 let shiftMs: i64 = 0;
-let unshiftedFromMs: i64 = 0;
+let shiftedBelowMs: i64 = 0;
 
 let isInCollection = false;
 /** The expiry of the current key, or 0 for none. */
@@ -101,14 +101,15 @@ let isExpired = false;
 
 /**
  * Keys that have expired at `nowMs` get no commands. With `filters`, the keys of slots that `slots`
- * omits are left to the host. `byMs` is added to the expiry times below `belowMs`.
+ * omits are left to the host. `byMs` is added to the expiry times below `belowMs`, and keys with
+ * later times are then left to the host too.
  */
 export function configure(nowMs: f64, writes: bool, filters: bool, byMs: f64, belowMs: f64): void {
   now = <i64>nowMs;
   writesCommands = writes;
   filtersSlots = filters;
   shiftMs = <i64>byMs;
-  unshiftedFromMs = <i64>belowMs;
+  shiftedBelowMs = <i64>belowMs;
 }
 
 /** Makes the next call of readKeys() begin at a key boundary. */
@@ -175,6 +176,7 @@ function beginKey(): bool {
   keyLength = textLength;
   copyBytes(key, text, keyLength);
   if (filtersSlots && load<u8>(slots + keySlot(key, keyLength)) == 0) return false;
+  if (shiftMs != 0 && expiry >= shiftedBelowMs) return false;
   isExpired = expiry != 0 && expiry <= now;
   const writes = writesCommands && !isExpired;
   beginValue(keyLength, writes);
@@ -223,7 +225,7 @@ function endCommands(): void {
       closeCommand();
       openCommand(PEXPIREAT, keyLength);
     }
-    const isShifted = expiry > 0 && expiry < unshiftedFromMs;
+    const isShifted = expiry > 0 && shiftMs != 0;
     if (isShifted) shiftedCount++;
     addInteger(isShifted ? expiry + shiftMs : expiry);
   }

@@ -40,7 +40,7 @@ export interface KeyRun {
 /** Moves expiry times into the future. See deferred-expiry.ts. */
 export interface ExpiryShift {
   readonly byMs: number;
-  /** Later times are not moved. */
+  /** Keys with a later time are not part of runs. */
   readonly belowMs: number;
   /** Called when the expiry of a key has been moved. */
   shifted(): void;

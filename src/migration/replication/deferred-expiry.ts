@@ -3,7 +3,7 @@
 // The target runs behind the source. If it expired a key by its own clock, it would lose the key
 // that a later command in the stream extends or modifies. A Redis replica therefore leaves expiry
 // to its primary, which sends a DEL. To get the same behaviour from any cluster, every expiry time
-// is moved into the far future during the migration, and moved back at the cut-over. A constant
+// is moved into the far future during the migration, and moved back at the cut-over. The
 // shift keeps the order of times, so options such as GT and KEEPTTL have their usual effect.
 
 import { latin1 } from "../../base/latin1.ts";
@@ -11,15 +11,51 @@ import { stringOf } from "../../codec/resp-value.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { NEAR_MS } from "../../store/far-expiry.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { keyword } from "../aof/rewrite.ts";
 import type { ExpiryShift } from "../rdb/key-reader.ts";
 import type { NodeConnection } from "../rdb/node-connection.ts";
 
-/** About 279 years. Shifted times are still stored to the millisecond (see far-expiry.ts). */
+/** About 279 years. */
 const SHIFT_MS = 2 ** 43;
-/** Times from here on, in the year 6429, are not shifted, so that no time overflows. */
-const UNSHIFTED_FROM_MS = 2 ** 47;
+/** From NEAR_MS on, the expiry of a key is stored in steps of this many ms (see far-expiry.ts). */
+const FAR_STEP_MS = 16;
+
+/** Pairs of a time and its shifted time. The shift is linear between them, and ends at the last. */
+type Shift = readonly (readonly [time: number, shifted: number])[];
+
+/**
+ * Times that the shift moves beyond NEAR_MS get a step each, so that they stay exact. Between the
+ * years 19,809 and 28,728, the shift falls to zero, so that no time overflows.
+ */
+const KEY_SHIFT: Shift = [
+  [0, SHIFT_MS],
+  [NEAR_MS - SHIFT_MS, NEAR_MS],
+  [NEAR_MS, NEAR_MS + FAR_STEP_MS * SHIFT_MS],
+  [2 ** 49, 2 ** 49 + FAR_STEP_MS * SHIFT_MS],
+  [2 ** 49 + 2 * FAR_STEP_MS * SHIFT_MS, 2 ** 49 + 2 * FAR_STEP_MS * SHIFT_MS],
+];
+/** The times of fields are stored exactly. Their shift falls to zero between the years 6429 and 6987. */
+const FIELD_SHIFT: Shift = [
+  [0, SHIFT_MS],
+  [2 ** 47, 2 ** 47 + SHIFT_MS],
+  [2 ** 47 + 2 * SHIFT_MS, 2 ** 47 + 2 * SHIFT_MS],
+];
+
+/** Converts a time from one column of a shift to the other. Times outside the shift stay. */
+function convert(shift: Shift, time: number, from: 0 | 1, to: 0 | 1): number {
+  const next = shift.findIndex((pair) => time < pair[from]);
+  if (next <= 0 || time === shift[0]![from]) return time;
+  const [start, end] = [shift[next - 1]!, shift[next]!];
+  const slope = (end[to] - start[to]) / (end[from] - start[from]);
+  return start[to] + Math.floor((time - start[from]) * slope);
+}
+
+/** Returns the real expiry of a key or hash field on the target of a running migration, in ms. */
+export const unshifted = (time: number, isOfField = false): number =>
+  convert(isOfField ? FIELD_SHIFT : KEY_SHIFT, time, 1, 0);
+
 const SCAN_COUNT = 1000;
 
 /** Returns the position of the time after the option PXAT, which comes before any FIELDS. */
@@ -52,7 +88,7 @@ function positionOfTime(name: string, command: Command): number | undefined {
 
 export class DeferredExpiry implements ExpiryShift {
   readonly byMs = SHIFT_MS;
-  readonly belowMs = UNSHIFTED_FROM_MS;
+  readonly belowMs = NEAR_MS - SHIFT_MS;
   #hasKeys = false;
   #hasFields = false;
   /** The restored times that still look shifted. SCAN may return their keys a second time. */
@@ -67,10 +103,12 @@ export class DeferredExpiry implements ExpiryShift {
     const at = positionOfTime(name, command);
     if (at === undefined) return command;
     const time = Number(latin1(command[at] ?? new Uint8Array(0)));
-    if (!(time > 0 && time < UNSHIFTED_FROM_MS)) return command;
-    if (name.startsWith("h")) this.#hasFields = true;
+    const isOfField = name.startsWith("h");
+    const shifted = convert(isOfField ? FIELD_SHIFT : KEY_SHIFT, time, 0, 1);
+    if (!(shifted > time)) return command;
+    if (isOfField) this.#hasFields = true;
     else this.#hasKeys = true;
-    return command.with(at, word(String(time + SHIFT_MS)));
+    return command.with(at, word(String(shifted)));
   }
 
   /**
@@ -107,8 +145,8 @@ export class DeferredExpiry implements ExpiryShift {
   async #restoreBatch(node: NodeConnection, database: number, keys: Uint8Array[]): Promise<number> {
     const writes: Promise<unknown>[] = [];
     const restore = (key: Uint8Array, shifted: number, field?: Uint8Array) => {
-      if (shifted <= SHIFT_MS || shifted >= UNSHIFTED_FROM_MS) return;
-      const time = shifted - SHIFT_MS;
+      const time = unshifted(shifted, field !== undefined);
+      if (time === shifted) return;
       const name = () => JSON.stringify([database, latin1(key), field && latin1(field)]);
       if (this.#restored.size > 0 && this.#restored.has(name())) return;
       if (time > SHIFT_MS) this.#restored.add(name());

@@ -148,11 +148,20 @@ it.each([
   expect(inRuns.has("set")).toBe(length < 2 ** 20);
 });
 
-it("shifts expiry times, and leaves the keys of other slots to the host", () => {
+it("shifts expiry times, and leaves far ones and the keys of other slots to the host", () => {
   const bytes = generatedFile(300, [1, 3]);
   const slots = Uint8Array.from({ length: 16_384 }, (_, slot) => slot % 2);
-  const { inRuns } = expectSame(bytes, { shift: new DeferredExpiry(), slots });
-  const wanted = [...resultOf(bytes).inRuns].filter((key) => keySlot(Buffer.from(key)) % 2 === 1);
+  const shift = new DeferredExpiry();
+  const { inRuns } = expectSame(bytes, { shift, slots });
+  const plain = resultOf(bytes);
+  const far = [...plain.keys!]
+    .filter(
+      ([, words]) => /^(PXAT|PEXPIREAT)$/.test(words.at(-2)!) && +words.at(-1)! >= shift.belowMs,
+    )
+    .map(([id]) => id.replace(/^\d+ /, ""));
+  const wanted = [...plain.inRuns].filter(
+    (key) => keySlot(Buffer.from(key)) % 2 === 1 && !far.includes(key),
+  );
   expect([...inRuns]).toEqual(wanted);
 });
 
