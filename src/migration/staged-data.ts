@@ -5,11 +5,8 @@ import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
 import type { LoadedTable } from "../bucket/archived-table.ts";
 import { type LoadedData, TableLoader } from "../bucket/table/table-loader.ts";
-import { StreamValue } from "../commands/stream/stream-value.ts";
 import { FRAME_BYTES, frameLength } from "../link/frame.ts";
-import { RdbOutput } from "../rdb/rdb-output.ts";
-import { TYPE, versionOf } from "../rdb/value-types.ts";
-import { packsOf, writeStream } from "../rdb/write-stream.ts";
+import { TYPE } from "../rdb/value-types.ts";
 import { loadCodec } from "../runtime/node/codec.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
 import { loadTypes } from "../runtime/node/wasm/kernel.ts";
@@ -17,8 +14,6 @@ import { loadRdbModule } from "../runtime/node/wasm/rdb.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Database, Entry } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { expiryTime } from "../store/far-expiry.ts";
-import { KIND } from "../store/kernel/kernel-types.ts";
 import { StagingNode } from "./aof/staging-node.ts";
 import type { Progress } from "./progress.ts";
 import { hasPassed } from "./rdb/commands-of.ts";
@@ -27,7 +22,6 @@ import type { WritableFile } from "./rdb/files.ts";
 import type { ExportTarget } from "./rdb/for-server.ts";
 import { checkRdb, importRdb } from "./rdb/import-rdb.ts";
 import type { ImportSource } from "./rdb/import-source.ts";
-import type { RdbWriter } from "./rdb/rdb-writer.ts";
 import { TimeSlice } from "./time-slice.ts";
 
 interface Job {
@@ -40,8 +34,6 @@ interface Job {
 const BEFORE_ALL_EXPIRY = 1;
 /** The bytes that are loaded or written between two checks of the time, unless a frame is longer. */
 const RUN_BYTES = 64 * 1024;
-/** A stream of up to this length is serialized by DUMP. */
-const FEW_ENTRIES = 1000;
 
 /** Returns a loader in which nothing expires, so that the expired keys can be counted. */
 export function newLoader(): TableLoader {
@@ -130,61 +122,15 @@ export async function writeRdb(
   const definitions = newLoader();
   for (const frame of data.store.indexCatalog?.snapshot() ?? []) definitions.take(frame);
   data.store.indexCatalog = undefined;
-  const direct = { databases: [], write: await takeLongStreams(data.store, job) };
   const parts = [{ ...definitions.finish(), values: data.values }, data];
   const nodes = parts.map((part) => stage(part, job));
   try {
     const connections = nodes.map(({ connection }) => connection);
-    const options = { module: loadRdbModule(), needsDefinitions: true, direct };
+    const options = { module: loadRdbModule(), needsDefinitions: true };
     return await saveKeys(connections, file, server, "writing", options);
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }
-}
-
-/**
- * Serializes the long streams in slices of time, which DUMP cannot do, and removes them from the table.
- * Resolves to a function that writes them, and counts them.
- */
-async function takeLongStreams(store: EmbeddedStore, { now = Date.now }: Job) {
-  const found: { database: Database; key: Uint8Array; expiry: bigint }[] = [];
-  await walk(store, (database, entries) => {
-    for (const entry of entries) {
-      if (database.valueType(entry).kind !== KIND.stream) continue;
-      found.push({
-        database,
-        key: database.key(entry),
-        expiry: expiryTime(database.expiry(entry)),
-      });
-    }
-  });
-  const slice = new TimeSlice();
-  const taken: { index: number; key: Uint8Array; expiry: bigint; body: Uint8Array }[] = [];
-  for (const { database, key, expiry } of found) {
-    if (slice.isOver) await slice.next();
-    const stream = StreamValue.at({ store, database, key: () => store.place(key) }, 1);
-    if (stream === undefined || stream.length <= FEW_ENTRIES || hasPassed(expiry, now())) continue;
-    const packs = [];
-    for (const pack of packsOf(stream)) {
-      packs.push(pack);
-      if (slice.isOver) await slice.next();
-    }
-    const output = new RdbOutput().u8(TYPE.stream2);
-    writeStream(output, TYPE.stream2, stream, packs);
-    taken.push({ index: database.index, key, expiry, body: output.done() });
-    database.remove(store.place(key));
-  }
-  return async (writer: RdbWriter) => {
-    const version = versionOf(TYPE.stream2);
-    for (const { index, key, expiry, body } of taken) {
-      writer.key(index, key, expiry, { body: body.subarray(0, 1), version });
-      for (let at = 1; at < body.length; at += RUN_BYTES) {
-        writer.parts(body.subarray(at, at + RUN_BYTES), version);
-        if (slice.isOver) await slice.next();
-      }
-    }
-    return taken.length;
-  };
 }
 
 /**

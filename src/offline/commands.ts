@@ -69,6 +69,7 @@ function whyRefused(command: PageCommand): string | undefined {
   }
   switch (row.fullName) {
     case "dump":
+    case "dumppart":
     case "mdump":
     case "mexport":
       return "a page cannot write DUMP payloads";

@@ -1,4 +1,5 @@
-// MDUMP and MEXPORT for runtimes that have rdb.wasm. The replies equal those of dumpValues() in dump-value.ts.
+// MDUMP, MEXPORT and DUMPPART for servers, which have rdb.wasm. The replies of the first two equal those
+// of dumpValues() in dump-value.ts, except that they also leave values of many bytes to DUMPPART.
 
 import { RingletError } from "../base/errors.ts";
 import { ENCODED_AT } from "../base/layouts/rdb.ts";
@@ -7,15 +8,21 @@ import type { Call } from "../store/command.ts";
 import type { Entry } from "../store/database.ts";
 import { Elements } from "../store/elements.ts";
 import type { ValueFormat } from "../store/value-format.ts";
-import { FULL_REPLY_BYTES, FULL_REPLY_ELEMENTS, isLong, itemOf } from "./dump-value.ts";
+import { FULL_REPLY_BYTES, FULL_REPLY_ELEMENTS, itemOf, needsParts } from "./dump-value.ts";
 import { RdbOutput } from "./rdb-output.ts";
 import { ValueBatch } from "./value-batch.ts";
+import { type PartsRuntime, ValueParts } from "./value-parts.ts";
 
-/** Returns a format whose MDUMP uses rdb.wasm, which `load` returns on first use. */
-export function withBatches(format: ValueFormat, load: () => WebAssembly.Module): ValueFormat {
+/** Returns a format that has DUMPPART, and uses rdb.wasm, which `load` returns on first use. */
+export function withBatches(
+  format: ValueFormat,
+  load: () => WebAssembly.Module,
+  runtime: PartsRuntime,
+): ValueFormat {
   let batch: ValueBatch | undefined;
+  let parts: ValueParts | undefined;
   let isTried = false;
-  const dumpSeveral = (call: Call, hasDigests = false): void => {
+  const loadBatch = () => {
     try {
       if (!isTried) batch = new ValueBatch(load());
     } catch (error) {
@@ -23,10 +30,20 @@ export function withBatches(format: ValueFormat, load: () => WebAssembly.Module)
       if (!(error instanceof RingletError)) throw error;
     }
     isTried = true;
-    if (batch === undefined) format.dumpSeveral(call, hasDigests);
-    else new BatchedReply(call, batch, hasDigests).write();
+    return batch;
   };
-  return { ...format, dumpSeveral };
+  return {
+    ...format,
+    dumpSeveral(call, hasDigests = false) {
+      const loaded = loadBatch();
+      if (loaded === undefined) format.dumpSeveral(call, hasDigests);
+      else new BatchedReply(call, loaded, hasDigests).write();
+    },
+    dumpPart(call) {
+      parts ??= new ValueParts(runtime);
+      parts.run(call, loadBatch());
+    },
+  };
 }
 
 class BatchedReply {
@@ -97,7 +114,7 @@ class BatchedReply {
     const call = this.#call;
     const { database, reply, store } = call;
     const elements = new Elements(store, database.index, call.key(index));
-    if (isLong(elements)) {
+    if (needsParts(database, entry, elements)) {
       reply.integer(OMITTED.needsDump);
       return;
     }

@@ -2,43 +2,34 @@
 // all Redis releases read. DUMP serializes a large collection in steps, as it was when the command
 // started.
 
+import { fromLatin1 } from "../base/latin1.ts";
 import { FILTER } from "../base/layouts/filters.ts";
 import { EXPIRY_BYTES, OMITTED } from "../commands/generic/mdump.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
 import { digestNow } from "../digest/stored-digest.ts";
-import { FilterReader } from "../store/bloom/filter-reader.ts";
 import type { Call } from "../store/command.ts";
 import type { Database, Entry } from "../store/database.ts";
 import { type Element, Elements, OpenElements } from "../store/elements.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { expiryTime } from "../store/far-expiry.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
-import { HeldElements } from "../store/slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
-import { dumpFilter, isLongFilter } from "./bloom/dump.ts";
+import { isLongFilter } from "./bloom/dump.ts";
+import { Crc64 } from "./crc64.ts";
+import { LostValue } from "./frozen-elements.ts";
+import { FrozenValue, fieldExpiry, typeOf } from "./frozen-value.ts";
 import { moduleFormatOf, writeModuleValue } from "./module-values.ts";
 import { sealPayload } from "./payload.ts";
 import { RdbOutput } from "./rdb-output.ts";
 import { OLDEST_VERSION, TYPE, versionOf } from "./value-types.ts";
 import { writeStream } from "./write-stream.ts";
 
-/**
- * The maximum size of a collection that is serialized in one step, and (next constant) the number
- * of elements per step for larger ones.
- */
+/** The maximum size of a collection that is serialized in one step. */
 export const FEW_ELEMENTS = 1000;
-export const STEP_ELEMENTS = 250;
 /** MDUMP adds no more values to a reply of this size, so that other clients wait only briefly. */
 export const FULL_REPLY_BYTES = 1024 * 1024;
 export const FULL_REPLY_ELEMENTS = 10_000;
 const SHORT_STRING_BYTES = 4000;
-
-export const TYPES: Readonly<Record<number, number>> = {
-  [KIND.hash]: TYPE.hash,
-  [KIND.set]: TYPE.set,
-  [KIND.zset]: TYPE.zset,
-  [KIND.list]: TYPE.list,
-};
 
 /** Runs DUMP. `streamType` is the encoding of streams. Redis 7.0 and later read the default. */
 export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
@@ -49,16 +40,8 @@ export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
     return;
   }
   const elements = new Elements(store, database.index, call.key(1));
-  if (elements.kind === FILTER.kind && isLong(elements)) {
-    const key = call.args.bytes(1);
-    const filter = new FilterReader(database, key);
-    call.goOn({ steps: (long) => dumpFilter(database, key, filter, long) });
-    return;
-  }
-  const held = isLong(elements) ? HeldElements.hold(store) : undefined;
-  if (held !== undefined) {
-    const type = typeOf(database, entry, elements.kind);
-    call.goOn(new LongDump(store, held, type, elements.kind, call.args.bytes(1), database.index));
+  if (isLong(elements)) {
+    call.goOn(new LongDump(call, streamType));
     return;
   }
   const isShort = elements.kind === KIND.string && database.length(entry) <= SHORT_STRING_BYTES;
@@ -122,8 +105,12 @@ export function itemOf(
 /** Returns true if DUMP serializes a value in steps. */
 export function isLong(elements: Elements): boolean {
   const { kind, size } = elements;
-  return kind === FILTER.kind ? isLongFilter(elements) : size > FEW_ELEMENTS && kind in TYPES;
+  return kind === FILTER.kind ? isLongFilter(elements) : size > FEW_ELEMENTS;
 }
+
+/** Returns true if a value is too large for one step of a server, which reads it in parts. */
+export const needsParts = (database: Database, entry: Entry, elements: Elements): boolean =>
+  isLong(elements) || database.length(entry) + database.objectBytes(entry) > FULL_REPLY_BYTES;
 
 /** Writes the value at the key in argument `index`, and returns the RDB version that it needs. */
 export function writeValue(
@@ -140,7 +127,10 @@ export function writeValue(
     return OLDEST_VERSION;
   }
   if (kind === KIND.stream) {
-    writeStream(output.u8(streamType), streamType, StreamValue.at(call, index)!);
+    const stream = StreamValue.at(call, index)!;
+    const { size, length } = stream;
+    const entries = new OpenElements(store, kind, size).read(size - length, length);
+    writeStream(output.u8(streamType), streamType, stream, entries);
     return versionOf(streamType);
   }
   const elements = new Elements(store, database.index, call.key(index));
@@ -149,18 +139,14 @@ export function writeValue(
     writeModuleValue(output.u8(TYPE.module), module, elements.read(0, elements.size));
     return OLDEST_VERSION;
   }
-  const type = typeOf(database, entry, elements.kind);
+  const type = typeOf(database, entry, kind, {});
   output.u8(type).length(elements.size);
   writeElements(store, output, type, elements.read(0, elements.size));
   return versionOf(type);
 }
 
-/** Returns the RDB type of a hash, set, sorted set or list. */
-export const typeOf = (database: Database, entry: Entry, kind: number): number =>
-  database.hasExpiringFields(entry) ? TYPE.hashExpiring : TYPES[kind]!;
-
 /** Writes elements of the collection that is open in the kernel. */
-export function writeElements(
+function writeElements(
   store: EmbeddedStore,
   output: RdbOutput,
   type: number,
@@ -172,77 +158,54 @@ export function writeElements(
     if (type !== TYPE.hash && type !== TYPE.hashExpiring) continue;
     output.string(value);
     if (type === TYPE.hash) continue;
-    const { pointer, length } = store.place(name);
-    output.u64(BigInt(store.types.fieldExpiry(pointer, length) || -1));
+    output.u64(BigInt(fieldExpiry(store, name) || -1));
   }
 }
 
 class LongDump implements LongWork {
-  readonly #store: EmbeddedStore;
-  readonly #held: HeldElements;
-  readonly #type: number;
-  readonly #kind: number;
-  readonly #key: Uint8Array;
-  readonly #database: number;
-  #output = new RdbOutput();
+  heldBytes = 0;
+  readonly #freeze: (isAtOnce: boolean) => FrozenValue | undefined;
+  readonly #value: FrozenValue | undefined;
 
-  constructor(
-    store: EmbeddedStore,
-    held: HeldElements,
-    type: number,
-    kind: number,
-    key: Uint8Array,
-    database: number,
-  ) {
-    this.#store = store;
-    this.#held = held;
-    this.#type = type;
-    this.#kind = kind;
-    this.#key = key;
-    this.#database = database;
-  }
-
-  get heldBytes(): number {
-    return this.#output.size;
+  constructor({ store, database, args }: Call, streamType: number) {
+    const key = args.bytes(1);
+    this.#freeze = (isAtOnce) => FrozenValue.of(store, database, key, { streamType, isAtOnce });
+    this.#value = this.#freeze(false);
   }
 
   *steps(reply: LongReply): Steps {
-    const { size } = this.#held;
     try {
-      this.#output.u8(this.#type).length(size);
-      for (let done = 0; done < size; done += STEP_ELEMENTS) {
-        if (!this.#held.open()) {
-          this.#dumpAnew(reply);
-          return;
-        }
-        const elements = new OpenElements(this.#store, this.#kind, size);
-        writeElements(
-          this.#store,
-          this.#output,
-          this.#type,
-          elements.read(done, Math.min(STEP_ELEMENTS, size - done)),
-        );
+      yield* this.#write(this.#value, reply);
+    } catch (error) {
+      if (!(error instanceof LostValue)) throw error;
+      yield* this.#write(this.#freeze(true), reply);
+    }
+  }
+
+  *#write(value: FrozenValue | undefined, reply: LongReply): Steps {
+    if (value === undefined) return reply.null();
+    const pieces: Uint8Array[] = [];
+    const checksum = new Crc64();
+    this.heldBytes = 0;
+    try {
+      for (let bytes = value.next(); bytes !== undefined; bytes = value.next()) {
+        checksum.add(bytes);
+        pieces.push(bytes);
+        this.heldBytes += bytes.length;
         yield;
       }
     } finally {
-      this.#held.release();
+      value.release();
     }
-    reply.bulk(sealPayload(this.#output, versionOf(this.#type)));
-  }
-
-  /** Serializes the current value in one step. Used if the kernel had to free the held elements. */
-  #dumpAnew(reply: LongReply): void {
-    this.#output = new RdbOutput();
-    const database = this.#store.databases[this.#database]!;
-    const entry = database.peek(this.#store.place(this.#key));
-    const elements = new Elements(this.#store, this.#database, this.#store.place(this.#key));
-    if (TYPES[elements.kind] === undefined) {
-      reply.null();
-      return;
+    const footer = new RdbOutput().u16(value.version);
+    footer.u64(checksum.add(footer.done()).value);
+    const length = this.heldBytes + footer.size;
+    reply.expect(length);
+    reply.raw(fromLatin1(`$${length}\r\n`));
+    for (const piece of pieces) {
+      reply.raw(piece);
+      yield;
     }
-    const type = typeOf(database, entry, elements.kind);
-    this.#output.u8(type).length(elements.size);
-    writeElements(this.#store, this.#output, type, elements.read(0, elements.size));
-    reply.bulk(sealPayload(this.#output, versionOf(type)));
+    reply.raw(footer.raw(fromLatin1("\r\n")).done());
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Steps } from "../store/slices/steps.ts";
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
-import type { PiecedString } from "./pieced-string.ts";
+import { type ReadPiece, writePieces, writeString } from "./long-string.ts";
 import { broken } from "./rdb-error.ts";
 import type { LongString, RdbInput } from "./rdb-input.ts";
 import type { RdbOutput } from "./rdb-output.ts";
@@ -19,7 +19,8 @@ export interface ModuleFormat {
    */
   read(input: ModuleInput, version: number): Iterable<ModuleElement>;
   readonly writeVersion: number;
-  write(output: ModuleOutput, elements: readonly ModuleElement[]): void;
+  /** Writes a value that has `size` elements, which it reads in batches. */
+  write(output: ModuleOutput, size: number, batches: Iterable<readonly ModuleElement[]>): Steps;
   /** Returns true if an element in a snapshot is one that the type's commands could have stored. */
   isValid(element: ModuleElement): boolean;
   /** Returns the commands that create a missing key. */
@@ -71,11 +72,6 @@ export class ModuleOutput {
     this.#output = output;
   }
 
-  /** See RdbOutput.reserve(). */
-  reserve(bytes: number): void {
-    this.#output.reserve(bytes);
-  }
-
   integer(value: number | bigint): void {
     this.#output.length(ITEM.unsigned).integer(BigInt(value));
   }
@@ -88,8 +84,13 @@ export class ModuleOutput {
     this.#output.length(ITEM.string).string(bytes);
   }
 
-  piecedString(string: PiecedString): Steps {
-    return string.write(this.#output.length(ITEM.string));
+  /** Like string(), in steps. */
+  longString(bytes: Uint8Array): Steps {
+    return writeString(this.#output.length(ITEM.string), bytes);
+  }
+
+  pieces(length: number, read: ReadPiece): Steps {
+    return writePieces(this.#output.length(ITEM.string), length, read);
   }
 
   end(): void {

@@ -2,6 +2,7 @@
 // in nine characters of 6 bits each, and the encoding version in 10 bits.
 
 import { bytesOf, decodeHeader } from "../store/bloom/header.ts";
+import { runNow } from "../store/slices/steps.ts";
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
 import { FILTER_FORMAT } from "./bloom/format.ts";
 import { JSON_FORMAT } from "./json/format.ts";
@@ -74,7 +75,7 @@ export function writeModuleValue(
   elements: readonly ModuleElement[],
 ): void {
   const items = beginModuleValue(output, format);
-  format.write(items, elements);
+  runNow(format.write(items, elements.length, [elements]));
   items.end();
 }
 

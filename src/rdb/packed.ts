@@ -25,9 +25,16 @@ const LISTPACK_HEAD = 6;
 const ZIPLIST_HEAD = 10;
 /**
  * The sizes of listpack elements whose backward length starts with a zero byte, as lengthBytes()
- * assumes. Newer servers, such as Valkey 9.1, omit that byte.
+ * assumes. Newer servers, such as Redis 8.8 and Valkey 9.1, omit that byte.
  */
 const AMBIGUOUS_SIZES = [16383, 2097151, 268435455];
+/** The type and the length before a long string. */
+const STRING_HEAD_BYTES = 5;
+export const MIN_MISREAD_BYTES = AMBIGUOUS_SIZES[0]! - STRING_HEAD_BYTES;
+
+/** Returns true if older and newer servers store a string of this length differently. */
+export const isMisreadLength = (length: number): boolean =>
+  AMBIGUOUS_SIZES.includes(length + STRING_HEAD_BYTES);
 
 /** Reads a packed string sequentially. Throws RdbError RDB_BROKEN if it is truncated. */
 class PackReader {
@@ -82,7 +89,16 @@ class PackReader {
   }
 }
 
-export function listpackItems(pack: Uint8Array): PackedItem[] {
+/** Returns true if a listpack has a backward length that newer servers misread. */
+export function hasPaddedLength(pack: Uint8Array): boolean {
+  let isFound = false;
+  listpackItems(pack, () => {
+    isFound = true;
+  });
+  return isFound;
+}
+
+export function listpackItems(pack: Uint8Array, onPadded?: () => void): PackedItem[] {
   const reader = new PackReader(pack);
   if (reader.u32() !== pack.length) throw notPacked();
   reader.at = LISTPACK_HEAD;
@@ -91,7 +107,9 @@ export function listpackItems(pack: Uint8Array): PackedItem[] {
     const begin = reader.at - 1;
     items.push(listpackItem(reader, first));
     const bytes = reader.at - begin;
-    const isShort = AMBIGUOUS_SIZES.includes(bytes) && pack[reader.at] !== 0;
+    const isAmbiguous = AMBIGUOUS_SIZES.includes(bytes);
+    const isShort = isAmbiguous && pack[reader.at] !== 0;
+    if (isAmbiguous && !isShort) onPadded?.();
     reader.at += lengthBytes(bytes) - Number(isShort);
   }
   if (!reader.isAtEnd) throw notPacked();

@@ -47,11 +47,6 @@ export class RdbOutput extends ByteWriter {
     return this;
   }
 
-  /** Allocates space for `bytes` more bytes, so that the buffer is not copied when it is large. */
-  reserve(bytes: number): void {
-    this.clear(this.out.take(bytes));
-  }
-
   /** Writes what precedes the LZF data of a string. */
   packedLengths(packedBytes: number, length: number): this {
     return this.u8(SPECIAL.packed).length(packedBytes).length(length);

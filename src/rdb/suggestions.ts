@@ -31,13 +31,16 @@ export const SUGGESTIONS_FORMAT: ModuleFormat = {
     return elements;
   },
   writeVersion: VERSION.payloads,
-  write(output, elements) {
-    output.integer(elements.length);
-    for (const { name, value } of elements) {
-      const { score, payload } = decodeSuggestion(value);
-      output.string(concat([name, TERMINATOR]));
-      output.double(score);
-      output.string(concat([payload, TERMINATOR]));
+  *write(output, size, batches) {
+    output.integer(size);
+    for (const elements of batches) {
+      for (const { name, value } of elements) {
+        const { score, payload } = decodeSuggestion(value);
+        output.string(concat([name, TERMINATOR]));
+        output.double(score);
+        output.string(concat([payload, TERMINATOR]));
+      }
+      yield;
     }
   },
   isValid: ({ value }) => isSuggestion(value),

@@ -6,7 +6,8 @@ import { ENCODED_AT, GATHERED_AT, GATHERED_FORM } from "../base/layouts/rdb.ts";
 import type { Database, Entry } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { NEAR_MS } from "../store/far-expiry.ts";
-import { FEW_ELEMENTS, TYPES } from "./dump-value.ts";
+import { FEW_ELEMENTS } from "./dump-value.ts";
+import { COLLECTION_TYPES } from "./frozen-value.ts";
 import { type EncoderExports, newRdbInstance } from "./rdb-instance.ts";
 import { OLDEST_VERSION, TYPE } from "./value-types.ts";
 
@@ -77,7 +78,7 @@ export class ValueBatch {
     const key = records.key(words, entry);
     const keyLength = records.keyLength(words, entry);
     const isString = !database.isObject(entry);
-    const type = isString ? TYPE.string : TYPES[database.valueType(entry).kind];
+    const type = isString ? TYPE.string : COLLECTION_TYPES[database.valueType(entry).kind];
     if (type === undefined || database.hasExpiringFields(entry)) return -1;
     let size = isString ? records.valueLength(words, entry) : 0;
     const at = this.#area + this.bytes;
@@ -87,7 +88,7 @@ export class ValueBatch {
     if (!isString) {
       const { types } = this.#store!;
       const kind = types.collectionOpen(database.index, at + GATHERED_AT.key, keyLength);
-      if (TYPES[kind] !== type) return -1;
+      if (COLLECTION_TYPES[kind] !== type) return -1;
       size = types.collectionSize() >>> 0;
       if (size > FEW_ELEMENTS || this.#read(0, size, at + length) < size) return -1;
       length += this.#lengthOf(size, at + length);

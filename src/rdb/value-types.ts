@@ -65,6 +65,8 @@ const KINDS: Readonly<Record<number, ValueKind>> = {
   [TYPE.stream5]: "stream",
 };
 
+export const isStreamType = (type: number): boolean => KINDS[type] === "stream";
+
 /**
  * The first RDB version of Valkey. From this version on, types 22 and above differ from Redis's.
  */

@@ -1,12 +1,15 @@
 // Writes the kernel's streams in the RDB format, which read-stream.ts describes.
 
-import { areEqualBytes } from "../base/compare-bytes.ts";
-import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { areEqualBytes, compareBytes } from "../base/compare-bytes.ts";
+import { fromLatin1 } from "../base/latin1.ts";
 import { FATAL_DELIVERIES, Group, MAX_DELIVERIES, NO_CONSUMER } from "../commands/stream/groups.ts";
-import { FIRST_ID, type StreamId, ZERO_ID } from "../commands/stream/ids.ts";
+import { ZERO_ID } from "../commands/stream/ids.ts";
 import { readItems } from "../commands/stream/items.ts";
 import type { StreamValue } from "../commands/stream/stream-value.ts";
+import { runNow, type Steps } from "../store/slices/steps.ts";
+import type { ModuleElement } from "../store/types/value-type.ts";
 import { ListpackWriter } from "./listpack-writer.ts";
+import { isMisreadLength, MIN_MISREAD_BYTES } from "./packed.ts";
 import type { RdbOutput } from "./rdb-output.ts";
 import {
   type EntryId,
@@ -22,80 +25,100 @@ import { TYPE } from "./value-types.ts";
  */
 const PACK_ENTRIES = 100;
 const PACK_BYTES = 4096;
-/** The number of entries that are read from the kernel at a time. */
-const AT_ONCE = 1000;
+/** The number of pending entries in one step. */
+const STEP_PENDING = 250;
 const SAME_FIELDS = 2;
 /** Redis's defaults for how long, and how many, IDs of an idempotent producer are stored. */
 const PRODUCER_SECONDS = 100;
 const PRODUCER_IDS = 100;
 
-interface Entry {
-  readonly id: StreamId;
-  readonly items: readonly Uint8Array[];
-}
+/** The element of an entry: its ID, and its items in the kernel's encoding. */
+type Entry = ModuleElement;
 
-/**
- * Writes an open stream, without its type byte. `type` is TYPE.stream2 or a later encoding. A caller
- * that must pause can collect `packs` itself.
- */
+/** Writes an open stream with its entries, without the type byte. `type` is TYPE.stream2 or later. */
 export function writeStream(
   output: RdbOutput,
   type: number,
   stream: StreamValue,
-  packs = [...packsOf(stream)],
+  entries: readonly Entry[],
 ): void {
-  const { facts, length, size } = stream;
+  const packs = [...packedEntries([entries])].flat();
   output.length(packs.length);
-  for (const { id, pack } of packs) output.length(id.length).raw(fromLatin1(id)).string(pack);
-  writeRest(output, type, {
+  for (const some of packs)
+    output.length(some[0]!.name.length).raw(some[0]!.name).string(packOf(some));
+  runNow(writeMetadata(output, type, stream));
+}
+
+/** Writes what follows the listpacks of a stream, which must be open in every step. */
+export function* writeMetadata(output: RdbOutput, type: number, stream: StreamValue): Steps {
+  const { facts, length, size } = stream;
+  const groups: StreamGroup[] = [];
+  for (const group of Group.all(stream)) groups.push(yield* savedGroup(group));
+  yield* restSteps(output, type, {
     length,
     firstId: fromLatin1(length === 0 ? ZERO_ID : stream.idAt(size - length)),
     lastId: fromLatin1(facts.lastId),
     maxDeletedId: fromLatin1(facts.maxDeletedId),
     added: facts.added,
-    groups: Group.all(stream).map(savedGroup),
+    groups,
   });
 }
 
 /** Writes the metadata and groups that follow the listpacks. `type` is TYPE.stream2 or later. */
-export function writeRest(output: RdbOutput, type: number, rest: StreamRest): void {
+export const writeRest = (output: RdbOutput, type: number, rest: StreamRest): void =>
+  runNow(restSteps(output, type, rest));
+
+function* restSteps(output: RdbOutput, type: number, rest: StreamRest): Steps {
   output.length(rest.length);
   for (const id of [rest.lastId, rest.firstId, rest.maxDeletedId]) writeId(output, id);
   output.length(rest.added ?? rest.length);
   output.length(rest.groups.length);
   for (const group of rest.groups) {
-    writeGroup(output, type, type >= TYPE.stream5 ? group : withoutReleased(group));
+    yield* writeGroup(output, type, type >= TYPE.stream5 ? group : withoutReleased(group));
   }
   if (type < TYPE.stream4) return;
   // No producers, and no IDs that were added or found to be duplicates.
   output.length(PRODUCER_SECONDS).length(PRODUCER_IDS).length(0).length(0).length(0);
 }
 
-export function* packsOf(stream: StreamValue): Generator<{ id: StreamId; pack: Uint8Array }> {
+/** Divides entries among listpacks. Yields the listpacks that each batch completes, and the last. */
+export function* packedEntries(batches: Iterable<readonly Entry[]>): Generator<Entry[][]> {
   let entries: Entry[] = [];
   let bytes = 0;
-  for (let rank = stream.rank(FIRST_ID); rank < stream.size; rank += AT_ONCE) {
-    for (const { name, value } of stream.read(rank, AT_ONCE)) {
-      entries.push({ id: name, items: readItems(value) });
-      bytes += value.length;
+  for (const batch of batches) {
+    const complete: Entry[][] = [];
+    for (const entry of batch) {
+      entries.push(entry);
+      bytes += entry.value.length;
       if (entries.length < PACK_ENTRIES && bytes < PACK_BYTES) continue;
-      yield packOf(entries);
+      complete.push(entries);
       entries = [];
       bytes = 0;
     }
+    yield complete;
   }
-  if (entries.length > 0) yield packOf(entries);
+  if (entries.length > 0) yield [entries];
 }
 
-function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
+/** Returns true if some servers misread the listpack of these entries. */
+export const hasMisreadItem = (entries: readonly Entry[]): boolean =>
+  entries.some(
+    ({ value }) =>
+      value.length > MIN_MISREAD_BYTES &&
+      readItems(value).some(({ length }) => isMisreadLength(length)),
+  );
+
+/** Returns the listpack of some entries, whose IDs are relative to the first. */
+export function packOf(stored: readonly Entry[]): Uint8Array {
+  const entries = stored.map(({ name, value }) => ({ id: name, items: readItems(value) }));
   const { id, items } = entries[0]!;
   const fields = items.filter((_, at) => at % 2 === 0);
   const writer = new ListpackWriter().number(entries.length).number(0).number(fields.length);
   for (const field of fields) writer.string(field);
   writer.number(0);
-  const [ms, sequence] = numbersOf(fromLatin1(id));
+  const [ms, sequence] = numbersOf(id);
   for (const entry of entries) {
-    const [entryMs, entrySequence] = numbersOf(fromLatin1(entry.id));
+    const [entryMs, entrySequence] = numbersOf(entry.id);
     const isSame =
       entry.items.length === items.length &&
       fields.every((field, at) => areEqualBytes(field, entry.items[at * 2]!));
@@ -109,15 +132,17 @@ function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
     // The number of listpack elements in this entry, for reading backwards.
     writer.number(isSame ? fields.length + 3 : entry.items.length + 4);
   }
-  return { id, pack: writer.done() };
+  return writer.done();
 }
 
-function savedGroup(group: Group): StreamGroup {
+function* savedGroup(group: Group): Generator<undefined, StreamGroup, void> {
   const { consumers } = group;
   const owned = new Map(consumers.map(({ name }) => [name, [] as PendingOfConsumer[]]));
   const released: (PendingOfConsumer & { release: number })[] = [];
   const ownerless: PendingOfConsumer[] = [];
+  let count = 0;
   for (const { id, deliveredMs, deliveries, consumer, release } of group.pendingFrom(ZERO_ID)) {
+    if (++count % STEP_PENDING === 0) yield;
     const entry = { id: fromLatin1(id), deliveredMs, deliveries };
     if (release === undefined) (owned.get(consumer) ?? ownerless).push(entry);
     else released.push({ ...entry, release });
@@ -160,20 +185,16 @@ function withUnnamedOwner(group: StreamGroup, entries: readonly PendingOfConsume
   return { ...group, consumers: [owner, ...others] };
 }
 
-function writeGroup(output: RdbOutput, type: number, group: StreamGroup): void {
+function* writeGroup(output: RdbOutput, type: number, group: StreamGroup): Steps {
   const { consumers, released } = group;
-  const writeIds = (entries: readonly PendingOfConsumer[]) => {
-    output.length(entries.length);
-    for (const { id } of entries) output.raw(id);
-  };
   output.string(group.name);
   writeId(output, group.lastId);
   output.integer(BigInt.asUintN(64, BigInt(group.entriesRead)));
-  const pending = [...consumers.flatMap((consumer) => consumer.pending), ...released]
-    .map((entry) => ({ order: latin1(entry.id), entry }))
-    .sort((one, other) => (one.order < other.order ? -1 : 1));
+  const pending = consumers.flatMap((consumer) => consumer.pending).concat(released);
+  pending.sort((one, other) => compareBytes(one.id, other.id));
   output.length(pending.length);
-  for (const { entry } of pending) {
+  for (const [at, entry] of pending.entries()) {
+    if ((at + 1) % STEP_PENDING === 0) yield;
     output.raw(entry.id).u64(BigInt(entry.deliveredMs));
     // Older servers would overflow the count of XNACK FATAL with the next delivery.
     if (type >= TYPE.stream5 && entry.deliveries >= MAX_DELIVERIES)
@@ -184,9 +205,17 @@ function writeGroup(output: RdbOutput, type: number, group: StreamGroup): void {
   for (const consumer of consumers) {
     output.string(consumer.name).u64(BigInt(consumer.seenMs));
     if (type >= TYPE.stream3) output.u64(BigInt(consumer.activeMs));
-    writeIds(consumer.pending);
+    yield* writeIds(output, consumer.pending);
   }
-  if (type >= TYPE.stream5) writeIds(released);
+  if (type >= TYPE.stream5) yield* writeIds(output, released);
+}
+
+function* writeIds(output: RdbOutput, entries: readonly PendingOfConsumer[]): Steps {
+  output.length(entries.length);
+  for (const [at, { id }] of entries.entries()) {
+    if ((at + 1) % STEP_PENDING === 0) yield;
+    output.raw(id);
+  }
 }
 
 function writeId(output: RdbOutput, id: EntryId): void {

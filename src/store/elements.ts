@@ -48,6 +48,14 @@ export class OpenElements {
     return this.readAs(rank, count, copied);
   }
 
+  /** Like read(), but stops after about a megabyte. It returns at least one element. */
+  readSome(rank: number, count: number): Element[] {
+    return this.#written(
+      (to, room) => this.#kernel.collectionRead(rank, count, to, room, 1),
+      copied,
+    );
+  }
+
   /** Like read(), but returns only the names, with one character per byte. */
   names(rank: number, count: number): string[] {
     return this.readAs(rank, count, nameAt);

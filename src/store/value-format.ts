@@ -9,6 +9,8 @@ export interface ValueFormat {
   dump(call: Call): void;
   /** Runs MDUMP, or MEXPORT with `hasDigests`. */
   dumpSeveral(call: Call, hasDigests?: boolean): void;
+  /** Runs DUMPPART. Only servers have it. */
+  dumpPart?(call: Call): void;
   /** Runs MDIGEST. */
   digestSeveral(call: Call): void;
   /**

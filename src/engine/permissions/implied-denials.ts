@@ -8,8 +8,8 @@
 import type { SelectorRules } from "./user-permissions.ts";
 
 const VARIANTS: ReadonlyMap<string, readonly string[]> = new Map([
-  ["dump", ["mdump", "mexport", "mdigest"]],
-  ["mdump", ["mexport"]],
+  ["dump", ["mdump", "mexport", "mdigest", "dumppart"]],
+  ["mdump", ["mexport", "dumppart"]],
 ]);
 
 /** Returns a command's name, followed by the names of its variants. */

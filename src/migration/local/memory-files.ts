@@ -59,6 +59,10 @@ export class BlobFile implements WritableFile {
     this.#pieces.push(new Blob([bytes as Uint8Array<ArrayBuffer>]));
   }
 
+  truncate(size: number): void {
+    this.#pieces = [new Blob(this.#pieces).slice(0, size)];
+  }
+
   finish(head: Uint8Array): void {
     const rest = new Blob(this.#pieces).slice(head.length);
     const type = "application/octet-stream";

@@ -1,5 +1,5 @@
 // The commands that create a key of an RDB file in a node. A stream is sent with RESTORE. All other
-// types are sent as their own write commands, a large value in several of them.
+// types are sent as their own write commands, a large value in several of them. See also long-values.ts.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { MAX_EXPIRY_MS } from "../../commands/parse.ts";

@@ -1,6 +1,6 @@
 // Writes an exported file under a temporary name, and renames it once it is complete.
 
-import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
+import { closeSync, fsyncSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
 import { syncName } from "../../runtime/node/files/sync-name.ts";
 import type { WritableFile } from "./files.ts";
@@ -9,6 +9,7 @@ export class ExportFile implements WritableFile {
   readonly path: string;
   readonly #part: string;
   readonly #file: number;
+  #size = 0;
   #isOpen = true;
 
   /** Creates the temporary file. Throws file system errors. */
@@ -19,7 +20,13 @@ export class ExportFile implements WritableFile {
   }
 
   append(bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; ) done += writeSync(this.#file, bytes, done);
+    writeAt(this.#file, bytes, this.#size);
+    this.#size += bytes.length;
+  }
+
+  truncate(size: number): void {
+    ftruncateSync(this.#file, size);
+    this.#size = size;
   }
 
   finish(head: Uint8Array): void {
@@ -39,5 +46,12 @@ export class ExportFile implements WritableFile {
   #close(): void {
     closeSync(this.#file);
     this.#isOpen = false;
+  }
+}
+
+/** Writes all of `bytes` at a position of a file. */
+export function writeAt(file: number, bytes: Uint8Array, position: number): void {
+  for (let done = 0; done < bytes.length; ) {
+    done += writeSync(file, bytes, done, bytes.length - done, position + done);
   }
 }

@@ -16,6 +16,8 @@ import type { WritableFile } from "./files.ts";
 import { type ExportTarget, forServer, moduleOf } from "./for-server.ts";
 import type { NodeConnection, Shards } from "./node-connection.ts";
 import { readOwners } from "./owners.ts";
+import type { PartOfKey } from "./part-reader.ts";
+import { PartWriter } from "./part-writer.ts";
 import { RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
 import { readIndexes } from "./search-indexes.ts";
 import { StrayKeys } from "./stray-keys.ts";
@@ -67,7 +69,7 @@ export async function exportRdb(
   options: ExportOptions,
 ): Promise<string> {
   const nodes = node.shards?.nodes ?? [node];
-  const { keys, size, version, notes, hasFilters } = await saveKeys(
+  const { keys, size, version, notes, warning, hasFilters } = await saveKeys(
     nodes,
     file,
     target,
@@ -77,6 +79,7 @@ export async function exportRdb(
   const { path } = file;
   let line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${(node.shards ?? node).at} to ${path} (${size} bytes)${notes}`;
   if (!/\.rdb$/i.test(path)) line += "; it is an RDB file";
+  if (warning !== "") line += `; warning: ${warning}`;
   if (target === undefined && hasFilters) {
     return version >= FIRST_OF_VALKEY
       ? `${line}; only Ringlet loads it: for Redis 8, export with --target redis`
@@ -105,6 +108,8 @@ export async function saveKeys(
   readonly version: number;
   /** The part of a summary that says what the file lacks. */
   readonly notes: string;
+  /** See MisreadStreams. */
+  readonly warning: string;
   /** True if any Bloom filter was read over a connection. */
   readonly hasFilters: boolean;
 }> {
@@ -130,6 +135,7 @@ export async function saveKeys(
       size: writer.size,
       version: writer.version,
       notes: running.notes,
+      warning: writer.misread.warning,
       hasFilters: running.hasFilters,
     };
   } finally {
@@ -161,6 +167,7 @@ async function countShards(node: NodeConnection, expected?: number): Promise<num
 class Export {
   hasFilters = false;
   readonly #writer: RdbWriter;
+  readonly #parts: PartWriter;
   readonly #target: ExportTarget | undefined;
   readonly #options: ExportOptions;
   readonly #strays: StrayKeys | undefined;
@@ -179,6 +186,7 @@ class Export {
   ) {
     this.#target = target;
     this.#writer = writer;
+    this.#parts = new PartWriter(writer, target);
     this.#options = options;
     this.#strays = shards && new StrayKeys(shards);
   }
@@ -253,7 +261,7 @@ class Export {
   async *#batches(nodes: readonly NodeConnection[]) {
     const databases = await Promise.all(nodes.map((node) => this.#databases(node)));
     for (const [index, node] of nodes.entries()) {
-      const reader = new ValueReader(node);
+      const reader = new ValueReader(node, this.#target);
       for (const database of databases[index]!) {
         await node.require("SELECT", database);
         const scan = (cursor: string) => node.require("SCAN", cursor, "COUNT", SCAN_COUNT);
@@ -287,7 +295,12 @@ class Export {
   }
 
   /** Returns a promise if the value is written in several steps. */
-  #save(database: number, value: DumpedKey): Promise<void> | undefined {
+  #save(database: number, value: DumpedKey | PartOfKey): Promise<void> | undefined {
+    if ("part" in value) {
+      if (this.#parts.add(database, value)) this.#keys++;
+      this.hasFilters ||= this.#parts.hasFilters;
+      return undefined;
+    }
     const { key } = value;
     const target = this.#target;
     this.#keys++;

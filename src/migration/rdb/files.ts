@@ -15,6 +15,8 @@ export interface WritableFile {
   readonly path: string;
   /** Appends bytes, which are valid only during the call. */
   append(bytes: Uint8Array): void;
+  /** Removes all but the first `size` bytes. */
+  truncate(size: number): void;
   /** Overwrites the first bytes with `head`, and completes the file. */
   finish(head: Uint8Array): void;
   /** Deletes the incomplete file. Does nothing after finish(). */

@@ -15,10 +15,10 @@ import {
 } from "../../snapshot/free-memory.ts";
 import { type LoadKernel, Scale } from "../scale.ts";
 import { TimeSlice } from "../time-slice.ts";
-import { commandsOf, weightOf } from "./commands-of.ts";
+import { weightOf } from "./commands-of.ts";
 import { misfit } from "./fit.ts";
 import { KeyReader } from "./key-reader.ts";
-import { strictCommandsOf } from "./long-stream.ts";
+import { dividedCommandsOf } from "./long-values.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { holdersIn, readOwners } from "./owners.ts";
@@ -145,8 +145,7 @@ async function measureTotal(
     const scale = scaleOf(database);
     if (part.is === "keys") scale.feed(database, part.requests);
     else {
-      const read = isStrict(database) ? strictCommandsOf : commandsOf;
-      for (const command of read(file, reader.input, part, now)) {
+      for (const command of dividedCommandsOf(file, reader.input, part, now, isStrict(database))) {
         scale.run(database, command);
         if (slice.isOver) await slice.next();
       }
@@ -262,13 +261,15 @@ async function measureGrowth(
     const { database, key } = part;
     const scale = scaleOf(database);
     let transientBytes = 0;
-    const read = isStrict(database) ? strictCommandsOf : commandsOf;
-    for (const command of read(file, input, part, now)) {
+    for (const command of dividedCommandsOf(file, input, part, now, isStrict(database))) {
       scale.run(database, command);
       transientBytes = Math.max(transientBytes, weightOf(command));
       if (slice.isOver) await slice.next();
     }
-    const weight = { bytes: scale.finishKey(), transientBytes, isRing: scale.isRing };
+    const bytes = scale.finishKey();
+    // APPEND copies the string.
+    if (part.kind === "string") transientBytes = Math.max(transientBytes, bytes);
+    const weight = { bytes, transientBytes, isRing: scale.isRing };
     const growth = growths[placement.indexOf(position++)]!;
     if (growth.add(database, key, weight)) await growth.settle();
   }

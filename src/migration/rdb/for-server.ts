@@ -25,6 +25,15 @@ const FOREIGN_FILTERS = { redis: VALKEY_FILTER_TYPE, valkey: FILTER_TYPE.name } 
 export const moduleOf = (body: Uint8Array): string | undefined =>
   body[0] === TYPE.module ? moduleName(RdbInput.of(body.subarray(1)).integer()) : undefined;
 
+/** Throws RdbError RDB_DOES_NOT_FIT if the first bytes of a value are those of a foreign filter. */
+export function requireLoadable(target: ExportTarget, key: Uint8Array, start: Uint8Array): void {
+  if (moduleOf(start) !== FOREIGN_FILTERS[target]) return;
+  throw new RdbError(
+    "RDB_DOES_NOT_FIT",
+    `the key ${shownKey(key)} is a Bloom filter, which ${target} cannot load because its filters use another hash; nothing was written. Delete the keys of the type ${FOREIGN_FILTERS[target]}, or choose the other target`,
+  );
+}
+
 /**
  * Returns a value in an encoding of `target`, with the lowest RDB version that has the encoding.
  * Throws RdbError RDB_DOES_NOT_FIT for a value that only the other server has.
@@ -32,12 +41,7 @@ export const moduleOf = (body: Uint8Array): string | undefined =>
 export function forServer(target: ExportTarget, key: Uint8Array, value: OpenPayload): OpenPayload {
   const { body, version } = value;
   const type = body[0]!;
-  if (moduleOf(body) === FOREIGN_FILTERS[target]) {
-    throw new RdbError(
-      "RDB_DOES_NOT_FIT",
-      `the key ${shownKey(key)} is a Bloom filter, which ${target} cannot load because its filters use another hash; nothing was written. Delete the keys of the type ${FOREIGN_FILTERS[target]}, or choose the other target`,
-    );
-  }
+  requireLoadable(target, key, body);
   if (type <= TYPE.stream3) return { body, version: versionOf(type) };
   const isOfValkey = version >= FIRST_OF_VALKEY;
   if (isOfValkey === (target === "valkey")) return value;

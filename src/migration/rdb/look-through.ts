@@ -12,6 +12,7 @@ import { TimeSlice } from "../time-slice.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
 import type { ReadableFile } from "./files.ts";
 import { KeyReader, type KeyRun } from "./key-reader.ts";
+import { planStream } from "./long-values.ts";
 import { addToBounds, type MemoryBounds } from "./memory-bounds.ts";
 import { UnsupportedKeys } from "./unsupported-keys.ts";
 
@@ -89,7 +90,7 @@ export async function lookThrough(
     progress.count("checking the file", input.position, input.position + input.left, "bytes");
     if (part.is === "keys") addRun(contents, part);
     else if (part.is === "key")
-      addKey(contents, part, await sizeOfValue(input, part, now, slice), now);
+      addKey(contents, part, await sizeOfValue(file, input, part, now, slice), now);
     else if (part.is === "functions") contents.functions.push(part.code.slice());
     else if (part.is === "search") contents.searchCommands.push(part.command);
     else if (part.is === "facts of a module") contents.modules.add(part.module);
@@ -157,6 +158,7 @@ function noteKey(
 
 /** Reads a value. Hash fields that have expired are not counted. */
 async function sizeOfValue(
+  file: ReadableFile,
   input: RdbInput,
   part: KeyPart,
   now: number,
@@ -184,8 +186,10 @@ async function sizeOfValue(
       if (slice.isOver) await slice.next();
     }
     // The encoded size also covers the consumer groups, and a stream without entries.
-    size.longest = input.position - begin + PAYLOAD_FRAME_BYTES;
-    size.bytes += size.longest;
+    const wholeBytes = input.position - begin + PAYLOAD_FRAME_BYTES;
+    const plan = planStream(file, begin, type, false);
+    size.longest = plan === undefined ? wholeBytes : Math.max(size.longest, plan.payload.length);
+    size.bytes += wholeBytes;
     size.elements++;
   } else {
     for (const { items, expiries } of readElements(input, type)) {

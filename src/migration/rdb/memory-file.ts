@@ -26,6 +26,11 @@ export class MemoryFile implements ReadableFile, WritableFile {
     }
   }
 
+  truncate(size: number): void {
+    this.#blocks.length = Math.ceil(size / BLOCK_BYTES);
+    this.size = size;
+  }
+
   finish(head: Uint8Array): void {
     this.#blocks[0]!.set(head);
   }

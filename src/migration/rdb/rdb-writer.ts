@@ -7,9 +7,16 @@ import { behindZeros, Crc64 } from "../../rdb/crc64.ts";
 import { NEWEST_VERSION, type OpenPayload } from "../../rdb/payload.ts";
 import { type EncoderExports, newRdbInstance } from "../../rdb/rdb-instance.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
-import { FIRST_OF_VALKEY, OLDEST_VERSION, TYPE, versionOf } from "../../rdb/value-types.ts";
+import {
+  FIRST_OF_VALKEY,
+  isStreamType,
+  OLDEST_VERSION,
+  TYPE,
+  versionOf,
+} from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
 import type { WritableFile } from "./files.ts";
+import { MisreadStreams } from "./misread-streams.ts";
 
 /** Approximate bytes per write. */
 export const WRITE_BYTES = 256 * 1024;
@@ -22,6 +29,7 @@ function headOf(version: number): Uint8Array {
 }
 
 export class RdbWriter {
+  readonly misread = new MisreadStreams();
   readonly #file: WritableFile;
   readonly #encoder: EncoderExports;
   /** Views of the encoder's regions. */
@@ -78,7 +86,18 @@ export class RdbWriter {
   }
 
   /** Appends a key. `expiry` is in ms since the epoch, or 0 for no expiry. */
-  key(database: number, key: Uint8Array, expiry: bigint, { body, version }: OpenPayload): void {
+  key(database: number, key: Uint8Array, expiry: bigint, value: OpenPayload): void {
+    this.misread.check(database, key, value.body);
+    this.beginKey(database, key, expiry, value);
+  }
+
+  /** Like key(), for the start of a value. parts() appends the rest. */
+  beginKey(
+    database: number,
+    key: Uint8Array,
+    expiry: bigint,
+    { body, version }: OpenPayload,
+  ): void {
     this.select(database);
     const output = this.#tail();
     if (expiry !== 0n) output.u8(RDB_PART.expiryMs).u64(expiry);
@@ -93,7 +112,8 @@ export class RdbWriter {
     expiry: bigint,
     { body, version }: OpenPayload,
   ): Promise<void> {
-    this.key(database, key, expiry, { body: body.subarray(0, WRITE_BYTES), version });
+    this.misread.check(database, key, body);
+    this.beginKey(database, key, expiry, { body: body.subarray(0, WRITE_BYTES), version });
     for (let at = WRITE_BYTES; at < body.length; at += WRITE_BYTES) {
       await laterTurn();
       this.parts(body.subarray(at, at + WRITE_BYTES), version);
@@ -118,6 +138,7 @@ export class RdbWriter {
     const length = this.#encoder.appendDumped(this.#encodedLength, key.length, item.length);
     if (length === 0) return false;
     this.#encodedLength = length;
+    if (isStreamType(type)) this.misread.check(database, key, item.subarray(EXPIRY_BYTES, footer));
     this.#version = Math.max(this.#version, keepsVersion ? version : versionOf(type));
     this.#write(WRITE_BYTES);
     return true;
@@ -127,6 +148,17 @@ export class RdbWriter {
   select(database: number): void {
     if (database !== this.#database) this.#tail().u8(RDB_PART.database).length(database);
     this.#database = database;
+  }
+
+  /** Returns a function that removes everything that is appended from now on. */
+  mark(): () => void {
+    this.#write(0);
+    const [size, sum, database, version] = [this.size, this.#sum, this.#database, this.#version];
+    return () => {
+      this.#tail().clear();
+      this.#file.truncate(size);
+      [this.size, this.#sum, this.#database, this.#version] = [size, sum, database, version];
+    };
   }
 
   /** Completes the file. */

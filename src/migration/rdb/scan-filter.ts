@@ -1,11 +1,12 @@
-// Reads a large Bloom filter for an export with BF.SCANDUMP. The reply of DUMP could exceed the limits
-// on replies and on the frames between members.
+// Reads a large Bloom filter with BF.SCANDUMP, for an export from a node that lacks DUMPPART: release
+// 0.7.0, or a cluster before its format switch. The reply of DUMP could exceed their limits.
 
-import { writeImage } from "../../rdb/bloom/dump.ts";
+import { FILTER_FORMAT } from "../../rdb/bloom/format.ts";
 import { FilterImage } from "../../rdb/bloom/image.ts";
+import { beginModuleValue } from "../../rdb/module-values.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
-import { OLDEST_VERSION } from "../../rdb/value-types.ts";
+import { OLDEST_VERSION, TYPE } from "../../rdb/value-types.ts";
 import { bytesOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { decodeHeaderChunk, FIRST_ITERATOR } from "../../store/bloom/chunks.ts";
 import { type FilterRange, hasAllBits, idOf, isZero } from "../../store/bloom/elements.ts";
@@ -33,8 +34,10 @@ export async function scanFilter(
   for (let left = ATTEMPTS; left > 0; left--) {
     const image = await scan.read();
     if (image === undefined) continue;
-    const output = new RdbOutput();
-    for (const _ of writeImage(output, image)) if (scan.slice.isOver) await scan.slice.next();
+    const output = new RdbOutput().u8(TYPE.module);
+    const items = beginModuleValue(output, FILTER_FORMAT);
+    for (const _ of image.write(items)) if (scan.slice.isOver) await scan.slice.next();
+    items.end();
     return { body: output.done(), version: OLDEST_VERSION };
   }
   return undefined;

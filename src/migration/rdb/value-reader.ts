@@ -1,12 +1,16 @@
-// Reads the values and expiry times of keys for an export: many at a time with MDUMP, or with DUMP
-// and PEXPIRETIME for large collections and for servers without MDUMP. Large Bloom filters are read in chunks.
+// Reads the values and expiry times of keys for an export: many at a time with MDUMP, and large ones
+// in parts. Backends and older releases need DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
 
 import { stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
-import { integerOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { shownKey } from "../../rdb/shown-key.ts";
+import { errorOf, integerOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import type { ExportTarget } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import { type PartOfKey, PartReader } from "./part-reader.ts";
 import { scanFilter } from "./scan-filter.ts";
 
 interface DumpedParts {
@@ -36,27 +40,31 @@ const MAX_MDUMP_KEYS = 4096;
 const FIRST_KEYS = 16;
 const GONE = -2n;
 const ANY_ERROR = /^/;
+const TOO_LONG = /reply is longer than|reply was dropped/;
 
 export class ValueReader {
   readonly #node: NodeConnection;
+  readonly #parts: PartReader;
   /** Undefined until the first MDUMP has been answered. */
   #hasMdump: boolean | undefined;
   /** The numbers of keys to ask for at once. Both adapt to the size of the previous reply. */
   #mdumpKeys = FIRST_KEYS;
   #pipelineKeys = FIRST_KEYS;
 
-  constructor(node: NodeConnection) {
+  constructor(node: NodeConnection, target: ExportTarget | undefined) {
+    this.#parts = new PartReader(node, target);
     this.#node = node;
   }
 
   /** Yields the keys that still exist, a few megabytes at a time. Throws like require(). */
-  async *read(keys: readonly Uint8Array[]): AsyncGenerator<DumpedKey[]> {
+  async *read(keys: readonly Uint8Array[]): AsyncGenerator<(DumpedKey | PartOfKey)[]> {
     const unread = [...keys];
     const single: Uint8Array[] = [];
     while (unread.length > 0 && this.#hasMdump !== false) {
       yield await this.#mdump(unread.splice(0, this.#mdumpKeys), unread, single);
     }
-    const rest = (this.#hasMdump ? yield* this.#filters(single) : single).concat(unread);
+    const whole = this.#hasMdump ? yield* this.#filters(yield* this.#parts.read(single)) : single;
+    const rest = whole.concat(unread);
     while (rest.length > 0) yield await this.#dump(rest.splice(0, this.#pipelineKeys));
   }
 
@@ -111,7 +119,7 @@ export class ValueReader {
   async #dump(keys: readonly Uint8Array[]): Promise<DumpedKey[]> {
     const replies = await Promise.all(
       keys.flatMap((key) => [
-        this.#node.require("DUMP", key),
+        this.#node.allowing(TOO_LONG, "DUMP", key),
         this.#node.require("PEXPIRETIME", key),
       ]),
     );
@@ -119,6 +127,7 @@ export class ValueReader {
     let bytes = 0;
     for (const [at, key] of keys.entries()) {
       const value = replies[2 * at]!;
+      if (value.type === "error") throw this.#tooLarge(key, errorOf(value)!);
       const expiry = integerOf(replies[2 * at + 1]);
       if (value.type !== "bulk" || expiry === GONE) continue;
       bytes += value.bytes.length;
@@ -127,5 +136,16 @@ export class ValueReader {
     const fitting = Math.floor((keys.length * PIPELINE_BYTES) / Math.max(1, bytes));
     this.#pipelineKeys = Math.max(1, Math.min(fitting, this.#pipelineKeys * 2, MAX_PIPELINE_KEYS));
     return values;
+  }
+
+  #tooLarge(key: Uint8Array, error: string): RdbError {
+    const { refusal = "" } = this.#parts;
+    const remedy = refusal.startsWith("NOPERM")
+      ? "Allow the user to run DUMPPART"
+      : "Upgrade all members and let the cluster switch to the newest format, so that it sends large keys in parts";
+    return new RdbError(
+      "RDB_REFUSED",
+      `the key ${shownKey(key)} is too large for one reply (${error}); nothing was written. ${remedy}, or raise --max-frame and --output-limit on all members above the size of the key`,
+    );
   }
 }

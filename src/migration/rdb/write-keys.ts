@@ -11,11 +11,11 @@ import { selecting } from "../../snapshot/commands/command-words.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { TimeSlice } from "../time-slice.ts";
-import { commandsOf, type KeyPart, weightOf } from "./commands-of.ts";
+import { type KeyPart, weightOf } from "./commands-of.ts";
 import { strictDatabasesOf } from "./fit-memory.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import { type KeyBoundary, KeyReader, type KeyRun } from "./key-reader.ts";
-import { strictCommandsOf } from "./long-stream.ts";
+import { dividedCommandsOf, STRING_PIECE_BYTES } from "./long-values.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { UNAVAILABLE } from "./outage.ts";
@@ -31,8 +31,9 @@ export async function writeKeys(
   first: NodeConnection,
   placement = onOneNode(first),
 ): Promise<void> {
-  const { streamTypes } = checked.contents;
-  const isStrict = streamTypes.size > 0 ? await strictDatabasesOf(first) : () => false;
+  const { streamTypes, longest } = checked.contents;
+  const mayDivide = streamTypes.size > 0 || longest.bytes > STRING_PIECE_BYTES;
+  const isStrict = mayDivide ? await strictDatabasesOf(first) : () => false;
   await new KeyWriter(checked, placement, isStrict).run();
 }
 
@@ -102,12 +103,12 @@ class KeyWriter {
     const { file, contents, now } = this.#checked;
     const { database } = part;
     const batch = this.#batches[this.#placement.indexOf(this.#sent.read)]!;
-    const read = this.#isStrict(database) ? strictCommandsOf : commandsOf;
+    const isStrict = this.#isStrict(database);
     // A database that is not listed has only expired keys, and the node may not have it.
     const isWanted = contents.databases.has(database);
     if (isWanted && !(await this.#select(batch, database))) return false;
     let written = 0;
-    for (const command of read(file, this.#reader.input, part, now)) {
+    for (const command of dividedCommandsOf(file, this.#reader.input, part, now, isStrict)) {
       if (this.#slice.isOver) await this.#slice.next();
       if (!isWanted) continue;
       if (batch.isFull && !(await this.#confirm())) return false;

@@ -16,11 +16,12 @@ import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
 import { readLoggedCommands } from "../aof/logged-commands.ts";
 import { keyword } from "../aof/rewrite.ts";
 import type { CrossSlot } from "../cross-slot.ts";
-import { commandsOf, weightOf } from "../rdb/commands-of.ts";
+import { weightOf } from "../rdb/commands-of.ts";
 import { requireFit } from "../rdb/fit.ts";
 import { requireMemory, requireMemoryWhenEmpty } from "../rdb/fit-memory.ts";
 import { loadFunctions, modulesNote, watchEvictions } from "../rdb/import-checked.ts";
 import { type ExpiryShift, KeyReader } from "../rdb/key-reader.ts";
+import { dividedCommandsOf } from "../rdb/long-values.ts";
 import { type CheckedFile, lookThrough } from "../rdb/look-through.ts";
 import { NoAnswerError, type NodeConnection } from "../rdb/node-connection.ts";
 import { clear } from "../rdb/node-data.ts";
@@ -282,7 +283,7 @@ export class Follower {
         if (bytes >= BATCH_BYTES) await endBatch();
       }
       if (part.is !== "key") continue;
-      const commands = commandsOf(file, reader.input, part, NOW);
+      const commands = dividedCommandsOf(file, reader.input, part, NOW, false);
       if (own?.has(part.key) === false) {
         // The value must be read to get to the next key.
         while (part.kind !== "module" && commands.next().done !== true);

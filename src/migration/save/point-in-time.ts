@@ -13,8 +13,10 @@ import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { type ExportTarget, forServer } from "../rdb/for-server.ts";
-import { type RdbWriter, WRITE_BYTES } from "../rdb/rdb-writer.ts";
+import { PartWriter } from "../rdb/part-writer.ts";
+import type { RdbWriter } from "../rdb/rdb-writer.ts";
 import type { FreeSpace } from "./free-space.ts";
+import { isInParts, PartSpool } from "./part-spool.ts";
 import { openNameless, runIn, Spool } from "./spool.ts";
 import { type Spools, TableCopy } from "./table-copy.ts";
 
@@ -37,12 +39,16 @@ const SLICE_MS = 4;
 /** Resolves to the number of keys. Rejects with RdbError or an error of the file system. */
 export async function writePointInTime(source: TableSource, writer: RdbWriter): Promise<number> {
   const files: FileHandle[] = [];
-  const openSpool = async () => {
+  const open = async () => {
     files.push(await openNameless(source.folder));
-    return new Spool(files.at(-1)!, source.space);
+    return files.at(-1)!;
   };
   try {
-    const spools = { scanned: await openSpool(), changed: await openSpool() };
+    const spools = {
+      scanned: new Spool(await open(), source.space),
+      changed: new Spool(await open(), source.space),
+      parts: new PartSpool(await open(), source.space),
+    };
     return await writeNewest(source, await copyTable(source, spools), spools, writer);
   } finally {
     await Promise.all(files.map((file) => file.close()));
@@ -50,11 +56,13 @@ export async function writePointInTime(source: TableSource, writer: RdbWriter): 
 }
 
 async function copyTable(source: TableSource, spools: Spools): Promise<TableCopy> {
-  const { keyspace, databases, runtime } = source;
+  const { keyspace, databases, runtime, target } = source;
   const { store } = keyspace;
   if (store === undefined) throw isCopying();
   const batch = new ValueBatch(loadRdbModule());
-  const copy = new TableCopy(store, databases, spools, batch, (task) => runtime.endOfTurn(task));
+  const copy = new TableCopy(store, databases, spools, batch, target, (task) =>
+    runtime.endOfTurn(task),
+  );
   const steps = copy.steps();
   try {
     for (;;) {
@@ -70,7 +78,7 @@ async function copyTable(source: TableSource, spools: Spools): Promise<TableCopy
       do {
         if (steps.next().done) return copy;
       } while (performance.now() < endAt);
-      await Promise.all([spools.scanned.flush(), spools.changed.flush(), nextTurn()]);
+      await Promise.all([...Object.values(spools).map((spool) => spool.flush()), nextTurn()]);
     }
   } finally {
     steps.return();
@@ -80,10 +88,11 @@ async function copyTable(source: TableSource, spools: Spools): Promise<TableCopy
 async function writeNewest(
   { check, count, target }: TableSource,
   copy: TableCopy,
-  { changed, scanned }: Spools,
+  { changed, scanned, parts }: Spools,
   writer: RdbWriter,
 ): Promise<number> {
   const known = new KnownKeys(Math.floor(Math.random() * 2 ** 32));
+  const partWriter = new PartWriter(writer, target);
   let hasChanges = false;
   let keys = 0;
   for (const spool of [changed, scanned]) {
@@ -101,10 +110,15 @@ async function writeNewest(
         hasChanges ||= spool === changed;
         const isNewest = spool === changed ? known.add(database, key) : !known.has(database, key);
         if (!isNewest || record.body.length === 0) continue;
-        const value = forServer(target, key, record);
-        if (value.body.length <= WRITE_BYTES) writer.key(database, key, expiryTime(expiry), value);
-        else await writer.largeKey(database, key, expiryTime(expiry), value);
         keys++;
+        if (!isInParts(record)) {
+          writer.key(database, key, expiryTime(expiry), forServer(target, key, record));
+          continue;
+        }
+        for await (const part of parts.partsOf(record, expiryTime(expiry))) {
+          check();
+          partWriter.add(database, { key, part });
+        }
       }
     }
   }

@@ -56,8 +56,6 @@ export class Spool {
   readonly #buffer = new GrowingBytes();
   /** The position of each block in the file. */
   readonly #starts = [0];
-  /** The bytes that precede those of #buffer, and are not written yet. */
-  readonly #queued: Uint8Array[] = [];
   /** The position of #buffer in the file. */
   #bufferAt = 0;
 
@@ -67,20 +65,7 @@ export class Spool {
   }
 
   /** Buffers a record until flush(). */
-  add(record: SpooledKey): void {
-    this.#addHead(record);
-    this.#buffer.add(record.body);
-  }
-
-  /** Like add(), but does not copy the value, which must not be modified later. */
-  addLarge(record: SpooledKey): void {
-    this.#addHead(record);
-    this.#queued.push(this.#buffer.taken.slice(), record.body);
-    this.#bufferAt += this.#buffer.length + record.body.length;
-    this.#buffer.length = 0;
-  }
-
-  #addHead({ database, flushes, key, expiry, body, version }: SpooledKey): void {
+  add({ database, flushes, key, expiry, body, version }: SpooledKey): void {
     const at = this.#buffer.take(HEAD_BYTES + key.length);
     const position = this.#bufferAt + at;
     if (position - this.#starts.at(-1)! >= BLOCK_BYTES) this.#starts.push(position);
@@ -92,6 +77,7 @@ export class Spool {
     bytes[at + 20] = database;
     bytes[at + 21] = version;
     bytes.set(key, at + HEAD_BYTES);
+    this.#buffer.add(body);
   }
 
   /** Like add(), for many keys of one database. */
@@ -103,7 +89,6 @@ export class Spool {
 
   /** Writes the buffered records if they have at least `least` bytes. */
   async flush(least = BLOCK_BYTES): Promise<void> {
-    for (const bytes of this.#queued.splice(0)) await this.#write(bytes);
     if (this.#buffer.length < least) return;
     await this.#write(this.#buffer.taken);
     this.#bufferAt += this.#buffer.length;

@@ -9,20 +9,21 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
-import { incompleteFilter, writeFilter } from "../../rdb/bloom/dump.ts";
-import { isLong, STEP_ELEMENTS, typeOf, writeElements, writeValue } from "../../rdb/dump-value.ts";
+import { incompleteFilter } from "../../rdb/bloom/dump.ts";
+import { FULL_REPLY_BYTES, isLong, writeValue } from "../../rdb/dump-value.ts";
+import { LostValue } from "../../rdb/frozen-elements.ts";
+import { type FreezeOptions, FrozenValue } from "../../rdb/frozen-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import type { ValueBatch } from "../../rdb/value-batch.ts";
-import { TYPE, versionOf } from "../../rdb/value-types.ts";
-import { FilterReader } from "../../store/bloom/filter-reader.ts";
+import { TYPE } from "../../rdb/value-types.ts";
+import { headerIn } from "../../store/bloom/filter-reader.ts";
 import type { FeedListener } from "../../store/changes/feed.ts";
 import type { Database, Entry } from "../../store/database.ts";
-import { Elements, OpenElements } from "../../store/elements.ts";
+import { Elements } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { HeldElements } from "../../store/slices/held-elements.ts";
-import type { Steps } from "../../store/slices/steps.ts";
+import type { ExportTarget } from "../rdb/for-server.ts";
+import type { PartSpool } from "./part-spool.ts";
 import type { Spool, SpooledKey } from "./spool.ts";
 
 /** Values above this size are postponed. Their names then take little memory beside them. */
@@ -40,12 +41,12 @@ export interface Spools {
   readonly scanned: Spool;
   /** The last record of a key here overrides all others. */
   readonly changed: Spool;
+  /** Has the large values that records of `changed` refer to. */
+  readonly parts: PartSpool;
 }
 
-interface HeldValue extends Omit<SpooledKey, "body" | "version"> {
-  readonly elements: HeldElements | FilterReader;
-  readonly kind: number;
-  readonly type: number;
+interface HeldValue extends Pick<SpooledKey, "database" | "flushes" | "key"> {
+  readonly value: FrozenValue;
 }
 
 /** Keys have one character per byte. */
@@ -61,6 +62,7 @@ export class TableCopy implements FeedListener {
   readonly #store: EmbeddedStore;
   readonly #spools: Spools;
   readonly #batch: ValueBatch;
+  readonly #freezing: FreezeOptions;
   readonly #databases = new Map<number, CopiedDatabase>();
   readonly #output = new RdbOutput();
   readonly #held: HeldValue[] = [];
@@ -73,11 +75,13 @@ export class TableCopy implements FeedListener {
     databases: readonly number[],
     spools: Spools,
     batch: ValueBatch,
+    target: ExportTarget,
     later: FeedListener["later"],
   ) {
     this.#store = store;
     this.#spools = spools;
     this.#batch = batch;
+    this.#freezing = { batch, hasDigest: true, isForRedis: target === "redis" };
     this.later = later;
     for (const index of databases) {
       const database = store.databases[index]!;
@@ -108,10 +112,12 @@ export class TableCopy implements FeedListener {
       // This is the point in time: no client runs until all remaining values are copied or held.
       changes.remove(this);
       Array.from(this.#copyPostponed());
-      yield* this.#serializeHeld(true);
+      yield* this.#serializeHeld();
+    } catch (error) {
+      throw error instanceof LostValue ? noMemory() : error;
     } finally {
       changes.remove(this);
-      for (const { elements } of this.#held.splice(0)) elements.release();
+      for (const { value } of this.#held.splice(0)) value.release();
     }
   }
 
@@ -218,25 +224,13 @@ export class TableCopy implements FeedListener {
       copied.postponed.add(latin1(key));
       return;
     }
-    const record = {
-      database: database.index,
-      flushes,
-      key,
-      expiry: database.expiry(entry),
-      kind: open.kind,
-    };
-    if (isLongFilter) {
-      const filter = new FilterReader(database, key);
-      this.#held.push({ ...record, elements: filter, type: TYPE.module });
-      if (filter.header === undefined) throw new RdbError("RDB_REFUSED", incompleteFilter(key));
-      return;
+    if (isLongFilter && headerIn(open) === undefined) {
+      throw new RdbError("RDB_REFUSED", incompleteFilter(key));
     }
-    const elements = maxBytes > LARGE_BYTES && isLong(open) ? HeldElements.hold(store) : undefined;
-    if (elements === undefined) {
-      this.#spool(copied, key, entry, spool);
-      return;
-    }
-    this.#held.push({ ...record, elements, type: typeOf(database, entry, open.kind) });
+    const isLarge = maxBytes > LARGE_BYTES && (bytes > FULL_REPLY_BYTES || isLong(open));
+    const value = isLarge ? FrozenValue.of(store, database, key, this.#freezing) : undefined;
+    if (value === undefined) this.#spool(copied, key, entry, spool);
+    else this.#held.push({ database: database.index, flushes, key, value });
   }
 
   #spool({ database, flushes }: CopiedDatabase, key: Uint8Array, entry: Entry, spool: Spool): void {
@@ -255,46 +249,21 @@ export class TableCopy implements FeedListener {
     }
   }
 
-  *#serializeHeld(isFinal = false): Generator<void, void, void> {
+  *#serializeHeld(): Generator<void, void, void> {
+    const { changed, parts } = this.#spools;
     while (this.#held.length > 0) {
-      const { elements, kind, type, ...record } = this.#held.at(-1)!;
-      const output = new RdbOutput();
-      const steps =
-        elements instanceof FilterReader
-          ? writeFilter(output, elements)
-          : this.#writeCollection(output, elements, kind, type);
-      for (const _ of steps) yield;
-      // Before the point in time, the empty value counts as a deletion, and the key is copied again.
-      if (isFinal && output.size === 0) throw wasReplaced(record.key);
-      this.#held.pop()!.elements.release();
-      this.#spools.changed.addLarge({ ...record, body: output.done(), version: versionOf(type) });
-    }
-  }
-
-  *#writeCollection(output: RdbOutput, elements: HeldElements, kind: number, type: number): Steps {
-    const store = this.#store;
-    const { size } = elements;
-    output.u8(type).length(size);
-    for (let done = 0; done < size; done += STEP_ELEMENTS) {
-      yield;
-      if (!elements.open()) throw noMemory();
-      const count = Math.min(STEP_ELEMENTS, size - done);
-      this.#batch.open(store);
-      const encoded = this.#batch.encodeElements(type, done, count);
-      this.#batch.close();
-      if (encoded !== undefined) output.raw(encoded);
-      else {
-        writeElements(store, output, type, new OpenElements(store, kind, size).read(done, count));
+      const { value, ...record } = this.#held.at(-1)!;
+      const start = parts.size;
+      for (let bytes = value.next(); bytes !== undefined; bytes = value.next()) {
+        parts.add(bytes);
+        yield;
       }
+      this.#held.pop();
+      const { expiry, version, digest, isMisread } = value;
+      changed.add({ ...record, expiry, ...parts.describe({ start, version, digest, isMisread }) });
     }
   }
 }
-
-const wasReplaced = (key: Uint8Array) =>
-  new RdbError(
-    "RDB_REFUSED",
-    `the large Bloom filter ${shownKey(key)} was deleted or replaced while it was being saved. Save again`,
-  );
 
 const noMemory = () =>
   new RdbError(

@@ -1,7 +1,7 @@
 // Runs the RDB export inside a node. Databases that the node stores completely are read from its
 // table as of one point in time. All others are read over an in-process connection.
 
-import { writeFileSync, writeSync } from "node:fs";
+import { ftruncateSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
@@ -10,6 +10,7 @@ import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { progressIn } from "../progress.ts";
+import { writeAt } from "../rdb/export-file.ts";
 import { type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
 import type { WritableFile } from "../rdb/files.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
@@ -42,18 +43,24 @@ export async function writeRdb(
   const node = new NodeConnection(client, "the node", progressIn(log, "RDB file"));
   if (maxOutageMs !== undefined) node.outages.maxMs = maxOutageMs;
   signal?.addEventListener("abort", () => node.close());
+  let end = 0;
   const file: WritableFile = {
     path: folder,
     append: (bytes) => {
       space.require(bytes.length);
-      writeFileSync(fd, bytes);
+      writeAt(fd, bytes, end);
+      end += bytes.length;
     },
-    finish: (head) => void writeSync(fd, head, 0, head.length, 0),
+    truncate: (size) => {
+      ftruncateSync(fd, size);
+      end = size;
+    },
+    finish: (head) => writeAt(fd, head, 0),
     abandon: () => {},
   };
   statistics.activity.saving.add(node.progress);
   try {
-    const { size } = await saveKeys([node], file, settings.get("rdbTarget"), "saving", {
+    const { size, warning } = await saveKeys([node], file, settings.get("rdbTarget"), "saving", {
       module: loadRdbModule(),
       fields: fieldsOf({ savedAt: Date.now(), appendOnlyBytes }),
       needsDefinitions: true,
@@ -61,6 +68,7 @@ export async function writeRdb(
       skipsIndexes: !ring && keyspaces.all.length === 1 && store.indexCatalog === undefined,
       direct: wholeDatabases(served, node, folder, space),
     });
+    if (warning !== "") log.warn(`the RDB file was written; ${warning}`);
     return size;
   } finally {
     statistics.activity.saving.delete(node.progress);

@@ -5,7 +5,6 @@
 
 import { isHeader, isStoredElement } from "../../store/bloom/elements.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
-import { runNow } from "../../store/slices/steps.ts";
 import type { ModuleFormat } from "../module-items.ts";
 import { chunkCommands } from "./commands.ts";
 import { FilterImage } from "./image.ts";
@@ -19,10 +18,11 @@ export const FILTER_FORMAT: ModuleFormat = {
   readVersions: Object.values(VERSION),
   read: readFilter,
   writeVersion: VERSION.expansion,
-  write(output, elements) {
+  write(output, _size, batches) {
+    const elements = [...batches].flat();
     const image = new FilterImage(elements.find(isHeader)!.value);
     image.addElements(elements);
-    runNow(image.write(output));
+    return image.write(output);
   },
   isValid: isStoredElement,
   commandsOf: chunkCommands,

@@ -27,7 +27,7 @@ export const JSON_FORMAT: ModuleFormat = {
     }
   },
   writeVersion: VERSION.text,
-  write: (output, [document]) => output.string(document!.value),
+  write: (output, _size, [elements]) => output.longString(elements![0]!.value),
   isValid: ({ name, value }) => name.length === 0 && isCompactJson(value),
   commandsOf: (key, [document]) => [["JSON.SET", key, "$", document!.value]],
 };

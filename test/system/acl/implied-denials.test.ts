@@ -10,6 +10,7 @@ it.each(MODE_NAMES)("in %s, the rule -dump forbids MDUMP, also in scripts", asyn
     await expect.poll(() => admin(...SCRIPT)).toBe(1);
     const { send } = connect(node, "shop", "pw");
     expect(await send("MDUMP k")).toMatch(/^NOPERM .* 'mdump' command/);
+    expect(await send("DUMPPART k 0 0")).toMatch(/^NOPERM .* 'dumppart' command/);
     expect(await send(...SCRIPT)).toMatch(/no permissions to run the 'mdump' command/);
   }
 });

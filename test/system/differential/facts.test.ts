@@ -55,6 +55,7 @@ const LATER: ReadonlySet<string> = new Set([
   ...["delex", "delifeq", "msetex", "xackdel", "xdelex", "digest", "increx", "xnack"],
   // Only Ringlet has these commands.
   "mdump",
+  "dumppart",
   "mdigest",
   "mexport",
 ]);

@@ -1,4 +1,4 @@
-/** An RDB export reads keys in pages with MDUMP, and uses DUMP only where it must. */
+/** An RDB export reads keys in pages with MDUMP, and large ones with DUMPPART. */
 
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -65,7 +65,8 @@ it("an export of a ring of six has every value and expiry, and needs few command
   await Promise.all([fill(ring), fill(expected)]);
   await cluster.equal([0, 2, 4].map((at) => cluster.members.slice(at, at + 2)));
   expect(await exported(ring)).toEqual(await contentsOf(expected));
-  expect(await callsOf(ring, "dump")).toBe(1);
+  expect(await callsOf(ring, "dump")).toBe(0);
+  expect(await callsOf(ring, "dumppart")).toBeGreaterThan(0);
   expect(await callsOf(ring, "mdump")).toBeLessThan(STRINGS / 50);
 });
 

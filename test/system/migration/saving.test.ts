@@ -346,8 +346,7 @@ describe("redis-cli --rdb", () => {
 
   it("holds little memory for a reader that stalls, and ends when it vanishes", async () => {
     const server = await start(temporaryFolder(), { appendonly: false, save: "" });
-    // A value of this size is not compressed.
-    await runLines(server, "SETRANGE large 30000000 x");
+    await server.client.set("large", randomBytes(30_000_000));
     const reader = createConnection(server.port, HOST).on("error", () => {});
     reader.write("REPLCONF rdb-only 1\r\nSYNC\r\n");
     await once(reader, "readable");

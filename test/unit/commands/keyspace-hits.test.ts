@@ -36,8 +36,8 @@ const READS = {
   suggestions: "ft.sugget K a; ft.suglen K",
   filter: "bf.card K; bf.debug K; bf.exists K 1; bf.info K; bf.mexists K 1 2; bf.scandump K 1",
 };
-/** These commands read no key of their own. */
-const WITHOUT_KEYS = /^(dbsize|keys|randomkey|scan|eval|fcall|ft\.(?!sug))/;
+/** These commands read no key of their own, except DUMPPART, which counts nothing. */
+const WITHOUT_KEYS = /^(dumppart|dbsize|keys|randomkey|scan|eval|fcall|ft\.(?!sug))/;
 
 /** Returns the commands that store a value of each type, under the name of that type. */
 function valuesOf(size: number): string[][] {

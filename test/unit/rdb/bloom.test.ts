@@ -38,7 +38,7 @@ const createLarge = (prefix = "a") => [
   ...items(prefix),
 ];
 
-/** Creates a filter that has too many blocks to be held. */
+/** Creates a filter that has too many blocks for a FilterReader to hold. */
 const createHuge = (prefix: string) => [
   "bf.insert",
   "f",
@@ -180,14 +180,15 @@ describe("DUMP", () => {
     expect(dump.reply() === before).toBe(true);
   });
 
-  it("starts again if a filter that is read in place is replaced", () => {
+  it("returns a huge filter as of its start, although it is replaced", () => {
     const db = newStore();
     db.run(...createHuge("a"));
+    const before = dumpOf(db);
     const dump = db.begin("dump", "f");
     dump.step();
     db.chunk([["del", "f"], createHuge("b")]);
     while (!dump.step());
-    expect(dump.reply() === dumpOf(db)).toBe(true);
+    expect(dump.reply() === before).toBe(true);
   });
 
   it("ignores the blocks of a filter that has lost against other parameters", () => {

@@ -14,6 +14,7 @@ import { readElements } from "../../../src/rdb/read-value.ts";
 import { redisValues } from "../../../src/rdb/redis-values.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";
+import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { loadRdbModule } from "../../../src/runtime/node/wasm/rdb.ts";
 import { Elements } from "../../../src/store/elements.ts";
 import { breadth } from "../../breadth.ts";
@@ -155,12 +156,13 @@ describe.each([
     return harness;
   };
   const expectSameReply = (harness: Harness, keys: readonly string[]) => {
-    const [fromHost, fromModule] = [redisValues, withBatches(redisValues, loadRdbModule)].map(
-      (format) => {
-        harness.store.valueFormat = format;
-        return harness.raw("MDUMP", ...keys);
-      },
-    );
+    const [fromHost, fromModule] = [
+      redisValues,
+      withBatches(redisValues, loadRdbModule, nodeRuntime),
+    ].map((format) => {
+      harness.store.valueFormat = format;
+      return harness.raw("MDUMP", ...keys);
+    });
     expect(fromHost).toMatch(/^\*/);
     expect(fromModule === fromHost).toBe(true);
     return fromHost!;

@@ -1,0 +1,124 @@
+// Reads large values for an export with DUMPPART, and checks that no part is missing.
+
+import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { shownKey } from "../../rdb/shown-key.ts";
+import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import type { ExportTarget } from "./for-server.ts";
+import type { NodeConnection } from "./node-connection.ts";
+
+export interface ValuePart {
+  /** The next bytes of the value, as in a DUMP payload. */
+  readonly bytes: Uint8Array;
+  /** `expiry` is in ms since the epoch, or 0 for no expiry. */
+  readonly first: { readonly expiry: bigint; readonly version: number } | undefined;
+  readonly last: LastMark | undefined;
+}
+
+export interface LastMark {
+  /** The logical digest of the frozen value. */
+  readonly digest: bigint;
+  /** See MisreadStreams. */
+  readonly isMisread: boolean;
+}
+
+/** With "cancelled", the parts of the key so far are void. Its first part may follow again. */
+export interface PartOfKey {
+  readonly key: Uint8Array;
+  readonly part: ValuePart | "cancelled";
+}
+
+/** A value is lost if its member fails, or needs the memory, which happens only once. */
+const ATTEMPTS = 5;
+/** The most values that are frozen at once. Two exports stay within the limit of a node. */
+const MAX_OPEN_KEYS = 8;
+/** Matches the errors of older releases, of clusters before their format switch, and of ACL rules. */
+const UNSUPPORTED = /^(ERR|NOPERM) /;
+const LOST = /^LOST /;
+
+export class PartReader {
+  /** The error with which the node has refused DUMPPART, if it has. */
+  refusal: string | undefined;
+  readonly #node: NodeConnection;
+  readonly #options: readonly string[];
+  /** The number of keys to ask for at once, which grows while values have a single part. */
+  #openKeys = 1;
+
+  constructor(node: NodeConnection, target: ExportTarget | undefined) {
+    this.#node = node;
+    this.#options = target === "redis" ? ["REDIS"] : [];
+  }
+
+  /** Yields the parts of the keys that still exist. Returns the keys that the node has refused. */
+  async *read(keys: readonly Uint8Array[]): AsyncGenerator<PartOfKey[], Uint8Array[]> {
+    const unread = [...keys];
+    const refused: Uint8Array[] = [];
+    while (unread.length > 0 && refused.length === 0) {
+      const some = unread.splice(0, this.#openKeys);
+      const replies = await Promise.all(some.map((key) => this.#ask(UNSUPPORTED, key, "0", 0)));
+      this.#openKeys = Math.min(MAX_OPEN_KEYS, 2 * this.#openKeys);
+      for (const [at, key] of some.entries()) {
+        const error = errorOf(replies[at]!);
+        if (error === undefined) yield* this.#readValue(key, replies[at]!);
+        else refused.push(key);
+        this.refusal = error ?? this.refusal;
+      }
+    }
+    return refused.concat(unread);
+  }
+
+  async *#readValue(key: Uint8Array, firstReply: RespValue): AsyncGenerator<PartOfKey[]> {
+    let reply = firstReply;
+    for (let attempt = 1; reply.type === "array"; attempt++) {
+      const error = yield* this.#readParts(key, reply);
+      if (error === undefined) return;
+      if (attempt === ATTEMPTS) {
+        throw new RdbError(
+          "RDB_REFUSED",
+          `the reading of the large key ${shownKey(key)} was interrupted ${ATTEMPTS} times (${error}); nothing was written. Run the command again when the cluster is stable`,
+        );
+      }
+      yield [{ key, part: "cancelled" }];
+      reply = await this.#ask(undefined, key, "0", 0);
+    }
+  }
+
+  /** Returns the error if the node no longer holds the value. */
+  async *#readParts(
+    key: Uint8Array,
+    firstReply: RespValue,
+  ): AsyncGenerator<PartOfKey[], string | undefined> {
+    let length = 0;
+    for (let [reply, index] = [firstReply, 0]; ; index++) {
+      if (reply.type === "error") return errorOf(reply);
+      const [cursor, told, data, firstMark, lastMark] = itemsOf(reply);
+      const [expiry, version] = itemsOf(firstMark);
+      const [parts, total, digest, isMisread] = itemsOf(lastMark);
+      const isLast = stringOf(cursor) === "0";
+      const isInOrder = numberOf(told) === index && (expiry !== undefined) === (index === 0);
+      if (!isInOrder || data?.type !== "bulk") throw missingPart(key);
+      length += data.bytes.length;
+      if (isLast && (numberOf(parts) !== index + 1 || numberOf(total) !== length)) {
+        throw missingPart(key);
+      }
+      const first = expiry && { expiry: BigInt(stringOf(expiry)), version: numberOf(version) };
+      const last = isLast
+        ? { digest: BigInt(stringOf(digest)), isMisread: numberOf(isMisread) === 1 }
+        : undefined;
+      yield [{ key, part: { bytes: bytesOf(data), first, last } }];
+      if (isLast) return undefined;
+      this.#openKeys = 1;
+      reply = await this.#ask(LOST, key, stringOf(cursor), index + 1);
+    }
+  }
+
+  #ask(expected: RegExp | undefined, key: Uint8Array, cursor: string, index: number) {
+    return this.#node.allowing(expected, "DUMPPART", key, cursor, index, ...this.#options);
+  }
+}
+
+const missingPart = (key: Uint8Array) =>
+  new RdbError(
+    "RDB_BROKEN",
+    `a part of the large key ${shownKey(key)} is missing in the replies of the node; nothing was written. Run the command again, and report the fault if it remains`,
+  );

@@ -1,0 +1,42 @@
+// Appends a key whose value arrives in parts to an RDB file, and removes it if the parts break off.
+
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import { type ExportTarget, moduleOf, requireLoadable } from "./for-server.ts";
+import type { PartOfKey } from "./part-reader.ts";
+import type { RdbWriter } from "./rdb-writer.ts";
+
+export class PartWriter {
+  hasFilters = false;
+  readonly #writer: RdbWriter;
+  readonly #target: ExportTarget | undefined;
+  /** Removes the incomplete key. */
+  #rewind: (() => void) | undefined;
+  #isFilter = false;
+
+  /** The parts must have an encoding of `target`. */
+  constructor(writer: RdbWriter, target: ExportTarget | undefined) {
+    this.#writer = writer;
+    this.#target = target;
+  }
+
+  /** Returns true if the key is complete. Throws like requireLoadable(). */
+  add(database: number, { key, part }: PartOfKey): boolean {
+    const writer = this.#writer;
+    if (part === "cancelled") {
+      this.#rewind!();
+      return false;
+    }
+    const { bytes, first, last } = part;
+    if (first === undefined) writer.parts(bytes, 0);
+    else {
+      if (this.#target !== undefined) requireLoadable(this.#target, key, bytes);
+      this.#isFilter = moduleOf(bytes) === FILTER_TYPE.name;
+      this.#rewind = last === undefined ? writer.mark() : undefined;
+      writer.beginKey(database, key, first.expiry, { body: bytes, version: first.version });
+    }
+    if (last === undefined) return false;
+    if (last.isMisread) writer.misread.add(database, key);
+    this.hasFilters ||= this.#isFilter;
+    return true;
+  }
+}
