@@ -1,5 +1,7 @@
 /** RDB files of clusters, and saves that meet a full disk, a kill or a shutdown. */
+
 import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -53,7 +55,8 @@ it("a full disk leaves the previous file, and shows in INFO, the log and status"
     flags: ["--dir", dir, ...IN_MEMORY],
   });
   const server = connect(node.port);
-  await runLines(server, "SET a 1", "SAVE", "SETRANGE large 9000000 x");
+  await runLines(server, "SET a 1", "SAVE");
+  await server.client.set("large", randomBytes(9_000_000));
   await expect(server.client.shutdown("SAVE")).rejects.toThrow(/free space.*keeps running/);
   expect(await server.client.info()).toContain("rdb_last_bgsave_status:err");
   await until(() => node.stderr.includes("The RDB file was not saved"));
