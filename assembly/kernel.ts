@@ -161,6 +161,7 @@ export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
 export {
   evictSome,
   heldBytes,
+  wastedBytes,
   holdRoom,
   isSharedFull,
   makeRoom,

@@ -73,6 +73,7 @@ export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
 export {
   evictSome,
   heldBytes,
+  wastedBytes,
   holdRoom,
   isSharedFull,
   makeRoom,

@@ -20,6 +20,11 @@ import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 /** The size at which the store is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;
 
+/** The index of a ring takes up to this share more than it is charged, just after it has grown. */
+const RING_INDEX_EXCESS = 0.25;
+/** Covers the difference between many small stores and one large store. */
+const SPREAD_MARGIN = 0.002;
+
 /** Returns a new instance of the ring kernel if `isRing`, and otherwise of the standalone one. */
 export type LoadKernel = (isRing: boolean) => KernelExports;
 
@@ -32,6 +37,8 @@ export class Scale {
   readonly #table = new CommandTable(commands, []);
   #store: EmbeddedStore;
   #startBytes = 0;
+  /** The used and the wasted bytes of the stores that have been emptied. */
+  #earlier = { usedBytes: 0, wastedBytes: 0 };
   /** Undefined until feed() needs it for the current store. */
   #feeder: Feed | undefined;
 
@@ -106,11 +113,30 @@ export class Scale {
     const used = this.#store.counter("usedBytes");
     const bytes = used - this.#startBytes;
     if (used > FULL_BYTES) {
+      this.#earlier = this.#totals();
       this.#store = this.#emptyStore();
       this.#feeder = undefined;
     }
     this.#startBytes = this.#store.counter("usedBytes");
     return Math.max(0, bytes);
+  }
+
+  /** Returns the size of the pages of all keys so far, divided by their bytes. See MAX_SPREAD. */
+  spread(): number {
+    const { usedBytes, wastedBytes } = this.#totals();
+    return 1 + SPREAD_MARGIN + wastedBytes / Math.max(1, usedBytes);
+  }
+
+  #totals() {
+    const store = this.#store;
+    // A node compacts its pages before it refuses a write.
+    store.kernel.shrinkTo(0);
+    const indexExcess = this.isRing ? RING_INDEX_EXCESS * store.counter("indexBytes") : 0;
+    return {
+      usedBytes: this.#earlier.usedBytes + store.counter("usedBytes"),
+      wastedBytes:
+        this.#earlier.wastedBytes + Math.max(0, store.kernel.wastedBytes()) + indexExcess,
+    };
   }
 
   #emptyStore(): EmbeddedStore {

@@ -133,7 +133,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
       ? (strict!()!.shards?.owns(keySlot(key)) ?? true)
       : (ring?.holds(key) ?? true);
   const stored = node.persisted ? sinkOnDisk(snapshots, store, node.persisted) : snapshots;
-  const checked = new FitCheck({ runtime, settings, codec, storeOf, holds }, stored);
+  const checked = new FitCheck({ runtime, settings, codec, ownStore, storeOf, holds }, stored);
   return answeringFlushes({ codec, tables: () => flushedTables(node, parts) }, checked);
 }
 

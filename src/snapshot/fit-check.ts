@@ -9,6 +9,9 @@
  *   the ring format that the key needs, minus 1
  *
  * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
+ *
+ * The last array has one item, which release 0.7.0 neither sends nor reads. Its words are MEASURES, the
+ * spread of the data (free-memory.ts) outside and inside a ring, and the size of the longest write.
  */
 
 import { latin1 } from "../base/latin1.ts";
@@ -19,12 +22,13 @@ import type { Settings } from "../base/settings/settings.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
 import { shownKey } from "../rdb/shown-key.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { leastCapacityBytes } from "../store/fullness.ts";
 import { KnownKeys } from "./commands/known-keys.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { freeMemory, lackOfMemory } from "./free-memory.ts";
+import { freeMemory, lackOfMemory, MAX_SPREAD, type MemoryState } from "./free-memory.ts";
 import { typesRefusal } from "./needed-formats.ts";
-import { isSizeList } from "./size-list-head.ts";
+import { isSizeList, MEASURES } from "./size-list-head.ts";
 import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
 import { badRecord } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
@@ -35,6 +39,8 @@ export interface FitCheckParts {
   readonly runtime: Runtime;
   readonly settings: Settings;
   readonly codec: Pick<RespRequestFace, "parseRequests">;
+  /** The table of the databases that are not strict. */
+  readonly ownStore: EmbeddedStore | undefined;
   /** Returns the store of a database, or undefined if its memory cannot be checked here. */
   storeOf(database: number): EmbeddedStore | undefined;
   /** Returns whether this member stores a key. */
@@ -54,31 +60,53 @@ export class FitCheck implements StreamSink {
   /** Rejects with EntropyError ENTROPY_DOES_NOT_FIT for a size list that does not fit. */
   async take(stream: StreamBytes, from: string): Promise<TakenStream> {
     if (!(await isSizeList(stream))) return this.#others.take(stream, from);
-    const { runtime, settings } = this.#parts;
-    for (const [store, growth] of await this.#growthOfStores(stream)) {
-      const free = () =>
-        freeMemory({
-          usedBytes: store.counter("usedBytes"),
-          maxMemoryBytes: settings.get("maxMemoryBytes"),
-          ceilingBytes: settings.get("ceilingBytes"),
-          evicts: settings.get("maxMemoryPolicy") !== "noeviction",
-        });
+    const { peaks, measures } = await this.#measure(stream);
+    const [plainSpread = MAX_SPREAD, ringSpread = MAX_SPREAD, longestBytes = 0] = measures;
+    for (const [store, peak] of peaks) {
+      const isRing = store.replicated;
+      const spread = isRing ? ringSpread : plainSpread;
+      const fits = () => {
+        const memory = this.#memoryOf(store);
+        // A write is in the kernel's memory twice for a moment, which --maxmemory does not count.
+        const belowCeiling = freeMemory({ ...memory, maxMemoryBytes: 0 }, spread).bytes;
+        return peak <= Math.min(freeMemory(memory, spread).bytes, belowCeiling - longestBytes);
+      };
       // Flushed keys count as used memory until they are freed.
-      while (growth > free().bytes && store.free()) await nextTurn(runtime);
-      if (growth > free().bytes) throw misfit(lackOfMemory(growth, free()));
+      while (!fits() && store.free()) await nextTurn(this.#parts.runtime);
+      if (peak === 0 || fits()) continue;
+      throw misfit(lackOfMemory(peak + longestBytes, this.#memoryOf(store), { spread, isRing }));
     }
     return NOTHING_TAKEN;
   }
 
-  /** Returns the peak growth of each store during the import, in bytes. */
-  async #growthOfStores(stream: StreamBytes): Promise<Map<EmbeddedStore, number>> {
+  #memoryOf(store: EmbeddedStore): MemoryState {
+    const { settings, ownStore } = this.#parts;
+    return {
+      usedBytes: store.counter("usedBytes"),
+      maxMemoryBytes: settings.get("maxMemoryBytes"),
+      ceilingBytes: settings.get("ceilingBytes"),
+      evicts: settings.get("maxMemoryPolicy") !== "noeviction",
+      pages: {
+        capacityBytes: leastCapacityBytes(settings, ownStore, [store]),
+        heldBytes: store.kernel.heldBytes(),
+      },
+    };
+  }
+
+  /** Returns the peak growth of each store during the import in bytes, and the numbers after MEASURES. */
+  async #measure(stream: StreamBytes) {
     const { runtime, codec, storeOf, holds } = this.#parts;
     const known = new KnownKeys(new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0));
     const totals = new Map<EmbeddedStore, number>();
     const peaks = new Map<EmbeddedStore, number>();
+    let measures: number[] = [];
     for await (const entries of readCommands(codec, stream)) {
       for (const entry of entries) {
-        if (entry.length === 1) continue;
+        if (entry.length === 1) {
+          const [name, ...numbers] = latin1(entry[0]!).split(" ");
+          if (name === MEASURES) measures = numbers.map(Number);
+          continue;
+        }
         if (entry.length !== 5)
           throw badRecord("an entry of the size list does not have five items");
         const key = entry[1]!;
@@ -100,7 +128,7 @@ export class FitCheck implements StreamSink {
       }
       await nextTurn(runtime);
     }
-    return peaks;
+    return { peaks, measures };
   }
 }
 

@@ -1,4 +1,8 @@
-// Computes how much more data a node can store without refusing a write or evicting a key.
+// Computes how much more data a node can store without refusing a write or evicting a key, and what an
+// operator can do if that is too little.
+
+import { DEFAULT_CEILING_BYTES } from "../store/embedded-store.ts";
+import { capacityBytes } from "../store/fullness.ts";
 
 export interface MemoryState {
   readonly usedBytes: number;
@@ -8,6 +12,11 @@ export interface MemoryState {
   readonly ceilingBytes: number;
   /** Whether --maxmemory-policy evicts keys. */
   readonly evicts: boolean;
+  /**
+   * The bytes of pages that data can take (see capacityBytes()), and that it takes now. Without them,
+   * all data is assumed to have MAX_SPREAD.
+   */
+  readonly pages?: { readonly capacityBytes: number; readonly heldBytes: number } | undefined;
 }
 
 export interface FreeMemory {
@@ -16,37 +25,77 @@ export interface FreeMemory {
   readonly flag: string;
 }
 
-/** The share of --memory-ceiling that data can take, after the fixed part below. */
-const CEILING_SHARE = 0.8;
-const CEILING_FIXED_BYTES = 12 * 1024 * 1024;
+/**
+ * The spread of data is the size of its pages divided by its used memory. It is highest for values of
+ * about 256 KiB, which leave a fifth of their pages empty.
+ */
+export const MAX_SPREAD = 1.25;
 /** Strict databases start to evict at this share of --maxmemory. */
 const EVICTION_SHARE = 0.95;
-
 /** A write to a collection needs this much free memory, in case it has to split tree nodes. */
 const WRITE_MARGIN_BYTES = 32 * 1024;
+const MIB = 2 ** 20;
 
-export function freeMemory(state: MemoryState): FreeMemory {
-  const { usedBytes, maxMemoryBytes, ceilingBytes, evicts } = state;
+/** Returns how much used memory can be added by data with a spread, which an import measures. */
+export function freeMemory(state: MemoryState, spread = MAX_SPREAD): FreeMemory {
+  const { usedBytes, maxMemoryBytes, ceilingBytes, evicts, pages } = state;
   const ofLimit =
     maxMemoryBytes === 0
       ? Number.POSITIVE_INFINITY
-      : maxMemoryBytes * (evicts ? EVICTION_SHARE : 1) - WRITE_MARGIN_BYTES;
+      : maxMemoryBytes * (evicts ? EVICTION_SHARE : 1) - WRITE_MARGIN_BYTES - usedBytes;
   const ofCeiling =
     ceilingBytes === 0
       ? Number.POSITIVE_INFINITY
-      : (ceilingBytes - CEILING_FIXED_BYTES) * CEILING_SHARE;
+      : pages === undefined
+        ? capacityBytes(ceilingBytes, { hasReserve: false, isRing: true }) / MAX_SPREAD - usedBytes
+        : (pages.capacityBytes - occupiedBytes(state)) / spread;
   return {
-    bytes: Math.max(0, Math.min(ofLimit, ofCeiling) - usedBytes),
+    bytes: Math.max(0, Math.min(ofLimit, ofCeiling)),
     flag: ofLimit <= ofCeiling ? "--maxmemory" : "--memory-ceiling",
   };
 }
 
-/** Returns the lowest ceiling, in whole MiB, below which freeMemory() has space for this much data. */
-export const ceilingFor = (dataBytes: number): number =>
-  Math.ceil((dataBytes / CEILING_SHARE + CEILING_FIXED_BYTES) / 2 ** 20);
+/** Returns the bytes of the pages that a node's data takes, without those that compaction can free. */
+export const occupiedBytes = ({ usedBytes, pages }: MemoryState): number =>
+  Math.min(
+    usedBytes * MAX_SPREAD,
+    Math.max(usedBytes, pages?.heldBytes ?? Number.POSITIVE_INFINITY),
+  );
+
+/** Returns the lowest ceiling, in whole MiB, that has space for this much data of any spread. */
+export function ceilingFor(dataBytes: number, hasReserve = false): number {
+  const needed = dataBytes * MAX_SPREAD;
+  let ceiling = Math.ceil(needed / MIB);
+  while (capacityBytes(ceiling * MIB, { hasReserve, isRing: true }) < needed) ceiling++;
+  return ceiling;
+}
+
+export const MAX_CEILING_MIB = DEFAULT_CEILING_BYTES / MIB;
+
+/** Describes servers that hold more than the highest ceiling allows, because they divide the keys. */
+export const moreMembers = (isRing: boolean, count = 2): string =>
+  isRing
+    ? `a ring with ${count} times as many members for the same number of replicas`
+    : `a server with --members ${count} --strict all, or a cluster with ${count} times as many strict shards`;
 
 /** Returns the reason for refusing data that needs more than the free memory. */
-export const lackOfMemory = (neededBytes: number, free: FreeMemory): string =>
-  `it needs at least ${mebibytes(neededBytes)}, and the node has ${mebibytes(free.bytes)} free: give it a higher ${free.flag}, or delete keys there`;
+export function lackOfMemory(
+  neededBytes: number,
+  state: MemoryState,
+  { spread, isRing }: { readonly spread: number; readonly isRing: boolean },
+): string {
+  const free = freeMemory(state, spread);
+  const highest = capacityBytes(DEFAULT_CEILING_BYTES, { hasReserve: true, isRing });
+  const totalBytes = occupiedBytes(state) + neededBytes * spread;
+  const isBeyondCeilings =
+    state.ceilingBytes > 0 &&
+    (totalBytes > highest ||
+      (free.flag !== "--maxmemory" && state.ceilingBytes === DEFAULT_CEILING_BYTES));
+  const count = Math.max(2, Math.ceil((totalBytes * MAX_SPREAD) / highest));
+  const remedy = isBeyondCeilings
+    ? `import it into ${moreMembers(isRing, count)}`
+    : `give it a higher ${free.flag}`;
+  return `it needs at least ${mebibytes(neededBytes)}, and the node has ${mebibytes(free.bytes)} free: ${remedy}, or delete keys there`;
+}
 
-export const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)} MiB`;
+export const mebibytes = (bytes: number): string => `${(bytes / MIB).toFixed(2)} MiB`;

@@ -9,3 +9,6 @@ export const SIZE_LIST_HEAD: Uint8Array = fromLatin1("RINGLET\x02sizes\r\n");
 export async function isSizeList(stream: StreamBytes): Promise<boolean> {
   return latin1(await beginningOf(stream, SIZE_LIST_HEAD.length)) === latin1(SIZE_LIST_HEAD);
 }
+
+/** The first word of the entry that ends a size list. */
+export const MEASURES = "MEASURES";

@@ -76,6 +76,8 @@ export class EmbeddedStore implements Table {
   readonly hasRingKernel: boolean;
   readonly isSmall: boolean;
   estimatedWorkMs = 0;
+  /** True if a part of the ceiling is reserved for persistence. */
+  hasDiskReserve = false;
   readonly replicated: boolean;
   /** The changes to the table, for persistence and change streams. */
   readonly changes: ChangeFeed;

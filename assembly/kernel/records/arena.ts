@@ -58,6 +58,11 @@ export let largeBytes: u64 = 0;
 /** The number of records that compaction has moved. */
 export let movedRecords: u64 = 0;
 
+/** Returns the bytes of the head that have not been used yet. */
+export function headFreeBytes(): u32 {
+  return head == 0 ? 0 : headEnd - headNext;
+}
+
 /** Forgets all records. pagesInit() must have freed the pages. */
 export function arenaInit(): void {
   memory.fill(segmentLive, 0, 4096 * 4);

@@ -3,8 +3,8 @@
 // entries are evicted by sampling, or the write is rejected.
 
 import { RING } from "../features";
-import { arenaHasRoom, freeEmptyHead, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
-import { blockPages } from "../collections/blocks";
+import { arenaHasRoom, freeEmptyHead, headFreeBytes, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
+import { blockBytes, blockPages, fillingPages } from "../collections/blocks";
 import { freeKept } from "../collections/readers";
 import { compactNow } from "./compaction";
 import { freeDetached, hasDetached } from "./detached";
@@ -80,6 +80,12 @@ export function insistOnRemovals(on: u32): void {
 /** Returns the bytes of linear memory that hold data, including dead records. */
 export function heldBytes(): f64 {
   return <f64>(((<u64>segments) << 20) + ((<u64>(largePages + tablePages + blockPages)) << 16));
+}
+
+/** Returns about how many bytes of the pages of records and blocks neither hold data nor await any. */
+export function wastedBytes(): f64 {
+  const pages = (segments << 4) + largePages + blockPages - fillingPages();
+  return <f64>(((<i64>pages) << 16) - headFreeBytes() - <i64>(liveBytes + blockBytes));
 }
 
 /**

@@ -6,6 +6,7 @@ import { sameBytes } from "../../base/same-bytes.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { commands as rows } from "../../commands/commands.ts";
 import { decodeWrite, FRAME, frameHead } from "../../link/frame.ts";
+import { weightOf } from "../../migration/rdb/commands-of.ts";
 import { Scale } from "../../migration/scale.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { loadKernel, loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
@@ -13,7 +14,7 @@ import { kindOf } from "../../snapshot/any-snapshot.ts";
 import { nameOf, readCommands, selected } from "../../snapshot/commands/read-commands.ts";
 import { formatOfRecord } from "../../snapshot/needed-formats.ts";
 import { PlainRecords } from "../../snapshot/plain-records.ts";
-import { SIZE_LIST_HEAD } from "../../snapshot/size-list-head.ts";
+import { MEASURES, SIZE_LIST_HEAD } from "../../snapshot/size-list-head.ts";
 import { beginningOf, type StreamBytes } from "../../snapshot/snapshot.ts";
 import { hasMergeStates, readFrames } from "../../snapshot/snapshot-body.ts";
 
@@ -23,6 +24,8 @@ interface Write {
   readonly key: Uint8Array;
   /** The ring format that it needs. */
   readonly format: RingFormatName;
+  /** The size of the record or command. */
+  readonly bytes: number;
   to(scale: Scale): void;
 }
 
@@ -43,6 +46,7 @@ export async function* sizeList(
   ];
   let current: Write | undefined;
   let format: number = RING_FORMAT.initial;
+  let longestBytes = 0;
   const finish = ({ database, key }: Write) => {
     const sizes = [full.finishKey(), ring.finishKey()];
     return codec.writeRequest([String(database), key, ...sizes, format - 1]);
@@ -60,6 +64,7 @@ export async function* sizeList(
           format = RING_FORMAT.initial;
         }
         current = write;
+        longestBytes = Math.max(longestBytes, write.bytes);
         write.to(full);
         write.to(ring);
         format = Math.max(format, RING_FORMAT[write.format]);
@@ -68,6 +73,7 @@ export async function* sizeList(
     }
   }
   if (current !== undefined) yield finish(current);
+  yield codec.writeRequest([[MEASURES, full.spread(), ring.spread(), longestBytes].join(" ")]);
 }
 
 async function* writesOf(stream: StreamBytes, codec: Codec): AsyncGenerator<Write[]> {
@@ -89,6 +95,7 @@ async function* writesOf(stream: StreamBytes, codec: Codec): AsyncGenerator<Writ
           database,
           key,
           format: COMMAND_FORMATS.get(name) ?? "initial",
+          bytes: weightOf(command),
           to: (scale) => scale.run(index, command),
         });
       }
@@ -105,7 +112,15 @@ async function* recordsOf(stream: StreamBytes): AsyncGenerator<Write[]> {
     if (frameHead(frame).type !== FRAME.write) return [];
     const { database, key } = decodeWrite(frame);
     const format = formatOfRecord(frame, plain !== undefined);
-    return [{ database, key, format, to: (scale) => isFor(scale) && scale.apply(frame) }];
+    return [
+      {
+        database,
+        key,
+        format,
+        bytes: frame.length,
+        to: (scale) => isFor(scale) && scale.apply(frame),
+      },
+    ];
   };
   const converted = (frames: Iterable<Uint8Array>) =>
     [...frames].flatMap((frame) => writes(frame, ({ isRing }) => !isRing));

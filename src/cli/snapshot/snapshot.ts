@@ -80,7 +80,6 @@ async function writeExport(
       needsDefinitions,
       check: migration.run,
     });
-    if (options.web === undefined) return line;
     const { restoreNote } = await import("../../migration/rdb/fit-memory.ts");
     // The file is complete by now, so the export succeeds even if the node does not answer.
     return line + (await restoreNote(node.shards?.nodes ?? [node]).catch(() => ""));

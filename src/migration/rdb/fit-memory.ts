@@ -10,9 +10,14 @@ import {
   ceilingFor,
   freeMemory,
   lackOfMemory,
+  MAX_CEILING_MIB,
+  MAX_SPREAD,
   type MemoryState,
   mebibytes,
+  moreMembers,
+  occupiedBytes,
 } from "../../snapshot/free-memory.ts";
+import { capacityBytes } from "../../store/fullness.ts";
 import { type LoadKernel, Scale } from "../scale.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { weightOf } from "./commands-of.ts";
@@ -40,6 +45,19 @@ const COMMAND_BYTES = 300 * 1024;
 const MEASURING = "measuring the memory needed";
 /** A node without keys uses less memory than this. */
 const EMPTY_NODE_BYTES = 256 * 1024;
+/** Restored keys can take a little more memory than in their source, or on the member that exports. */
+const RESTORE_EXCESS = 1.03;
+/** The limits that a warning advises have this margin. */
+const ADVISED_EXCESS = 1.1;
+
+/** By how much an import makes the used memory of a node grow, and the spread of its data. */
+interface Need {
+  readonly bytes: number;
+  readonly spread: number;
+}
+
+const fits = ({ bytes, spread }: Need, memory: MemoryState): boolean =>
+  bytes <= freeMemory(memory, spread).bytes;
 
 /**
  * Checks that the file fits in the memory of each node of `placement`. Expired keys are
@@ -54,15 +72,20 @@ export async function requireMemory(
   const { nodes } = placement;
   const memories = await Promise.all(nodes.map(memoryOf));
   await requireFilterSpace(node, checked, memories[0]!);
-  const leastFree = (memory: NodeMemory) =>
-    Math.min(freeMemory(memory).bytes, memory.isolate?.freeBytes ?? Number.POSITIVE_INFINITY);
-  const freeBytes = Math.min(...memories.map(leastFree));
+  const leastFree = (memory: NodeMemory, spread?: number) =>
+    Math.min(
+      freeMemory(memory, spread).bytes,
+      memory.isolate?.freeBytes ?? Number.POSITIVE_INFINITY,
+    );
+  const freeBytes = (spread?: number) =>
+    Math.min(...memories.map((memory) => leastFree(memory, spread)));
   if ((await boundWithin(freeBytes, node, checked, loadKernel)) !== undefined) return;
-  const growths = await measureGrowth(placement, checked, loadKernel);
-  for (const [index, growth] of growths.entries()) {
-    const memory = await untilFree(nodes[index]!, memories[index]!, growth);
-    if (growth > freeMemory(memory).bytes) throw await lackIn(placement, index, growth, memory);
+  const needs = await measureGrowth(placement, checked, loadKernel);
+  for (const [index, need] of needs.entries()) {
+    const memory = await untilFree(nodes[index]!, memories[index]!, need);
+    if (!fits(need, memory)) throw await lackIn(placement, index, need, memory, checked);
   }
+  const growths = needs.map(({ bytes }) => bytes);
   if (memories[0]!.isolate) requireIsolates(await Promise.all(nodes.map(memoryOf)), growths);
 }
 
@@ -79,12 +102,12 @@ export async function requireMemoryWhenEmpty(
   const current = await memoryOf(node);
   await requireFilterSpace(node, checked, current);
   const empty = { ...current, usedBytes: Math.min(current.usedBytes, EMPTY_NODE_BYTES) };
-  const freeBytes = freeMemory(empty).bytes;
-  const growth =
+  const freeBytes = (spread?: number) => freeMemory(empty, spread).bytes;
+  const need =
     (await boundWithin(freeBytes, node, checked, loadKernel)) ??
     (await measureGrowth(placement, checked, loadKernel, true))[0]!;
-  if (growth > freeBytes) throw await lackIn(placement, 0, growth, empty);
-  return async () => void (await untilFree(node, await memoryOf(node), growth));
+  if (!fits(need, empty)) throw await lackIn(placement, 0, need, empty, checked);
+  return async () => void (await untilFree(node, await memoryOf(node), need));
 }
 
 /** Except in strict databases, BF.LOADCHUNK refuses a filter above the memory limit, even an empty one. */
@@ -107,22 +130,23 @@ async function requireFilterSpace(
  * The bounds ignore which keys are replaced, and that members may share the keys.
  */
 async function boundWithin(
-  freeBytes: number,
+  freeBytes: (spread?: number) => number,
   node: NodeConnection,
   checked: CheckedFile,
   loadKernel: LoadKernel,
-): Promise<number | undefined> {
+): Promise<Need | undefined> {
   const { bounds, databases, longest } = checked.contents;
-  if (bounds.ringBytes <= freeBytes) return bounds.ringBytes;
+  if (bounds.ringBytes <= freeBytes()) return { bytes: bounds.ringBytes, spread: MAX_SPREAD };
   // A Durable Object shares its memory with others, which measureGrowth() accounts for.
   if (await node.isObject()) return undefined;
   const isRing = await ringDatabasesOf(node);
-  const within = (bytes: number) => {
+  const within = ({ bytes, spread }: Need) => {
     const peak = bytes + longest.bytes + COMMAND_BYTES;
-    return peak <= freeBytes ? peak : undefined;
+    return peak <= freeBytes(spread) ? { bytes: peak, spread } : undefined;
   };
-  const plain = [...databases.keys()].some(isRing) ? undefined : within(bounds.plainBytes);
-  return plain ?? within(await measureTotal(node, checked, loadKernel, freeBytes));
+  const isPlain = ![...databases.keys()].some(isRing);
+  const plain = isPlain ? within({ bytes: bounds.plainBytes, spread: MAX_SPREAD }) : undefined;
+  return plain ?? within(await measureTotal(node, checked, loadKernel, freeBytes(1)));
 }
 
 /** Returns the memory of all keys, but stops above `limitBytes`. The kernel runs the commands. */
@@ -131,8 +155,8 @@ async function measureTotal(
   { file, now, module }: CheckedFile,
   loadKernel: LoadKernel,
   limitBytes: number,
-): Promise<number> {
-  const scaleOf = await scalesFor(node, now, loadKernel);
+): Promise<Need> {
+  const { scaleOf, spread } = await scalesFor(node, now, loadKernel);
   const isStrict = await strictDatabasesOf(node);
   const reader = new KeyReader(file, { module, now });
   const slice = new TimeSlice();
@@ -153,24 +177,25 @@ async function measureTotal(
     if (part.is === "key" || part.endsKey) total += scale.finishKey();
     if (total > limitBytes) break;
   }
-  return total;
+  return { bytes: total, spread: spread() };
 }
 
-/** Returns a function that selects the private store for the memory layout of a database. */
+/** Returns the private stores, of which `scaleOf` selects that with the memory layout of a database. */
 async function scalesFor(node: NodeConnection, now: number, loadKernel: LoadKernel) {
   const isRing = await ringDatabasesOf(node);
   const scales: Scale[] = [];
-  return (database: number): Scale => {
+  const scaleOf = (database: number): Scale => {
     const layout = Number(isRing(database));
     scales[layout] ??= new Scale(isRing(database), now, loadKernel);
     return scales[layout];
   };
+  return { scaleOf, spread: () => Math.max(1, ...scales.flatMap((scale) => scale.spread())) };
 }
 
 /** Waits while the node is freeing memory and has too little. Resolves to its last state. */
-async function untilFree(node: NodeConnection, first: NodeMemory, bytes: number) {
+async function untilFree(node: NodeConnection, first: NodeMemory, need: Need) {
   let memory = first;
-  while (bytes > freeMemory(memory).bytes) {
+  while (!fits(need, memory)) {
     // After FLUSHALL, a node frees the memory in the background.
     const before = memory.usedBytes;
     await sleep(FREEING_MS);
@@ -180,9 +205,16 @@ async function untilFree(node: NodeConnection, first: NodeMemory, bytes: number)
   return memory;
 }
 
-async function lackIn({ nodes }: Placement, index: number, growth: number, memory: MemoryState) {
-  const free = freeMemory(memory);
-  const reason = lackOfMemory(growth, free);
+async function lackIn(
+  { nodes }: Placement,
+  index: number,
+  { bytes: growth, spread }: Need,
+  memory: MemoryState,
+  { contents }: CheckedFile,
+) {
+  const free = freeMemory(memory, spread);
+  const isRing = [...contents.databases.keys()].some(await ringDatabasesOf(nodes[index]!));
+  const reason = lackOfMemory(growth, memory, { spread, isRing });
   if (!(await nodes[index]!.isObject())) return misfit(reason, reason);
   const option =
     free.flag === "--maxmemory"
@@ -196,17 +228,43 @@ async function lackIn({ nodes }: Placement, index: number, growth: number, memor
 }
 
 /**
- * Returns a warning for the summary of an export if a Durable Object has more data than an import
- * accepts, which leaves a margin below the ceiling.
+ * Returns a warning for the summary of an export if an empty node with the same settings may refuse the
+ * file, because an import leaves a margin below the limits. It names a restore that has enough memory.
  */
 export async function restoreNote(nodes: readonly NodeConnection[]): Promise<string> {
   const memories = await Promise.all(nodes.map(memoryOf));
-  const { usedBytes, ceilingBytes, isolate } = memories.reduce((fullest, memory) =>
-    memory.usedBytes > fullest.usedBytes ? memory : fullest,
+  const memory = memories.reduce((fullest, other) =>
+    other.usedBytes > fullest.usedBytes ? other : fullest,
   );
-  if (isolate === undefined || ceilingFor(usedBytes) * 2 ** 20 <= ceilingBytes) return "";
+  const { usedBytes, ceilingBytes, isolate } = memory;
+  if (isolate === undefined) return serverNote(nodes[0]!, memory);
+  if (ceilingFor(usedBytes) * 2 ** 20 <= ceilingBytes) return "";
   const shards = (await nodes[0]!.canHaveShards()) ? "more shards or " : "";
   return `; an object has ${mebibytes(usedBytes)} of data, so a restore needs ${shards}a higher ceilingBytes`;
+}
+
+async function serverNote(node: NodeConnection, memory: NodeMemory): Promise<string> {
+  // A backend has its own limits.
+  if (memory.ceilingBytes === 0 || memory.usedBytes < EMPTY_NODE_BYTES) return "";
+  const isRing = (await ringDatabasesOf(node))(0);
+  const isEstimated = isRing && (await shareOfMember(node)) < 1 && !(await readOwners(node));
+  const bytes = memory.usedBytes * (isEstimated ? UNEVENNESS : 1) * RESTORE_EXCESS + COMMAND_BYTES;
+  const spread = occupiedBytes(memory) / memory.usedBytes;
+  const empty = { ...memory, usedBytes: 0 };
+  if (fits({ bytes, spread }, empty)) return "";
+  const flags: string[] = [];
+  const roomy = bytes * ADVISED_EXCESS;
+  if (memory.maxMemoryBytes > 0 && !fits({ bytes: roomy, spread }, { ...empty, ceilingBytes: 0 })) {
+    flags.push(`--maxmemory ${Math.ceil((roomy * ADVISED_EXCESS) / 2 ** 20)}mb`);
+  }
+  const ceiling = ceilingFor(roomy, true);
+  const highest = capacityBytes(MAX_CEILING_MIB * 2 ** 20, { hasReserve: true, isRing });
+  const isBeyondCeilings = bytes * spread > highest;
+  const advised = Math.min(ceiling, MAX_CEILING_MIB);
+  if (advised * 2 ** 20 > memory.ceilingBytes) flags.push(`--memory-ceiling ${advised}mb`);
+  const target = isBeyondCeilings ? moreMembers(isRing) : "nodes";
+  const settings = flags.length === 0 ? "" : ` with ${flags.join(" ")}`;
+  return `; warning: the node has ${mebibytes(memory.usedBytes)} of data, so an empty node with the same settings may refuse this file. Restore it into ${target}${isBeyondCeilings && settings ? "," : ""}${settings}`;
 }
 
 /** Checks the memory that Durable Objects share because they run in the same isolate. */
@@ -237,19 +295,19 @@ function requireIsolates(memories: readonly NodeMemory[], growths: readonly numb
   }
 }
 
-/** Returns the peak growth of each node's memory during the import, in bytes. */
+/** Returns the peak growth of each node's memory during the import. */
 async function measureGrowth(
   placement: Placement,
   { file, now }: CheckedFile,
   loadKernel: LoadKernel,
   isEmptied = false,
-): Promise<number[]> {
+): Promise<Need[]> {
   const node = placement.nodes[0]!;
   const [share, holders] = [await shareOfMember(node), holdersIn(await readOwners(node))];
   const growths = placement.nodes.map(
     (each) => new Growth(isEmptied ? undefined : each, share, holders),
   );
-  const scaleOf = await scalesFor(node, now, loadKernel);
+  const { scaleOf, spread } = await scalesFor(node, now, loadKernel);
   const isStrict = await strictDatabasesOf(node);
   const input = file.input();
   const slice = new TimeSlice();
@@ -274,7 +332,7 @@ async function measureGrowth(
     if (growth.add(database, key, weight)) await growth.settle();
   }
   await Promise.all(growths.map((growth) => growth.settle()));
-  return growths.map(({ peak }) => peak);
+  return growths.map(({ peak }) => ({ bytes: peak, spread: spread() }));
 }
 
 /** Returns a function that tells whether a database has the memory layout of a ring. */
@@ -325,6 +383,14 @@ async function memoryOf(node: NodeConnection): Promise<NodeMemory> {
     usedBytes: number("used_memory"),
     maxMemoryBytes: number("maxmemory"),
     ceilingBytes: hasBackend ? 0 : number("kernel_memory_ceiling_bytes"),
+    pages:
+      // A Durable Object shares its memory, and older releases do not report their capacity.
+      id !== undefined || !info.has("kernel_memory_capacity_bytes")
+        ? undefined
+        : {
+            capacityBytes: number("kernel_memory_capacity_bytes"),
+            heldBytes: number("allocator_active"),
+          },
     evicts: info.get("maxmemory_policy") !== "noeviction",
   };
 }

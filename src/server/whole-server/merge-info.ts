@@ -148,5 +148,6 @@ function completeMemory(fields: Fields, own: Fields, server: ServerFacts): void 
   fields.set("used_memory_dataset_perc", percent("used_memory_dataset", "used_memory"));
   for (const [name, value] of fragmentationLines(number)) fields.set(name, `${value}`);
   // An import checks that one member's part of a file fits into that member's share.
-  for (const name of ["used_memory", "maxmemory"]) fields.set(`member_${name}`, own.get(name)!);
+  for (const name of ["used_memory", "allocator_active", "maxmemory"])
+    fields.set(`member_${name}`, own.get(name)!);
 }

@@ -144,6 +144,7 @@ export class PersistedTable implements Settling {
       releaseReserve: () => this.#reserve.release(),
     };
     store.kernel.reserveForDisk();
+    store.hasDiskReserve = true;
     this.#files =
       parts.singleFile?.(parts, restored, member) ?? new TableFiles(own, restored, member);
     if (this.#files.isSingle && this.#files.needsSnapshot) this.#gap = "open";

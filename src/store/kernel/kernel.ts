@@ -42,6 +42,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
    */
   holdRoom(bytes: number): void;
   heldBytes(): number;
+  /** Estimates the bytes of those pages that new data cannot use. The result can be slightly negative. */
+  wastedBytes(): number;
   counter(index: number): number;
   volatileCount(database: number): number;
   /**
