@@ -3,7 +3,7 @@
 
 import { sameBytes } from "../../base/same-bytes.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
-import { DeferredExpiry } from "../replication/deferred-expiry.ts";
+import { unshifted } from "../replication/deferred-expiry.ts";
 import { isRunning, MARKER_KEY, readMarker } from "../replication/marker.ts";
 import type { Findings } from "./findings.ts";
 import type { KeyState } from "./key-state.ts";
@@ -18,9 +18,8 @@ export async function readUnshifted(
   keys: readonly Uint8Array[],
   isRepeated: boolean,
 ): Promise<KeyState[]> {
-  const { byMs, belowMs } = new DeferredExpiry();
-  const unshifted = (time: number) => (time > byMs && time < belowMs ? time - byMs : time);
-  const states = await side.read(keys, { needsTypes: isRepeated, fieldTime: unshifted });
+  const fieldTime = (time: number) => unshifted(time, true);
+  const states = await side.read(keys, { needsTypes: isRepeated, fieldTime });
   return states.map((state) =>
     state.expiry === 0 ? state : { ...state, expiry: unshifted(state.expiry) },
   );
