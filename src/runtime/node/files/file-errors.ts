@@ -20,7 +20,8 @@ export const tooManyOpenFiles = (path: string, cause: unknown): RingletError =>
 /** Unlike existsSync(), throws the system's error if it is unknown whether the file exists. */
 export function isPresent(path: string): boolean {
   try {
-    statSync(path);
+    // After an ordinary stat of a socket, require() of Node.js 20 stops resolving symbolic links.
+    statSync(path, { bigint: true });
     return true;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;

@@ -69,7 +69,8 @@ async function prepare(path: string): Promise<void> {
   if (!existsSync(dirname(path))) {
     throw refusal("LISTEN_FAILED", path, `the directory ${dirname(path)} does not exist`);
   }
-  const found = lstatSync(path, { throwIfNoEntry: false });
+  // isPresent() explains `bigint`.
+  const found = lstatSync(path, { throwIfNoEntry: false, bigint: true });
   if (found === undefined) return;
   if (!found.isSocket()) throw refusal("LISTEN_IN_USE", path, "it exists and is not a socket");
   if (await isServed(path)) throw refusal("LISTEN_IN_USE", path, "another program listens on it");
