@@ -154,7 +154,9 @@ it("is left alone by a build of Next.js, and opened once by its server", async (
   expect(readdirSync(site.folder)).toEqual([]);
   vi.unstubAllEnvs();
   vi.stubEnv("NEXT_RUNTIME", "nodejs");
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   expect(await site.node()).toBe(await site.node());
+  expect(warn.mock.calls).toMatchObject([[expect.any(String), { code: "RINGLET_NEXT_SIGNALS" }]]);
   vi.stubEnv("NODE_ENV", "development");
   const bucket = site.urlOf("shared");
   expect(await site.instance({ bucket })).toBe(await site.instance({ bucket }));
