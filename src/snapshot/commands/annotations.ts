@@ -1,7 +1,6 @@
 // Carries marks (../marks.ts) in a command stream, as annotation lines that other readers skip.
 // A line is "#RINGLET", a space and base64. "#RINGLET+" means that the next line continues the mark.
 
-import { encodeBase64 } from "../../base/base64.ts";
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -13,7 +12,7 @@ const CONTINUED_LINE = "#RINGLET+";
 const LINE_DIGITS = 1000;
 
 export function annotationOf(mark: Mark): Uint8Array {
-  const digits = encodeBase64(encodeMark(mark));
+  const digits = btoa(latin1(encodeMark(mark)));
   let text = "";
   for (let at = 0; at < digits.length; at += LINE_DIGITS) {
     const name = at + LINE_DIGITS < digits.length ? CONTINUED_LINE : LAST_LINE;

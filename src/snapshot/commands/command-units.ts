@@ -2,6 +2,7 @@
 
 import { concat } from "../../codec/concat.ts";
 import { writeRequest } from "../../codec/request-writer.ts";
+import { RespWriter } from "../../codec/resp-writer.ts";
 import type { Unit } from "../in-streams.ts";
 import { type Mark, salvageMarks } from "../marks.ts";
 import type { SnapshotRequest } from "../snapshot.ts";
@@ -14,6 +15,7 @@ export class CommandUnits {
   readonly withMarks: boolean;
   /** The content of a stream without commands. */
   readonly empty: Uint8Array;
+  readonly #writer = new RespWriter();
   #database = -1;
   #start: Uint8Array;
   #continues = false;
@@ -25,7 +27,13 @@ export class CommandUnits {
   }
 
   commands(database: number, commands: readonly Command[]): Generator<Unit> {
-    return this.#of(database, concat(commands.map((command) => writeRequest(command))));
+    const writer = this.#writer;
+    writer.clear();
+    for (const command of commands) {
+      writer.array(command.length);
+      for (const word of command) writer.bulk(word);
+    }
+    return this.#of(database, writer.view().slice());
   }
 
   *mark(database: number, mark: Mark): Generator<Unit> {

@@ -35,12 +35,9 @@ export class TableCommands implements StreamSource {
       const time = withMarks ? group.time : runtime.now();
       const translator = new RecordTranslator(() => time);
       if ("chunks" in group) {
-        const keys = group.chunks
-          .flatMap(splitFrames)
-          .map((frame) => [...translator.translate(frame)].flatMap(({ commands }) => commands));
         // Without digests, a stream can end after any key.
-        for (const commands of withMarks ? [keys.flat()] : keys) {
-          if (commands.length > 0) yield* units.commands(group.database, commands);
+        for (const commands of batchesOf(group.chunks, translator, !withMarks)) {
+          yield* units.commands(group.database, commands);
           if (!withMarks) units.endGroup();
         }
       } else {
@@ -63,4 +60,23 @@ export class TableCommands implements StreamSource {
       }
     }
   }
+}
+
+/** Returns the commands of small keys in one batch, or in a batch for each key. */
+function batchesOf(
+  chunks: readonly Uint8Array[],
+  translator: RecordTranslator,
+  isPerKey: boolean,
+): Command[][] {
+  const batches: Command[][] = [];
+  for (const chunk of chunks) {
+    for (const frame of splitFrames(chunk)) {
+      for (const { commands, continues } of translator.translate(frame)) {
+        if (batches.length === 0 || (isPerKey && !continues)) batches.push([]);
+        const batch = batches.at(-1)!;
+        for (const command of commands) batch.push(command);
+      }
+    }
+  }
+  return batches;
 }
