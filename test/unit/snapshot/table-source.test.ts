@@ -1,6 +1,8 @@
 // Tests that a snapshot has a state that each key really had, while the key changes between all steps.
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
+import { LOG_VERSION } from "../../../src/base/log-version.ts";
+import { RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { digestNow } from "../../../src/digest/stored-digest.ts";
 import { Verification } from "../../../src/digest/verification.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
@@ -8,7 +10,11 @@ import { checkDigests } from "../../../src/snapshot/check/check-digests.ts";
 import { readCommands } from "../../../src/snapshot/commands/read-commands.ts";
 import { TableCommands } from "../../../src/snapshot/commands/table-commands.ts";
 import { applyRecord } from "../../../src/snapshot/merge-states.ts";
-import { type StreamBytes, streamOf } from "../../../src/snapshot/snapshot.ts";
+import {
+  type SnapshotRequest,
+  type StreamBytes,
+  streamOf,
+} from "../../../src/snapshot/snapshot.ts";
 import { readFrames } from "../../../src/snapshot/snapshot-body.ts";
 import { TableSource } from "../../../src/snapshot/table-source.ts";
 import { HeldElements } from "../../../src/store/slices/held-elements.ts";
@@ -209,4 +215,20 @@ it("waits while a ring applies a change to a key in slices", async () => {
     new TableSource({ ...sourceParts(source.store), merging: () => change }),
   );
   expect((await applyRecords(streamOf([bytes]), true)).run("smembers", "k")).toEqual(["c"]);
+});
+
+it("sends records with marks only on request, and only after the format switch", async () => {
+  const [ring, strict] = [new Harness({ types: false }), newStore(false)];
+  const versions = (request: SnapshotRequest) =>
+    Promise.all(
+      [ring, strict].map(async ({ store }) =>
+        (await sentBytes(new TableSource(sourceParts(store)), request)).at(7),
+      ),
+    );
+  ring.store.useRingFormat();
+  expect(await versions({})).toEqual([3, 1]);
+  expect(await versions({ withMarks: true })).toEqual([5, 4]);
+  vi.spyOn(ring.store, "ringFormat", "get").mockReturnValue(RING_FORMAT.bloomFilters);
+  strict.store.logVersion = LOG_VERSION.bloomFilters;
+  expect(await versions({ withMarks: true })).toEqual([3, 1]);
 });
