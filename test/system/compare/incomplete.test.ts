@@ -2,6 +2,8 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, connect as dial } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { Authority, testDirectory } from "../certificates.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
 import { places } from "../cluster-harness.ts";
 import { startRinglet } from "../harness.ts";
@@ -132,4 +134,20 @@ it("gives each side its own password, and prints neither", async (context) => {
     expect([ending.code, output]).toEqual([code, expect.stringContaining(text)]);
     expect(output).not.toContain("-pw");
   }
+});
+
+it("gives each side its own TLS files", async () => {
+  const flags: string[][] = [];
+  for (const side of ["a", "b"]) {
+    const authority = new Authority(testDirectory(), side);
+    const { cert, key } = authority.issue("node");
+    const files = { tlsCertFile: cert, tlsKeyFile: key, tlsCaFile: authority.file };
+    const node = await createNode({ listen: `${HOST}:0`, ...files });
+    onTestFinished(() => node.close());
+    const own = [`--${side}-cacert`, authority.file, `--${side}-cert`, cert, `--${side}-key`, key];
+    flags.push([`rediss://${addressOf(node.address)}`, ...own]);
+  }
+  expect((await runInProcess(["compare", ...flags.flat()])).code).toBe(0);
+  const { stderr } = await runInProcess(["compare", ...flags[0]!, flags[1]![0]!]);
+  expect(stderr).toMatch(/cannot read B: .* Give --b-cacert <file>/);
 });
