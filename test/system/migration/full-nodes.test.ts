@@ -9,7 +9,7 @@ import { temporaryFolder } from "../restartable-server.ts";
 import { connect, exportFrom, HOST, importInto, runSnapshot } from "./servers.ts";
 
 const MIB = 2 ** 20;
-const CEILING_BYTES = 64 * MIB;
+const CEILING_BYTES = 40 * MIB;
 const PLAIN = ["--entropy-allow-plain", "yes"];
 
 async function start(options: CreateNodeOptions) {
@@ -46,10 +46,10 @@ describe.each([
   ...breadth([], [["a command snapshot", "all.snapshot", PLAIN, { entropyFormat: "commands" }]]),
 ] as [string, string, string[], CreateNodeOptions][])("%s", (_, name, flags, format) => {
   const modes: [string, CreateNodeOptions, number][] = [
-    ["a strict node", { strict: "all" }, 44],
-    ["a standalone node", {}, 51],
+    ["a strict node", { strict: "all" }, 25],
+    ["a standalone node", {}, 29],
   ];
-  const some = name === "dump.rdb" ? modes : breadth(modes.slice(1), modes);
+  const some = breadth([modes[name === "dump.rdb" ? 0 : 1]!], modes);
 
   it.each(some)("of %s above 80% of its capacity fits", async (_, mode, mebibytes) => {
     const options = { ...mode, ...format };

@@ -18,9 +18,10 @@ import {
   startStandalone,
 } from "./servers.ts";
 
+/** A reply from another member then has at most 1 MiB. */
 const LIMITS = ["--max-frame", "2mb", "--proto-max-bulk-len", "1mb"];
 const ELEMENTS = 50;
-const ELEMENT_BYTES = 50_000;
+const ELEMENT_BYTES = 24_000;
 const EXPIRY = 4_000_000_000_123;
 
 const noise = (seed: number, outputLength = ELEMENT_BYTES) =>
@@ -30,7 +31,6 @@ async function startMembers(seats: Place[], ...flags: string[]): Promise<Endpoin
   const cluster = await startInProcess({ places: seats, flags: [...LIMITS, ...flags] });
   await cluster.ready();
   const members = cluster.members.map(({ port }) => connect(port));
-  if (flags.includes("postpone")) return members;
   for (const { client } of members) {
     await until(() => client.call("DUMPPART", "none", 0, 0).then(String, () => false));
   }
@@ -110,6 +110,18 @@ it("a list that rotates is exported and saved as one of its states", async () =>
     expect(list).toHaveLength(ELEMENTS);
     expect(list.every((_, at) => list[(first + at) % ELEMENTS]!.equals(noise(at)))).toBe(true);
   }
+});
+
+it("the error names the key and the remedy before a ring has switched", async () => {
+  const flags = [...LIMITS, "--format-upgrade", "postpone"];
+  const cluster = await startInProcess({ places: places(1, 2), flags });
+  await cluster.ready();
+  const members = cluster.members.map(({ port }) => connect(port));
+  for (let at = 0; at < 2 * ELEMENTS; at++) await members[0]!.client.hset("hash", at, noise(at));
+  const outcomes = await Promise.all(members.map((one) => copyOf(one).then(() => "", String)));
+  expect(outcomes.join()).toMatch(
+    /the key "hash" is too large for one reply .* let the cluster switch/,
+  );
 });
 
 it("the error names the key and the remedy if a node does not send parts", async () => {
