@@ -25,6 +25,9 @@ it.runIf(process.platform !== "win32")(
     onTestFinished(() => void server.close());
     await once(server, "listening");
     const require = createRequire(join(folder, "application.js"));
+    // The loader skips the stat only for folders that it has seen before.
+    writeFileSync(join(folder, "application.js"), "");
+    require("./application.js");
 
     const isFound = isPresent(join(folder, "s"));
     expect([require("outer"), isFound]).toEqual([7, true]);
