@@ -5,6 +5,7 @@
 //     <!-- end -->
 import { existsSync, readFileSync } from "node:fs";
 import { commandsTable, subcommandsTable } from "./command-tables.ts";
+import { errorTable } from "./error-table.ts";
 import { metricTables } from "./metric-tables.ts";
 import { settingsTable } from "./setting-tables.ts";
 
@@ -18,6 +19,7 @@ const MAKERS: Readonly<Record<string, (wanted: string) => string>> = {
   commands: commandsTable,
   subcommands: subcommandsTable,
   metrics: metricTables,
+  errors: errorTable,
   example,
 };
 
