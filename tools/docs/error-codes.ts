@@ -211,6 +211,18 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
   ],
   imports: [
+    [
+      "VERIFICATION_FAILED",
+      "The data read back differs from the source. The message names the keys and what to do.",
+    ],
+    [
+      "ENTROPY_WOULD_DELETE",
+      "The snapshot would flush keys of the target. Add `--flush skip` or `--flush apply`.",
+    ],
+    [
+      "ENTROPY_NO_QUORUM",
+      "Too few replicas can store some keys. Import again when the cluster is healthy.",
+    ],
     ["RDB_BROKEN AOF_BROKEN AOF_INCOMPLETE", "The file is damaged or incomplete. Copy it again."],
     [
       "RDB_UNKNOWN RDB_MODULE RDB_PACKED RDB_IS_FOLDER",
