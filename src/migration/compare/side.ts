@@ -17,7 +17,7 @@ export interface Division {
   readonly requireUnmoved?: () => Promise<void>;
 }
 
-const SCAN_COUNT = 2000;
+const SCAN_COUNT = 1000;
 /** Enough names to reach every set of replicas in a ring of a few dozen members. */
 const PROBE_KEYS = Array.from({ length: 256 }, (_, at) => `ringlet:probe:${at}`);
 
