@@ -3,7 +3,7 @@
 
 import type { Backend } from "../../backend/backend.ts";
 import { collect } from "../../backend/collect.ts";
-import type { BackendConnection } from "../../backend/connection.ts";
+import type { BackendConnection, SendOptions } from "../../backend/connection.ts";
 import { BackendError } from "../../backend/failure.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
@@ -127,8 +127,11 @@ class Reading {
    * Sends requests and resolves to their replies. Rejects with BackendError, or with EntropyError
    * ENTROPY_SOURCE for an error reply.
    */
-  async ask(requests: readonly (readonly RequestArgument[])[]): Promise<readonly RespValue[]> {
-    const values = await this.#ask(requests);
+  async ask(
+    requests: readonly (readonly RequestArgument[])[],
+    options?: SendOptions,
+  ): Promise<readonly RespValue[]> {
+    const values = await this.#ask(requests, options);
     const error = values.map(errorOf).find((text) => text !== undefined);
     if (error === undefined) return values;
     throw new EntropyError(
@@ -192,15 +195,20 @@ class Reading {
         typeNamed(type)?.items !== undefined &&
         (bytes > VALUES_BYTES || (type === "hash" && hasFieldExpiry)),
     );
-    const replies = await this.ask([
-      ["MULTI"],
-      ...group.flatMap(({ key, type }, i) => [
-        ["TYPE", key],
-        ...(hasExpiryTime ? [["PEXPIRETIME", key]] : [["TIME"], ["PTTL", key]]),
-        dumps[i] ? ["DUMP", key] : readingOf(type, key),
-      ]),
-      ["EXEC"],
-    ]);
+    // A backend can need longer than the request timeout to serialize a large value.
+    const isLarge = group.some(({ bytes }) => bytes > VALUES_BYTES);
+    const replies = await this.ask(
+      [
+        ["MULTI"],
+        ...group.flatMap(({ key, type }, i) => [
+          ["TYPE", key],
+          ...(hasExpiryTime ? [["PEXPIRETIME", key]] : [["TIME"], ["PTTL", key]]),
+          dumps[i] ? ["DUMP", key] : readingOf(type, key),
+        ]),
+        ["EXEC"],
+      ],
+      { forEver: isLarge },
+    );
     const items = itemsOf(replies.at(-1))[Symbol.iterator]();
     const next = () => items.next().value!;
     for (const [i, { key, type }] of group.entries()) {
@@ -250,9 +258,18 @@ class Reading {
     return itemsOf(times).map((time) => Math.max(0, numberOf(time)));
   }
 
-  async #ask(requests: readonly (readonly RequestArgument[])[]): Promise<readonly RespValue[]> {
+  async #ask(
+    requests: readonly (readonly RequestArgument[])[],
+    options?: SendOptions,
+  ): Promise<readonly RespValue[]> {
     const bytes = concat(requests.map((request) => this.#codec.writeRequest(request)));
-    const replies = await collect(this.#connection, requests.length, bytes, () => undefined);
+    const replies = await collect(
+      this.#connection,
+      requests.length,
+      bytes,
+      () => undefined,
+      options,
+    );
     return this.#codec.parseReplies(replies).values;
   }
 }
