@@ -68,14 +68,12 @@ export function listSealed(keyLength: u32, expiry: u64): void {
 
 /** Lists the current key, and appends its name to `names` as an argument of a request. */
 export function listNamed(keyLength: u32, expiry: u64): void {
-  const entry = listKey(takeSum(), expiry);
+  listKey(takeSum(), expiry);
   store<u8>(names + namesLength, BULK);
   const to = putNumber(names + namesLength + 1, keyLength) + 2;
   store<u16>(to - 2, CRLF);
   copyBytes(to, key, keyLength);
   store<u16>(to + keyLength, CRLF);
-  store<u32>(entry, to - names, READ_KEY_AT.nameStart);
-  store<u32>(entry, to + keyLength - names, READ_KEY_AT.nameEnd);
   namesLength = to + keyLength + 2 - names;
 }
 

@@ -11,6 +11,7 @@ const REASONS = {
   backend: ["in a backend", "the keys are in a backend"],
   "no digest": ["without a digest", "the file has no digests"],
   unsupported: ["not readable with MDIGEST", "the target does not offer or permit MDIGEST"],
+  unreadable: ["not readable at a quorum", "the target could not read the keys at a quorum"],
 } as const;
 
 export type Unverified = keyof typeof REASONS;

@@ -73,8 +73,9 @@ export class LocalDatabase extends FollowingClient {
    * whole file and the free space are checked first.
    *
    * After RingletError RDB_BROKE_OFF, a part of the file has been imported, and it is safe to import
-   * it again. No key has been written after any other error, such as RDB_BROKEN, RDB_UNKNOWN or
-   * RDB_DOES_NOT_FIT.
+   * it again. After VERIFICATION_FAILED, the file has been imported, but the named keys differ from
+   * their digests. No key has been written after any other error, such as RDB_BROKEN, RDB_UNKNOWN
+   * or RDB_DOES_NOT_FIT.
    */
   async importRdb(file: RdbSource): Promise<ImportReport> {
     return (await this.#transfer()).importRdb(this.#connect, file);

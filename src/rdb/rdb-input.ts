@@ -153,15 +153,15 @@ export class RdbInput {
     const stored = this.length();
     const length = isPacked ? this.length() : stored;
     if (stored > this.left) throw this.#broken("it is cut off");
-    const start = this.#fork();
+    const start = this.fork();
     this.skipTo(this.position + stored);
     const pieces = () =>
-      isPacked ? unpackInPieces(start.#fork(), stored, length) : start.#fork().#pieces(length);
+      isPacked ? unpackInPieces(start.fork(), stored, length) : start.fork().#pieces(length);
     return { length, pieces };
   }
 
   /** Returns an independent reader at the same position. */
-  #fork(): RdbInput {
+  fork(): RdbInput {
     const input = new RdbInput(this.#total, this.#chunkAt, this.#begin);
     input.#bytes = this.#bytes;
     input.#at = this.#at;

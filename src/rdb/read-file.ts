@@ -60,8 +60,12 @@ export type FilePart =
    * next part.
    */
   | (KeyHead & { readonly kind: ValueKind })
-  /** A key with a module type that Ringlet has. Its value has been read. */
-  | (KeyHead & { readonly kind: "module"; readonly contents: ModuleContents })
+  /** A key with a module type that Ringlet has. Its value has been read, from `valueStart` on. */
+  | (KeyHead & {
+      readonly kind: "module";
+      readonly contents: ModuleContents;
+      readonly valueStart: number;
+    })
   /** An array, or a key with any other module's type. Its value has been skipped. */
   | (Omit<KeyHead, "is"> & { readonly is: "unsupported key"; readonly typeName: string })
   /** Auxiliary data of a module, which has been skipped. */
@@ -85,6 +89,8 @@ export interface ReadOptions<Run> {
   readonly resumes?: { readonly version: number; readonly database: number } | undefined;
   /** Reads any number of keys at the input's position. Called wherever a key may begin. */
   readonly readKeys?: ((database: number) => Iterable<Run>) | undefined;
+  /** Called after each auxiliary field, with the database of the keys before it. */
+  readonly onField?: ((name: string, value: Uint8Array, database: number) => void) | undefined;
 }
 
 /** The parts that belong to the key that follows them. */
@@ -107,7 +113,7 @@ export function versionIn(head: Uint8Array): number | undefined {
 /** Yields the parts of a file. The caller verifies the checksum. Throws RdbError. */
 export function* readFile<Run = never>(
   input: RdbInput,
-  { resumes, readKeys }: ReadOptions<Run> = {},
+  { resumes, readKeys, onField }: ReadOptions<Run> = {},
 ): Generator<FilePart | Run, FileEnd, void> {
   const version = resumes?.version ?? versionIn(input.take(Math.min(HEAD_BYTES, input.left)));
   if (version === undefined) throw broken("it does not start with an RDB header");
@@ -144,6 +150,7 @@ export function* readFile<Run = never>(
       case PART.fact: {
         const name = latin1(input.string());
         const value = input.string();
+        onField?.(name, value, database);
         if (AOF_MARKS.has(name)) isOfAof = latin1(value) === "1";
         if (name === SEARCH_FIELD) yield { is: "search", command: decodeSearchCommand(value) };
         break;
@@ -203,10 +210,11 @@ function readKey(input: RdbInput, head: KeyHead, version: number): FilePart {
       return unsupported(ARRAY_TYPE_NAME);
     }
     if (type !== TYPE.module) return { ...head, kind: kindOf(type, version) };
+    const valueStart = input.position;
     const id = input.integer();
     const contents = readModuleValue(input, id);
     if (contents === undefined) return unsupported(moduleName(id));
-    return { ...head, kind: "module", contents };
+    return { ...head, kind: "module", contents, valueStart };
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
     throw new RdbError(error.code, `the key ${shownKey(key)} cannot be read: ${error.message}`);

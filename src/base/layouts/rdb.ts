@@ -49,9 +49,6 @@ export const READ_KEY_AT = {
   expiry: 8,
   /** u64, if the reader only counts. */
   seal: 16,
-  /** u32, if the reader writes commands: the offsets of the key's name in the list of names. */
-  nameStart: 16,
-  nameEnd: 20,
   next: 24,
 } as const;
 

@@ -20,6 +20,7 @@ import {
 import { functionsIn } from "../../bucket/table/server-values.ts";
 import { archiveOfLoaded, type LoadedData } from "../../bucket/table/table-loader.ts";
 import { ExportFile } from "../../migration/rdb/export-file.ts";
+import { hasWrittenKeys } from "../../migration/rdb/import-error.ts";
 import { withAdvice } from "../../migration/rdb/import-rdb.ts";
 import { openSource } from "../../migration/rdb/import-source.ts";
 import {
@@ -114,7 +115,7 @@ async function fromFile(options: RestoreOptions, target: Place, job: Job): Promi
     const { url } = target.location;
     const { summary } = await upload(target, undefined, job, async () => {
       const read = await readRdb(source, url, job).catch((cause: unknown) => {
-        if (!(cause instanceof RdbError && cause.code === "RDB_BROKE_OFF")) {
+        if (!(cause instanceof RdbError && hasWrittenKeys(cause))) {
           throw withAdvice(cause, source.path);
         }
         const message = `no data was written to ${url}. While the file was read into memory, ${cause.message}`;

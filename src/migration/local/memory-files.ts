@@ -9,13 +9,14 @@ import type { ReadableFile, WritableFile } from "../rdb/files.ts";
 
 /** Reads a file, and unpacks it if it is a gzip file. Rejects with BAD_ARGUMENT or RDB_BROKEN. */
 export async function readSource(source: RdbSource): Promise<ReadableFile> {
-  const bytes = await unpacked(await bytesOf(source));
-  return {
-    size: bytes.length,
-    read: (at, length) => bytes.subarray(at, at + length),
-    input: (start) => new RdbInput(bytes.length, (at) => bytes.subarray(at), start),
-  };
+  return fileOf(await unpacked(await bytesOf(source)));
 }
+
+const fileOf = (bytes: Uint8Array): ReadableFile => ({
+  size: bytes.length,
+  read: (at, length) => bytes.subarray(at, at + length),
+  input: (start) => new RdbInput(bytes.length, (at) => bytes.subarray(at), start),
+});
 
 async function bytesOf(source: RdbSource): Promise<Uint8Array<ArrayBuffer>> {
   // The bytes are read several times, so they are copied in case the caller changes them.
@@ -63,10 +64,18 @@ export class BlobFile implements WritableFile {
     this.#pieces = [new Blob(this.#pieces).slice(0, size)];
   }
 
+  async readBack(head: Uint8Array): Promise<ReadableFile> {
+    return fileOf(new Uint8Array(await this.#blobWith(head).arrayBuffer()));
+  }
+
   finish(head: Uint8Array): void {
+    this.blob = this.#blobWith(head);
+  }
+
+  #blobWith(head: Uint8Array): Blob {
     const rest = new Blob(this.#pieces).slice(head.length);
     const type = "application/octet-stream";
-    this.blob = new Blob([head as Uint8Array<ArrayBuffer>, rest], { type });
+    return new Blob([head as Uint8Array<ArrayBuffer>, rest], { type });
   }
 
   abandon(): void {

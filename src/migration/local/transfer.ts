@@ -22,6 +22,7 @@ import { saveKeys } from "../rdb/export-rdb.ts";
 import { misfit } from "../rdb/fit.ts";
 import type { ExportTarget } from "../rdb/for-server.ts";
 import { hasCommands, importChecked } from "../rdb/import-checked.ts";
+import { hasWrittenKeys } from "../rdb/import-error.ts";
 import { lookThrough } from "../rdb/look-through.ts";
 import { NoAnswerError, NodeConnection } from "../rdb/node-connection.ts";
 import { BlobFile, readSource } from "./memory-files.ts";
@@ -132,7 +133,7 @@ function forImport(error: RdbError): RdbError {
     .replace(/ive it a higher --maxmemory/, "ive openLocal() a higher maxmemory")
     .replace("give it a higher --memory-ceiling, or ", "")
     .replace(/give it a higher --([\w-]+)$/, "raise $1 with CONFIG SET");
-  if (error.code === "RDB_BROKE_OFF") return new RdbError(error.code, reason, { cause: error });
+  if (hasWrittenKeys(error)) return new RdbError(error.code, reason, { cause: error });
   const advice =
     error.code === "RDB_BROKEN" ? ". Pass an RDB file as binary data, not as text" : "";
   return new RdbError(error.code, `the file was not imported: ${reason}${advice}`, {

@@ -3,7 +3,8 @@
 import { closeSync, fsyncSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
 import { syncName } from "../../runtime/node/files/sync-name.ts";
-import type { WritableFile } from "./files.ts";
+import type { ReadableFile, WritableFile } from "./files.ts";
+import { RdbFile } from "./rdb-file.ts";
 
 export class ExportFile implements WritableFile {
   readonly path: string;
@@ -16,7 +17,7 @@ export class ExportFile implements WritableFile {
   constructor(path: string) {
     this.path = path;
     this.#part = `${path}.part`;
-    this.#file = openSync(this.#part, "w", 0o600);
+    this.#file = openSync(this.#part, "w+", 0o600);
   }
 
   append(bytes: Uint8Array): void {
@@ -27,6 +28,11 @@ export class ExportFile implements WritableFile {
   truncate(size: number): void {
     ftruncateSync(this.#file, size);
     this.#size = size;
+  }
+
+  async readBack(head: Uint8Array): Promise<ReadableFile> {
+    writeAt(this.#file, head, 0);
+    return new RdbFile(this.#file);
   }
 
   finish(head: Uint8Array): void {

@@ -3,6 +3,7 @@
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { stringOf } from "../../codec/resp-value.ts";
+import { Verification } from "../../digest/verification.ts";
 import { FUNCTIONS_VERSION } from "../../rdb/functions.ts";
 import { type OpenPayload, openPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
@@ -12,13 +13,14 @@ import { laterTurn } from "../../runtime/web/turns.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
-import type { WritableFile } from "./files.ts";
+import type { ReadableFile, WritableFile } from "./files.ts";
 import { type ExportTarget, forServer, moduleOf } from "./for-server.ts";
 import type { NodeConnection, Shards } from "./node-connection.ts";
 import { readOwners } from "./owners.ts";
 import type { PartOfKey } from "./part-reader.ts";
 import { PartWriter } from "./part-writer.ts";
 import { RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
+import { checkWritten } from "./seal-check.ts";
 import { readIndexes } from "./search-indexes.ts";
 import { StrayKeys } from "./stray-keys.ts";
 import { type DumpedKey, partsOf, ValueReader } from "./value-reader.ts";
@@ -69,15 +71,17 @@ export async function exportRdb(
   options: ExportOptions,
 ): Promise<string> {
   const nodes = node.shards?.nodes ?? [node];
-  const { keys, size, version, notes, warning, hasFilters } = await saveKeys(
-    nodes,
-    file,
-    target,
-    "exporting",
-    options,
-  );
-  const { path } = file;
-  let line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${(node.shards ?? node).at} to ${path} (${size} bytes)${notes}`;
+  const saved = await saveKeys(nodes, file, target, "exporting", options);
+  return summaryOf(saved, (node.shards ?? node).at, file.path, target) + saved.verification.note;
+}
+
+function summaryOf(
+  { keys, size, version, notes, warning, hasFilters }: Awaited<ReturnType<typeof saveKeys>>,
+  at: string,
+  path: string,
+  target: ExportTarget | undefined,
+): string {
+  let line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${at} to ${path} (${size} bytes)${notes}`;
   if (!/\.rdb$/i.test(path)) line += "; it is an RDB file";
   if (warning !== "") line += `; warning: ${warning}`;
   if (target === undefined && hasFilters) {
@@ -112,12 +116,14 @@ export async function saveKeys(
   readonly warning: string;
   /** True if any Bloom filter was read over a connection. */
   readonly hasFilters: boolean;
+  readonly verification: Verification;
 }> {
   try {
     const writer = new RdbWriter(file, options.module);
     for (const [name, value] of Object.entries(options.fields ?? {})) {
       writer.auxiliary(name, fromLatin1(value));
     }
+    writer.beginDigests();
     const first = nodes[0]!;
     const running = new Export(writer, target, options, first.shards);
     const shards = await countShards(first);
@@ -129,8 +135,12 @@ export async function saveKeys(
     if (shards > 0) await countShards(first, shards);
     await requireCompleteReplicas(first, startedAt);
     await running.check(first);
-    writer.finish();
+    writer.endDigests(keys);
+    const verification = await writer.finishChecked((written) =>
+      writer.hasDigests ? requireIntact(written, first, options) : unverified(keys),
+    );
     return {
+      verification,
       keys,
       size: writer.size,
       version: writer.version,
@@ -141,6 +151,29 @@ export async function saveKeys(
   } finally {
     file.abandon();
   }
+}
+
+/** Rejects with VERIFICATION_FAILED unless a file has the keys that its digests describe. */
+async function requireIntact(
+  file: ReadableFile,
+  { progress }: NodeConnection,
+  { module }: ExportOptions,
+): Promise<Verification> {
+  const verification = await checkWritten(file, module, (position) =>
+    progress.count("checking the file", position, file.size, "bytes"),
+  );
+  if (!verification.hasFailed) return verification;
+  const what = "the written file does not equal the data that was read";
+  const advice =
+    "The file was discarded, and an earlier file is unchanged. Try again, and report the fault if it remains";
+  const { code, message } = verification.error(what, advice);
+  throw new RdbError(code, message);
+}
+
+async function unverified(keys: number): Promise<Verification> {
+  const verification = new Verification();
+  verification.skip("no digest", keys);
+  return verification;
 }
 
 /** Rejects if reads may have missed keys since `startedAt`, in ms of performance.now(). */
@@ -304,15 +337,17 @@ class Export {
     const { key } = value;
     const target = this.#target;
     this.#keys++;
-    if ("item" in value && this.#writer.dumped(database, key, value.item, !target))
+    if ("item" in value && this.#writer.dumped(database, key, value.item, !target, value.hasDigest))
       return undefined;
-    const { expiry, payload } = partsOf(value);
+    const { expiry, payload, digest } = partsOf(value);
     const dumped = "body" in payload ? payload : this.#open(payload);
     const converted = target ? forServer(target, key, dumped) : dumped;
     this.hasFilters ||= moduleOf(dumped.body) === FILTER_TYPE.name;
+    const addDigest = () => this.#writer.digest(database, key, expiry, digest);
     if (converted.body.length > WRITE_BYTES)
-      return this.#writer.largeKey(database, key, expiry, converted);
+      return this.#writer.largeKey(database, key, expiry, converted).then(addDigest);
     this.#writer.key(database, key, expiry, converted);
+    addDigest();
     return undefined;
   }
 

@@ -17,6 +17,8 @@ export interface WritableFile {
   append(bytes: Uint8Array): void;
   /** Removes all but the first `size` bytes. */
   truncate(size: number): void;
+  /** Overwrites the first bytes with `head`, and resolves to what the file has. Valid until finish(). */
+  readBack(head: Uint8Array): Promise<ReadableFile>;
   /** Overwrites the first bytes with `head`, and completes the file. */
   finish(head: Uint8Array): void;
   /** Deletes the incomplete file. Does nothing after finish(). */

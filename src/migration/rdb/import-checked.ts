@@ -1,16 +1,19 @@
 // Imports an RDB file that has been checked from start to end: its functions, keys and indexes.
 
+import { hasCode } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { Verification } from "../../digest/verification.ts";
 import { dumpFunctions } from "../../rdb/functions.ts";
 import { broken, RdbError } from "../../rdb/rdb-error.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import type { LoadKernel } from "../scale.ts";
 import { misfit, requireFit } from "./fit.ts";
 import { requireMemory, ringDatabasesOf } from "./fit-memory.ts";
+import { ImportCheck } from "./import-check.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import type { CheckedFile, RdbContents } from "./look-through.ts";
 import { NoAnswerError, type NodeConnection } from "./node-connection.ts";
-import { placeKeys } from "./placement.ts";
+import { type Placement, placeKeys } from "./placement.ts";
 import { createIndexes } from "./search-indexes.ts";
 import { writeKeys } from "./write-keys.ts";
 
@@ -49,7 +52,7 @@ export function hasCommands({ file, end }: CheckedFile): boolean {
 
 /**
  * Checks that the node can store the file, and imports it. Resolves to a summary line. Rejects with
- * NoAnswerError or RdbError. Only after RDB_BROKE_OFF has a key been written.
+ * NoAnswerError or RdbError. Only after RDB_BROKE_OFF or VERIFICATION_FAILED has a key been written.
  */
 export async function importChecked(
   path: string,
@@ -76,7 +79,7 @@ export async function importChecked(
   const { at } = node.shards ?? node;
   const watches = await Promise.all(nodes.map(watchEvictions));
   if (functions !== "skipped") await loadInEach(nodes, contents.functions, functions);
-  await writeKeys(checked, node, placement);
+  const verification = await writeVerified(checked, node, placement);
   onWritten?.(contents);
   const counts = await Promise.all(watches.map((count) => count())).catch(uncheckedImport);
   const evicted = counts.reduce((sum, count) => sum + Math.max(0, count), 0);
@@ -97,9 +100,51 @@ export async function importChecked(
   const indexes = await creating.catch((cause: unknown) => {
     throw brokeOff("all keys were imported, but not all search indexes were created", cause);
   });
+  if (verification.hasFailed) throw notVerified(verification, checked);
   if (contents.modules.size > 0) onOmission?.(modulesData([...contents.modules]));
   if (unsupported.total > 0) options.onSkipped?.();
-  return summaryOf(contents, path, at, functions === "skipped") + indexes + unsupported.note;
+  const summary = summaryOf(contents, path, at, functions === "skipped");
+  return summary + indexes + unsupported.note + verification.note;
+}
+
+/** Writes the keys, and reads them back if the file has digests. */
+async function writeVerified(
+  checked: CheckedFile,
+  first: NodeConnection,
+  placement: Placement,
+): Promise<Verification> {
+  const { contents, digests } = checked;
+  const verification = new Verification();
+  for (const difference of digests?.differences ?? []) verification.differs(...difference);
+  if (digests === undefined || digests.sealed === 0) {
+    await writeKeys(checked, first, placement);
+    verification.skip("no digest", contents.keys);
+    return verification;
+  }
+  const checks = await Promise.all(
+    placement.nodes.map((node) =>
+      ImportCheck.begin(checked, node, verification, (trial) => writeKeys(trial, node)),
+    ),
+  );
+  await writeKeys(checked, first, placement, checks).catch((cause: unknown) => {
+    if (hasCode(cause, "RDB_BROKE_OFF")) throw cause;
+    throw brokeOff("the import was aborted while it examined keys that differ", cause);
+  });
+  // These keys equal the file, but nothing says that the file equals its source.
+  const unsealed = Math.min(digests.unsealed, verification.verified);
+  verification.verified -= unsealed;
+  verification.skip("no digest", unsealed);
+  return verification;
+}
+
+function notVerified(verification: Verification, { digests }: CheckedFile): ImportError {
+  const advice =
+    digests!.differences.length > 0
+      ? "The file does not match its own digests, so it was changed or written wrongly. All of its keys were imported as they are in the file: export again, or restore these keys from another backup"
+      : "The other keys were imported. It is safe to import the file again. If the same keys differ again, report the fault";
+  const what = "the imported data does not equal its source";
+  const { code, message } = verification.error(what, advice);
+  return new ImportError(code, message, `${what}: ${verification.differenceCount}`);
 }
 
 /** Loads the libraries into each node. A failure after the first node leaves the shards different. */

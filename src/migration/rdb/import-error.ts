@@ -12,5 +12,9 @@ export class ImportError extends RdbError {
   }
 }
 
+/** Returns true for the errors of an import that has written keys. */
+export const hasWrittenKeys = ({ code }: RdbError): boolean =>
+  code === "RDB_BROKE_OFF" || code === "VERIFICATION_FAILED";
+
 /** Returns the code of an error reply, such as OOM. */
 export const replyCode = (reply: string): string => /^[A-Z]+(?= )/.exec(reply)?.[0] ?? "no reply";

@@ -17,6 +17,7 @@ import {
   modulesData,
   modulesNote,
 } from "./import-checked.ts";
+import { hasWrittenKeys } from "./import-error.ts";
 import type { ImportSource } from "./import-source.ts";
 import { type CheckedFile, lookThrough } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
@@ -47,7 +48,7 @@ const checkNow = (file: ReadableFile, progress: Progress): Promise<CheckedFile> 
 
 /**
  * Imports `checked`, or else the result of replaying `source`. Resolves to a summary line. Rejects
- * with NoAnswerError or RdbError. Only after RDB_BROKE_OFF has a key been written.
+ * with NoAnswerError or RdbError. See hasWrittenKeys().
  */
 export async function importRdb(
   source: ImportSource,
@@ -104,7 +105,7 @@ async function replayFor(
  * is how the caller's user skips unsupported keys, if that is possible.
  */
 export function withAdvice(error: unknown, path: string, skipOption?: string): unknown {
-  if (!(error instanceof RdbError) || error.code === "RDB_BROKE_OFF") return error;
+  if (!(error instanceof RdbError) || hasWrittenKeys(error)) return error;
   const advice =
     error.code === "RDB_BROKEN"
       ? ". Copy it again as a binary file, or have the server write a new one"

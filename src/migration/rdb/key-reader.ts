@@ -2,12 +2,14 @@
 // reads the other parts, and the keys at which rdb.wasm stops: rare types and encodings, very long
 // strings, and invalid data. All errors therefore come from the host's reader.
 
+import { READ_KEY_AT } from "../../base/layouts/rdb.ts";
 import { broken } from "../../rdb/rdb-error.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import {
   type FileEnd,
   type FilePart,
   HEAD_BYTES,
+  type ReadOptions,
   readFile,
   versionIn,
 } from "../../rdb/read-file.ts";
@@ -35,6 +37,19 @@ export interface KeyRun {
   readonly plainBytes: number;
   /** If the reader only counts: the last key, if it is the first of its type or has the longest string. */
   readonly notable?: { readonly key: Uint8Array; readonly type: number; readonly longest: number };
+  /** Set if the reader computes digests. */
+  readonly digests?: RunDigests | undefined;
+}
+
+/**
+ * The keys that end in a run. Expired keys are included only if the reader only counts. The views are
+ * valid until the next run is read.
+ */
+export interface RunDigests {
+  /** An entry (READ_KEY_AT) for each key. */
+  readonly entries: DataView;
+  /** If the reader writes commands: the names of the keys, as the arguments of a request. */
+  readonly names: Uint8Array;
 }
 
 /** Moves expiry times into the future. See deferred-expiry.ts. */
@@ -57,6 +72,7 @@ export interface KeyReaderOptions {
   readonly slots?: Uint8Array | undefined;
   /** Applies only to runs. */
   readonly shift?: ExpiryShift | undefined;
+  readonly onField?: ReadOptions<KeyRun>["onField"];
 }
 
 /** A position between two keys, at which reading can start again. */
@@ -73,6 +89,8 @@ const ANY_LENGTH = 2 ** 31;
 export class KeyReader {
   /** The input of the last call of parts(). During a run, it stays at the last key boundary. */
   input!: RdbInput;
+  /** Whether runs have the digests of their keys. Once it is true, it must stay true. */
+  computesDigests = false;
   readonly #file: ReadableFile;
   readonly #options: KeyReaderOptions;
   readonly #wasm: RdbExports;
@@ -102,6 +120,7 @@ export class KeyReader {
     return readFile(this.input, {
       resumes: from && { version: versionIn(file.read(0, HEAD_BYTES))!, database: from.database },
       readKeys: this.#options.yieldsEachKey ? undefined : (database) => this.#runs(database),
+      onField: this.#options.onField,
     });
   }
 
@@ -125,6 +144,7 @@ export class KeyReader {
     const { onlyCounts, shift } = this.#options;
     let position = input.position;
     wasm.forgetKey();
+    if (this.computesDigests) wasm.useDigests(database);
     if (position < this.#window.start || position >= this.#window.end) this.#load(position);
     for (;;) {
       const { start, end } = this.#window;
@@ -158,6 +178,16 @@ export class KeyReader {
       items: wasm.itemCount.value,
       bytes: wasm.itemBytes.value,
       plainBytes: wasm.mostBytes.value,
+      digests: this.computesDigests ? this.#digests() : undefined,
+    };
+  }
+
+  #digests(): RunDigests {
+    const { readKeyList, readKeyCount, names, namesLength } = this.#wasm;
+    const length = readKeyCount.value * READ_KEY_AT.next;
+    return {
+      entries: new DataView(this.#memory.buffer, readKeyList.value, length),
+      names: this.#memory.subarray(names.value, names.value + namesLength.value),
     };
   }
 

@@ -11,9 +11,10 @@ import type { Progress } from "../progress.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
 import type { ReadableFile } from "./files.ts";
-import { KeyReader, type KeyRun } from "./key-reader.ts";
+import type { KeyRun } from "./key-reader.ts";
 import { planStream } from "./long-values.ts";
 import { addToBounds, type MemoryBounds } from "./memory-bounds.ts";
+import { type FileDigests, SealCheck } from "./seal-check.ts";
 import { UnsupportedKeys } from "./unsupported-keys.ts";
 
 /** What an import requires of a database: the name of a type, or "expiring field". */
@@ -53,6 +54,8 @@ export interface CheckedFile {
   readonly module: WebAssembly.Module;
   /** The position after the RDB data. */
   readonly end: number;
+  /** Undefined if the file has no digests. */
+  readonly digests: FileDigests | undefined;
 }
 
 /** The type byte, the version and the checksum around a value in a RESTORE payload. */
@@ -63,7 +66,7 @@ const PAYLOAD_FRAME_BYTES = 11;
  */
 export async function lookThrough(
   { file, now, module }: Pick<CheckedFile, "file" | "now" | "module">,
-  progress: Progress,
+  progress: Pick<Progress, "count">,
 ): Promise<CheckedFile> {
   const slice = new TimeSlice();
   const contents: RdbContents = {
@@ -80,7 +83,8 @@ export async function lookThrough(
     largestFilters: new Map(),
     isOfAof: false,
   };
-  const reader = new KeyReader(file, { module, now, onlyCounts: true });
+  const seals = new SealCheck(file, module, now, slice);
+  const { reader } = seals;
   const parts = reader.parts();
   const { input } = reader;
   let next = parts.next();
@@ -88,6 +92,8 @@ export async function lookThrough(
     const part = next.value;
     if (slice.isOver) await slice.next();
     progress.count("checking the file", input.position, input.position + input.left, "bytes");
+    if (part.is === "keys") seals.addRun(part);
+    else if (seals.isActive && "key" in part) await seals.addKey(part, input.fork());
     if (part.is === "keys") addRun(contents, part);
     else if (part.is === "key")
       addKey(contents, part, await sizeOfValue(file, input, part, now, slice), now);
@@ -99,7 +105,7 @@ export async function lookThrough(
   }
   await reader.verify(next.value, slice);
   contents.isOfAof = next.value.isOfAof;
-  return { file, contents, now, module, end: input.position };
+  return { file, contents, now, module, end: input.position, digests: await seals.finish() };
 }
 
 interface ValueSize {

@@ -31,6 +31,11 @@ export class MemoryFile implements ReadableFile, WritableFile {
     this.size = size;
   }
 
+  async readBack(head: Uint8Array): Promise<ReadableFile> {
+    this.finish(head);
+    return this;
+  }
+
   finish(head: Uint8Array): void {
     this.#blocks[0]!.set(head);
   }

@@ -52,6 +52,8 @@ export class NodeConnection {
   onReconnect: (() => Promise<void>) | undefined;
   /** Set on the connection to the first shard of sharded Durable Objects. */
   shards: Shards | undefined;
+  /** The number of commands sent. Callers that use `client` directly add theirs. */
+  sent = 0;
 
   constructor(client: Client, at: string, progress: Progress) {
     this.client = client;
@@ -87,6 +89,7 @@ export class NodeConnection {
     return new Promise((resolve, reject) => {
       const failed = ({ message }: RingletError) =>
         reject(new NoAnswerError(`${this.at} does not answer: ${message}`));
+      this.sent++;
       this.client.send(command, resolve, failed);
     });
   }

@@ -12,6 +12,7 @@ export class PartWriter {
   /** Removes the incomplete key. */
   #rewind: (() => void) | undefined;
   #isFilter = false;
+  #expiry = 0n;
 
   /** The parts must have an encoding of `target`. */
   constructor(writer: RdbWriter, target: ExportTarget | undefined) {
@@ -31,10 +32,12 @@ export class PartWriter {
     else {
       if (this.#target !== undefined) requireLoadable(this.#target, key, bytes);
       this.#isFilter = moduleOf(bytes) === FILTER_TYPE.name;
+      this.#expiry = first.expiry;
       this.#rewind = last === undefined ? writer.mark() : undefined;
       writer.beginKey(database, key, first.expiry, { body: bytes, version: first.version });
     }
     if (last === undefined) return false;
+    writer.digest(database, key, this.#expiry, last.digest);
     if (last.isMisread) writer.misread.add(database, key);
     this.hasFilters ||= this.#isFilter;
     return true;

@@ -44,8 +44,9 @@ export class RdbFile implements ReadableFile {
   /** Whether this is the unpacked copy of a gzip file. */
   wasPacked = false;
 
-  constructor(path: string) {
-    this.#file = openSync(path, "r");
+  /** `file` is a path, or the descriptor of an open file. */
+  constructor(file: string | number) {
+    this.#file = typeof file === "number" ? file : openSync(file, "r");
     this.size = fstatSync(this.#file).size;
     const head = this.read(0, HEAD_BYTES);
     this.head = latin1(head);

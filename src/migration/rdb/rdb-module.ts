@@ -11,6 +11,10 @@ type Values =
   | "output"
   | "key"
   | "slots"
+  | "names"
+  | "namesLength"
+  | "readKeyList"
+  | "readKeyCount"
   | "NEEDS_HOST"
   | "NEEDS_INPUT"
   | "NOTABLE_KEY"
@@ -37,6 +41,7 @@ export interface RdbExports extends Readonly<Record<Values, Exported>> {
   addToChecksum(sum: bigint, at: number, length: number): bigint;
   configure(nowMs: number, writes: boolean, filters: boolean, byMs: number, belowMs: number): void;
   forgetKey(): void;
+  useDigests(database: number): void;
   readKeys(from: number, to: number, knownTypes: number, knownLongest: number): number;
 }
 

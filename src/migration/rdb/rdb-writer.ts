@@ -3,6 +3,7 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { PAYLOAD_BYTES, RDB_PART } from "../../base/layouts/rdb.ts";
 import { EXPIRY_BYTES } from "../../commands/generic/mdump.ts";
+import { DIGEST_BYTES } from "../../commands/generic/mexport.ts";
 import { behindZeros, Crc64 } from "../../rdb/crc64.ts";
 import { NEWEST_VERSION, type OpenPayload } from "../../rdb/payload.ts";
 import { type EncoderExports, newRdbInstance } from "../../rdb/rdb-instance.ts";
@@ -15,11 +16,21 @@ import {
   versionOf,
 } from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
-import type { WritableFile } from "./files.ts";
+import {
+  DIGEST_FIELD,
+  DIGEST_FORMAT,
+  NO_SEAL,
+  SEAL_BYTES,
+  SealList,
+  sealOf,
+} from "./digest-fields.ts";
+import type { ReadableFile, WritableFile } from "./files.ts";
 import { MisreadStreams } from "./misread-streams.ts";
 
 /** Approximate bytes per write. */
 export const WRITE_BYTES = 256 * 1024;
+
+const FIRST_SEAL = [0];
 
 /** Returns the file header, which has 9 bytes in every version. */
 function headOf(version: number): Uint8Array {
@@ -36,6 +47,11 @@ export class RdbWriter {
   readonly #key: Uint8Array;
   readonly #input: Uint8Array;
   readonly #encoded: Uint8Array;
+  readonly #seal: DataView;
+  /** The seals of the keys since the last list. Undefined in a file without digests. */
+  #seals: SealList | undefined;
+  /** True if any key has a digest. */
+  hasDigests = false;
   /** The bytes that are not written yet: those of #output, followed by those of #encoded. */
   readonly #output = new RdbOutput();
   #encodedLength = 0;
@@ -49,10 +65,11 @@ export class RdbWriter {
   constructor(file: WritableFile, module: WebAssembly.Module) {
     this.#file = file;
     this.#encoder = newRdbInstance<EncoderExports>(module);
-    const { memory, key, input, output, MAX_KEY_BYTES } = this.#encoder;
+    const { memory, key, input, output, readKeyList, MAX_KEY_BYTES } = this.#encoder;
     this.#key = new Uint8Array(memory.buffer, key.value, MAX_KEY_BYTES.value);
     this.#input = new Uint8Array(memory.buffer, input.value, WRITE_BYTES);
     this.#encoded = new Uint8Array(memory.buffer, output.value);
+    this.#seal = new DataView(memory.buffer, readKeyList.value, SEAL_BYTES);
     this.#begin();
   }
 
@@ -76,6 +93,38 @@ export class RdbWriter {
   /** Appends an auxiliary field. A server skips the fields that it does not know. */
   auxiliary(name: string, value: Uint8Array): void {
     this.#tail().u8(RDB_PART.auxiliary).string(fromLatin1(name)).string(value);
+  }
+
+  /** Announces digests. From now on, digest() or seals() must follow each key, except for dumped(). */
+  beginDigests(): void {
+    this.auxiliary(DIGEST_FIELD.format, fromLatin1(DIGEST_FORMAT));
+    this.#seals = new SealList();
+  }
+
+  /** Adds the digest that the source has computed for the last key, or undefined if it has none. */
+  digest(database: number, key: Uint8Array, expiry: bigint, digest: bigint | undefined): void {
+    this.#seals?.add(digest === undefined ? NO_SEAL : sealOf(database, key, expiry, digest));
+    this.hasDigests ||= digest !== undefined;
+    if (this.#seals?.isFull) this.#listSeals();
+  }
+
+  /** Like digest(), for the last keys, whose seals are at some offsets of `source`. */
+  seals(source: DataView, offsets: readonly number[]): void {
+    for (const offset of offsets) this.#seals?.copy(source, offset);
+    this.hasDigests ||= offsets.length > 0;
+    if (this.#seals?.isFull) this.#listSeals();
+  }
+
+  /** Lists the remaining digests. `keys` is the number of keys that the caller has read. */
+  endDigests(keys: number): void {
+    this.#listSeals();
+    this.auxiliary(DIGEST_FIELD.total, fromLatin1(String(keys)));
+  }
+
+  #listSeals(): void {
+    const seals = this.#seals!;
+    if (seals.length > 0) this.auxiliary(DIGEST_FIELD.list, seals.encode());
+    seals.clear();
   }
 
   /** Appends encoded data. `version` is the RDB version that the encoding needs. */
@@ -121,12 +170,19 @@ export class RdbWriter {
   }
 
   /**
-   * Appends a key from an item of MDUMP, if Redis and Valkey share its encoding. The file needs the
+   * Appends a key and its digest from an item of MEXPORT (`hasDigest`) or MDUMP, if Redis and Valkey share its encoding. The file needs the
    * payload's version if `keepsVersion` is true, and otherwise the lowest that has the encoding.
    * Returns false, and appends no key, for a module type or any other item, and for a long or invalid one.
    */
-  dumped(database: number, key: Uint8Array, item: Uint8Array, keepsVersion: boolean): boolean {
-    const footer = item.length - PAYLOAD_BYTES.footer;
+  dumped(
+    database: number,
+    key: Uint8Array,
+    item: Uint8Array,
+    keepsVersion: boolean,
+    hasDigest = false,
+  ): boolean {
+    const end = item.length - (hasDigest ? DIGEST_BYTES : 0);
+    const footer = end - PAYLOAD_BYTES.footer;
     const fits = key.length <= this.#key.length && item.length <= this.#input.length;
     if (!fits || footer <= EXPIRY_BYTES) return false;
     const type = item[EXPIRY_BYTES]!;
@@ -135,11 +191,15 @@ export class RdbWriter {
     this.select(database);
     this.#key.set(key);
     this.#input.set(item);
-    const length = this.#encoder.appendDumped(this.#encodedLength, key.length, item.length);
+    const length = this.#encoder.appendDumped(this.#encodedLength, key.length, end);
     if (length === 0) return false;
     this.#encodedLength = length;
     if (isStreamType(type)) this.misread.check(database, key, item.subarray(EXPIRY_BYTES, footer));
     this.#version = Math.max(this.#version, keepsVersion ? version : versionOf(type));
+    if (hasDigest) {
+      this.#encoder.sealExported(database, key.length, end);
+      this.seals(this.#seal, FIRST_SEAL);
+    } else this.digest(database, key, 0n, undefined);
     this.#write(WRITE_BYTES);
     return true;
   }
@@ -163,6 +223,19 @@ export class RdbWriter {
 
   /** Completes the file. */
   finish(): void {
+    this.#file.finish(this.#end());
+  }
+
+  /** Completes the file if `check`, which reads it back, does not reject. */
+  async finishChecked<Result>(check: (file: ReadableFile) => Promise<Result>): Promise<Result> {
+    const head = this.#end();
+    const result = await check(await this.#file.readBack(head));
+    this.#file.finish(head);
+    return result;
+  }
+
+  /** Writes the end of the file, and returns its final header. */
+  #end(): Uint8Array {
     this.#tail().u8(RDB_PART.end);
     this.#write(0);
     // The header was written before the final version was known, so rewrite it and correct the
@@ -172,7 +245,7 @@ export class RdbWriter {
     const sum = this.#sum ^ (difference && behindZeros(difference, this.size - first.length));
     this.#output.u64(sum);
     this.#write(0);
-    this.#file.finish(last);
+    return last;
   }
 
   /** Returns the output to which the next bytes must be appended. */

@@ -1,13 +1,15 @@
-// Reads the values and expiry times of keys for an export: many at a time with MDUMP, and large ones
-// in parts. Backends and older releases need DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
+// Reads the values and expiry times of keys for an export: many at a time with MEXPORT, and large ones
+// in parts. Backends and older releases have no digests, and need MDUMP, or DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
 
 import { stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
+import { DIGEST_BYTES } from "../../commands/generic/mexport.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
-import { RdbError } from "../../rdb/rdb-error.ts";
+import { broken, RdbError } from "../../rdb/rdb-error.ts";
 import { shownKey } from "../../rdb/shown-key.ts";
 import { errorOf, integerOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import { NO_DIGESTS } from "./digest-fields.ts";
 import type { ExportTarget } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { type PartOfKey, PartReader } from "./part-reader.ts";
@@ -18,19 +20,26 @@ interface DumpedParts {
   readonly expiry: bigint;
   /** The reply of DUMP, or a value that has been read in chunks. */
   readonly payload: Uint8Array | OpenPayload;
+  /** The logical digest that the node has computed. */
+  readonly digest?: bigint | undefined;
 }
 
-/** A key with its item in the reply of MDUMP, or with the same information from other commands. */
+/** A key with its item in the reply of MEXPORT or MDUMP, or with the same information from other commands. */
 export type DumpedKey = { readonly key: Uint8Array } & (
-  | { readonly item: Uint8Array }
+  | { readonly item: Uint8Array; readonly hasDigest: boolean }
   | DumpedParts
 );
 
 export function partsOf(value: DumpedKey): DumpedParts {
   if (!("item" in value)) return value;
-  const { item } = value;
-  const expiry = new DataView(item.buffer, item.byteOffset, EXPIRY_BYTES).getBigUint64(0, true);
-  return { expiry, payload: item.subarray(EXPIRY_BYTES) };
+  const { item, hasDigest } = value;
+  const view = new DataView(item.buffer, item.byteOffset, item.length);
+  const end = item.length - (hasDigest ? DIGEST_BYTES : 0);
+  return {
+    expiry: view.getBigUint64(0, true),
+    payload: item.subarray(EXPIRY_BYTES, end),
+    digest: hasDigest ? view.getBigUint64(end, true) : undefined,
+  };
 }
 
 /** The target size of the replies to one pipeline of DUMP commands, in bytes. */
@@ -40,6 +49,7 @@ const MAX_MDUMP_KEYS = 4096;
 const FIRST_KEYS = 16;
 const GONE = -2n;
 const ANY_ERROR = /^/;
+const COMMAND_ERROR = /^(ERR|NOPERM) /;
 const TOO_LONG = /reply is longer than|reply was dropped/;
 
 export class ValueReader {
@@ -47,6 +57,7 @@ export class ValueReader {
   readonly #parts: PartReader;
   /** Undefined until the first MDUMP has been answered. */
   #hasMdump: boolean | undefined;
+  #hasDigests = true;
   /** The numbers of keys to ask for at once. Both adapt to the size of the previous reply. */
   #mdumpKeys = FIRST_KEYS;
   #pipelineKeys = FIRST_KEYS;
@@ -92,18 +103,27 @@ export class ValueReader {
     unread: Uint8Array[],
     single: Uint8Array[],
   ): Promise<DumpedKey[]> {
-    const reply = await this.#node.allowing(ANY_ERROR, "MDUMP", ...keys);
-    this.#hasMdump ??= reply.type !== "error";
+    const hasDigest = this.#hasDigests;
+    const reply = await this.#node.allowing(ANY_ERROR, hasDigest ? "MEXPORT" : "MDUMP", ...keys);
+    const refusal = this.#hasMdump ? NO_DIGESTS : COMMAND_ERROR;
+    if (hasDigest && refusal.test(errorOf(reply) ?? "")) {
+      this.#hasDigests = false;
+      return this.#mdump(keys, unread, single);
+    }
+    this.#hasMdump ??= hasDigest || reply.type !== "error";
     if (reply.type === "error") {
       // DUMP reports the error again if it is not specific to MDUMP.
       single.push(...keys);
       return [];
     }
+    if (itemsOf(reply).length !== keys.length) {
+      throw broken("a reply of the node does not have all keys; nothing was written");
+    }
     const values: DumpedKey[] = [];
     const before = unread.length;
     for (const [at, item] of itemsOf(reply).entries()) {
       const key = keys[at]!;
-      if (item.type === "bulk") values.push({ key, item: item.bytes });
+      if (item.type === "bulk") values.push({ key, item: item.bytes, hasDigest });
       else if (item.type === "integer") {
         (numberOf(item) === OMITTED.replyIsFull ? unread : single).push(key);
       }

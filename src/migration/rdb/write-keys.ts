@@ -6,13 +6,16 @@
 // after its repetition.
 
 import { latin1 } from "../../base/latin1.ts";
+import { digestOfEncoded } from "../../rdb/digest-value.ts";
+import type { RdbInput } from "../../rdb/rdb-input.ts";
 import type { CommandFailure } from "../../snapshot/commands/command-runner.ts";
-import { selecting } from "../../snapshot/commands/command-words.ts";
+import { selecting, word } from "../../snapshot/commands/command-words.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { type KeyPart, weightOf } from "./commands-of.ts";
 import { strictDatabasesOf } from "./fit-memory.ts";
+import type { ImportCheck } from "./import-check.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import { type KeyBoundary, KeyReader, type KeyRun } from "./key-reader.ts";
 import { dividedCommandsOf, STRING_PIECE_BYTES } from "./long-values.ts";
@@ -20,21 +23,28 @@ import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { UNAVAILABLE } from "./outage.ts";
 import { onOneNode, type Placement } from "./placement.ts";
+import type { ReadBack } from "./read-back.ts";
+import { inSlices } from "./seal-check.ts";
 import { sendRun } from "./send-run.ts";
 
 /** Maximum bytes of commands in flight to one node. */
 const AHEAD_BYTES = 1024 * 1024;
+const READ_DIGESTS = [word("MDIGEST")];
 
-/** Rejects with RdbError RDB_BROKE_OFF. */
+/**
+ * With `checks`, which has an item for each node, the keys are read back. Rejects with RdbError
+ * RDB_BROKE_OFF, or with the error of a command that examines keys.
+ */
 export async function writeKeys(
   checked: CheckedFile,
   first: NodeConnection,
   placement = onOneNode(first),
+  checks: readonly ImportCheck[] = [],
 ): Promise<void> {
   const { streamTypes, longest } = checked.contents;
   const mayDivide = streamTypes.size > 0 || longest.bytes > STRING_PIECE_BYTES;
   const isStrict = mayDivide ? await strictDatabasesOf(first) : () => false;
-  await new KeyWriter(checked, placement, isStrict).run();
+  await new KeyWriter(checked, placement, isStrict, checks).run();
 }
 
 /** How far an import has come. */
@@ -50,6 +60,7 @@ class KeyWriter {
   readonly #checked: CheckedFile;
   readonly #placement: Placement;
   readonly #isStrict: (database: number) => boolean;
+  readonly #checks: readonly ImportCheck[];
   readonly #reader: KeyReader;
   readonly #slice = new TimeSlice();
   #batches: readonly Batch[] = [];
@@ -58,12 +69,19 @@ class KeyWriter {
   /** The most keys that any attempt has sent completely. */
   #mostKeys = 0;
 
-  constructor(checked: CheckedFile, placement: Placement, isStrict: (database: number) => boolean) {
+  constructor(
+    checked: CheckedFile,
+    placement: Placement,
+    isStrict: (database: number) => boolean,
+    checks: readonly ImportCheck[],
+  ) {
     const { file, now, module } = checked;
     this.#checked = checked;
     this.#placement = placement;
     this.#isStrict = isStrict;
     this.#reader = new KeyReader(file, { module, now, yieldsEachKey: placement.nodes.length > 1 });
+    this.#checks = checks;
+    this.#reader.computesDigests = checks.length > 0;
   }
 
   /** Writes all keys, and repeats the unconfirmed ones while the cluster is unavailable. */
@@ -76,12 +94,20 @@ class KeyWriter {
           : await node.reconnect();
         if (!mayRetry) throw this.#brokeOff(node, failure);
       }
+      for (const check of this.#checks) {
+        check.readBack.clear();
+        // If this connection is lost too, the next attempt fails.
+        await check.readAtQuorum().catch(() => {});
+      }
     }
+    for (const check of this.#checks) await check.settle();
   }
 
   /** Writes the keys after the last confirmed one. Resolves to false if a command has failed. */
   async #attempt(): Promise<boolean> {
-    this.#batches = this.#placement.nodes.map((node) => new Batch(node));
+    this.#batches = this.#placement.nodes.map(
+      (node, at) => new Batch(node, this.#checks[at]?.readBack),
+    );
     this.#sent = this.#confirmed;
     for (const part of this.#reader.parts(this.#confirmed.boundary)) {
       if (this.#slice.isOver) await this.#slice.next();
@@ -95,6 +121,7 @@ class KeyWriter {
     const batch = this.#batches[0]!;
     if (run.commands > 0 && !(await this.#select(batch, run.database))) return false;
     batch.sendRun(run);
+    if (run.digests !== undefined) batch.readBack?.addRun(run.digests, this.#sent.boundary);
     this.#pass(batch, run.database, run.keys, run.keys + run.expired);
     return !batch.isFull || this.#confirm();
   }
@@ -107,6 +134,7 @@ class KeyWriter {
     // A database that is not listed has only expired keys, and the node may not have it.
     const isWanted = contents.databases.has(database);
     if (isWanted && !(await this.#select(batch, database))) return false;
+    const value = batch.readBack && this.#reader.input.fork();
     let written = 0;
     for (const command of dividedCommandsOf(file, this.#reader.input, part, now, isStrict)) {
       if (this.#slice.isOver) await this.#slice.next();
@@ -115,14 +143,24 @@ class KeyWriter {
       batch.send(command);
       written = 1;
     }
+    if (value !== undefined && written > 0) await this.#expect(batch, part, value);
     this.#pass(batch, database, written, 1);
     return !batch.isFull || this.#confirm();
+  }
+
+  /** Has a key read back, and compared with its value in `input`. */
+  async #expect(batch: Batch, part: KeyPart, input: RdbInput): Promise<void> {
+    const content = await inSlices(digestOfEncoded(input, part, this.#checked.now), this.#slice);
+    // A collection without elements is not written.
+    if (content.digest === 0n) return;
+    batch.readBack!.addKey(part.key, { ...content, expiry: part.expiry }, this.#sent.boundary);
   }
 
   /** Records that the keys up to the reader's position have been sent. */
   #pass(batch: Batch, database: number, keys: number, read: number): void {
     if (read === 0) return;
     batch.keys += keys;
+    if (batch.readBack?.isFull) batch.requestDigests();
     const boundary = { position: this.#reader.input.position, database };
     this.#sent = { boundary, keys: this.#sent.keys + keys, read: this.#sent.read + read };
     this.#mostKeys = Math.max(this.#mostKeys, this.#sent.keys);
@@ -132,6 +170,7 @@ class KeyWriter {
   async #select(batch: Batch, database: number): Promise<boolean> {
     if (batch.database === database) return true;
     const isFirst = batch.database === undefined;
+    batch.requestDigests();
     batch.database = database;
     batch.send(selecting(database));
     await batch.settled();
@@ -141,6 +180,7 @@ class KeyWriter {
 
   /** Waits for all replies. Resolves to false if a command has failed. */
   async #confirm(): Promise<boolean> {
+    for (const batch of this.#batches) batch.requestDigests();
     for (const batch of this.#batches) await batch.settled();
     if (this.#batches.some(({ failure }) => failure !== undefined)) return false;
     // A large key that keeps failing halfway must not start a new outage each time.
@@ -150,6 +190,12 @@ class KeyWriter {
     const { nodes } = this.#placement;
     for (const { outages } of nodes) outages.end();
     nodes[0]!.progress.count("importing", this.#sent.keys, this.#checked.contents.keys, "keys");
+    for (const [at, check] of this.#checks.entries()) {
+      check.confirm();
+      if (!check.mustSettle) continue;
+      await check.settle();
+      await nodes[at]!.require("SELECT", this.#batches[at]!.database!);
+    }
     return true;
   }
 
@@ -171,6 +217,7 @@ class KeyWriter {
 /** The commands in flight to one node. */
 class Batch {
   readonly node: NodeConnection;
+  readonly readBack: ReadBack | undefined;
   /** The selected database. */
   database: number | undefined;
   /** The number of keys that were sent completely since the last confirmation. */
@@ -181,8 +228,9 @@ class Batch {
   #waitingBytes = 0;
   #settle: (() => void) | undefined;
 
-  constructor(node: NodeConnection) {
+  constructor(node: NodeConnection, readBack: ReadBack | undefined) {
     this.node = node;
+    this.readBack = readBack;
   }
 
   /** True if the caller must wait for the replies before it sends more. */
@@ -193,6 +241,7 @@ class Batch {
   send(command: Command): void {
     this.#waiting++;
     this.#waitingBytes += weightOf(command);
+    this.node.sent++;
     this.node.client.send(
       command,
       (reply) => this.#over(command, errorOf(reply)),
@@ -203,7 +252,15 @@ class Batch {
   sendRun(run: KeyRun): void {
     this.#waiting++;
     this.#waitingBytes += run.requests.length;
+    this.node.sent += run.commands;
     sendRun(this.node.client, run, (failed) => this.#over(failed?.command, failed?.reason));
+  }
+
+  /** Reads back the keys that have been sent completely. */
+  requestDigests(): void {
+    this.#waiting++;
+    const over = (reason?: string) => this.#over(READ_DIGESTS, reason);
+    if (!this.readBack?.request(this.database!, over)) this.#waiting--;
   }
 
   async settled(): Promise<void> {

@@ -113,6 +113,7 @@ async function writeNewest(
         keys++;
         if (!isInParts(record)) {
           writer.key(database, key, expiryTime(expiry), forServer(target, key, record));
+          writer.digest(database, key, expiryTime(expiry), record.digest);
           continue;
         }
         for await (const part of parts.partsOf(record, expiryTime(expiry))) {
@@ -122,7 +123,11 @@ async function writeNewest(
       }
     }
   }
-  return keys;
+  if (keys >= copy.lastingKeys) return keys;
+  throw new RdbError(
+    "VERIFICATION_FAILED",
+    `the copy has ${keys} keys, but the node had at least ${copy.lastingKeys}. The file was discarded, and an earlier file is unchanged. Try again, and report the fault if it remains`,
+  );
 }
 
 /** Writes the keys of a run that are not in `changed`, and returns their number. */
@@ -133,7 +138,7 @@ function writeUnchanged(
   writer: RdbWriter,
 ): number {
   writer.select(database);
-  let keys = 0;
+  const seals: number[] = [];
   // The unchanged keys from `start` up to `end` are not written yet.
   let [start, end] = [0, 0];
   for (let at = 0; at < index.byteLength; at += ENCODED_AT.next) {
@@ -143,11 +148,12 @@ function writeUnchanged(
     if (changed?.has(database, bytes, keyStart, keyEnd)) {
       writer.parts(bytes.subarray(start, end), OLDEST_VERSION);
       start = next;
-    } else keys++;
+    } else seals.push(at + ENCODED_AT.seal);
     end = next;
   }
   writer.parts(bytes.subarray(start, end), OLDEST_VERSION);
-  return keys;
+  writer.seals(index, seals);
+  return seals.length;
 }
 
 const isCopying = () =>

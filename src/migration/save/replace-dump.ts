@@ -42,7 +42,7 @@ export async function replaceDump(
   try {
     originOf(target, record);
     await remove(part, { force: true });
-    file = await open(part, "wx", 0o600);
+    file = await open(part, "wx+", 0o600);
     const appendOnlyBytes = findAppendOnly(dirname(target.path), files)?.bytes ?? 0;
     try {
       await writeRdb(served, file, {

@@ -3,7 +3,7 @@
 //
 //   0 u32 key length   4 u32 value length, or 0 for a deleted key   8 f64 expiry
 //   16 u32 number of earlier flushes of the database   20 u8 database   21 u8 RDB version
-//   22 key, then the value as in a DUMP payload
+//   22 u64 logical digest   30 key, then the value as in a DUMP payload
 //
 // A record with version 0 and a value is a run of keys: the EncodedValues of ValueBatch.takeKeys(),
 // with their index in place of the key.
@@ -22,6 +22,8 @@ export interface SpooledKey extends OpenPayload {
   readonly flushes: number;
   readonly key: Uint8Array;
   readonly expiry: number;
+  /** Only for a value that is in `body`. */
+  readonly digest?: bigint | undefined;
 }
 
 /** Returns the keys of a record that addRun() has added, and undefined for any other record. */
@@ -30,7 +32,7 @@ export function runIn({ key, body, version }: SpooledKey): EncodedValues | undef
   return { bytes: body, index: new DataView(key.buffer, key.byteOffset, key.length) };
 }
 
-const HEAD_BYTES = 22;
+const HEAD_BYTES = 30;
 const BLOCK_BYTES = 64 * 1024;
 
 /** Opens a file that has no name, so that it disappears when it is closed or the process dies. */
@@ -65,7 +67,7 @@ export class Spool {
   }
 
   /** Buffers a record until flush(). */
-  add({ database, flushes, key, expiry, body, version }: SpooledKey): void {
+  add({ database, flushes, key, expiry, body, version, digest = 0n }: SpooledKey): void {
     const at = this.#buffer.take(HEAD_BYTES + key.length);
     const position = this.#bufferAt + at;
     if (position - this.#starts.at(-1)! >= BLOCK_BYTES) this.#starts.push(position);
@@ -76,6 +78,7 @@ export class Spool {
     view.setUint32(at + 16, flushes, true);
     bytes[at + 20] = database;
     bytes[at + 21] = version;
+    view.setBigUint64(at + 22, digest, true);
     bytes.set(key, at + HEAD_BYTES);
     this.#buffer.add(body);
   }
@@ -129,6 +132,7 @@ function recordsIn({ bytes, view, length }: GrowingBytes): SpooledKey[] {
       expiry: view.getFloat64(at + 8, true),
       body: bytes.subarray(bodyAt, end),
       version: bytes[at + 21]!,
+      digest: view.getBigUint64(at + 22, true),
     });
     at = end;
   }

@@ -8,6 +8,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
+import { digestNow } from "../../digest/stored-digest.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
 import { incompleteFilter } from "../../rdb/bloom/dump.ts";
 import { FULL_REPLY_BYTES, isLong, writeValue } from "../../rdb/dump-value.ts";
@@ -59,6 +60,8 @@ interface CopiedDatabase {
 
 export class TableCopy implements FeedListener {
   readonly later: FeedListener["later"];
+  /** The number of keys at the point in time that could not expire. A complete copy has no fewer. */
+  lastingKeys = 0;
   readonly #store: EmbeddedStore;
   readonly #spools: Spools;
   readonly #batch: ValueBatch;
@@ -111,6 +114,7 @@ export class TableCopy implements FeedListener {
       }
       // This is the point in time: no client runs until all remaining values are copied or held.
       changes.remove(this);
+      this.#countLastingKeys();
       Array.from(this.#copyPostponed());
       yield* this.#serializeHeld();
     } catch (error) {
@@ -191,6 +195,14 @@ export class TableCopy implements FeedListener {
     return cursor;
   }
 
+  #countLastingKeys(): void {
+    // The sizes include hidden keys.
+    if (this.#store.hidden) return;
+    for (const { database } of this.#databases.values()) {
+      this.lastingKeys += database.size - database.volatileSize - database.withFieldsSize;
+    }
+  }
+
   #postponedCount(): number {
     return [...this.#databases.values()].reduce((sum, { postponed }) => sum + postponed.size, 0);
   }
@@ -243,7 +255,9 @@ export class TableCopy implements FeedListener {
     store.countsAccesses = false;
     try {
       const version = writeValue(call, 0, entry, output, TYPE.stream2);
-      spool.add({ database: database.index, flushes, key, expiry, body: output.done(), version });
+      const { digest } = digestNow(store, database.index, key)!;
+      const value = { body: output.done(), version, digest };
+      spool.add({ database: database.index, flushes, key, expiry, ...value });
     } finally {
       store.countsAccesses = countsAccesses;
     }

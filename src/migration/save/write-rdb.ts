@@ -14,6 +14,7 @@ import { writeAt } from "../rdb/export-file.ts";
 import { type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
 import type { WritableFile } from "../rdb/files.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
+import { RdbFile } from "../rdb/rdb-file.ts";
 import { readMarker, requireNoMigration } from "../replication/marker.ts";
 import { fieldsOf } from "./file-identity.ts";
 import type { FreeSpace } from "./free-space.ts";
@@ -30,7 +31,7 @@ interface WriteOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Writes all data to an empty file, and resolves to its size. */
+/** Writes all data to an empty file that is also open for reading, and resolves to its size. */
 export async function writeRdb(
   served: ServedNode,
   { fd }: FileHandle,
@@ -54,6 +55,10 @@ export async function writeRdb(
     truncate: (size) => {
       ftruncateSync(fd, size);
       end = size;
+    },
+    readBack: async (head) => {
+      writeAt(fd, head, 0);
+      return new RdbFile(fd);
     },
     finish: (head) => writeAt(fd, head, 0),
     abandon: () => {},

@@ -84,7 +84,7 @@ it("an export has JSON documents, expiring fields and search indexes, and import
     await copy.run("FLUSHALL");
     const { summary } = await copy.db.importRdb(gzipSync(await bytesOf(file)));
     expect(summary).toBe(
-      "imported 2 keys from the file into the local database; created 1 of 1 search indexes and aliases",
+      "imported 2 keys from the file into the local database; created 1 of 1 search indexes and aliases; verified 2 keys",
     );
     expect(await copy.run("HPEXPIRETIME", "hash", "FIELDS", 1, "f")).toEqual([4e12]);
     expect(await copy.run("FT.SEARCH", "i", "fox")).toSatisfy(

@@ -111,7 +111,7 @@ it("nothing expires before the last command", async () => {
     "0 copy": string("vw"),
     "0 hash": { type: "hash", expiry: "-1", value: ["a 1 -1"] },
   });
-  expect(line).toMatch(/^imported 3 keys .*; 3 had expired$/);
+  expect(line).toMatch(/^imported 3 keys .*; 3 had expired; verified 3 keys$/);
 });
 
 it("scripts run, and relative expiry times count from the import", async () => {

@@ -60,14 +60,15 @@ it("an export of a ring of six has every value and expiry, and needs few command
   const cluster = await startInProcess({ places: places(3, 2), flags });
   await cluster.ready();
   const ring = connect(cluster.members[0]!.port);
-  await until(() => ring.client.call("MDUMP", "n1").then(Boolean, () => false));
+  await until(() => ring.client.call("MEXPORT", "n1").then(Boolean, () => false));
   const expected = await startStandalone();
   await Promise.all([fill(ring), fill(expected)]);
   await cluster.equal([0, 2, 4].map((at) => cluster.members.slice(at, at + 2)));
   expect(await exported(ring)).toEqual(await contentsOf(expected));
   expect(await callsOf(ring, "dump")).toBe(0);
   expect(await callsOf(ring, "dumppart")).toBeGreaterThan(0);
-  expect(await callsOf(ring, "mdump")).toBeLessThan(STRINGS / 50);
+  expect(await callsOf(ring, "mexport")).toBeGreaterThan(0);
+  expect(await callsOf(ring, "mexport")).toBeLessThan(STRINGS / 50);
 });
 
 it("an export uses DUMP if the user may not run MDUMP", async () => {
