@@ -2,6 +2,7 @@
 
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { DescribedGroupMember } from "../group/status/described-group.ts";
+import type { ClientActivity } from "../node/snapshot-parts.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
 import { totalOf } from "./metrics/totals.ts";
@@ -14,6 +15,8 @@ export interface NodeSummary {
   readonly residentBytes: number;
   readonly keys: number;
   readonly clients: number;
+  /** Absent if the member runs release 0.7.0 or earlier. */
+  readonly activity?: ClientActivity | undefined;
   /** The members of the strict databases' Raft group. Only the leader knows their lag. */
   readonly group?: readonly DescribedGroupMember[] | undefined;
 }
@@ -27,12 +30,14 @@ export interface SummarySource {
 const TIMEOUT_MS = 750;
 
 export function summaryOf({ metrics, dispatcher }: SummarySource): NodeSummary {
+  const { clients } = dispatcher;
   return {
     usedBytes: totalOf(metrics, "ringlet_memory_used_bytes"),
     limitBytes: totalOf(metrics, "ringlet_memory_limit_bytes"),
     residentBytes: totalOf(metrics, "ringlet_process_resident_memory_bytes"),
     keys: totalOf(metrics, "ringlet_keys"),
     clients: totalOf(metrics, "ringlet_clients"),
+    activity: { inputBytes: clients.visibleInputBytes, blocked: clients.blocked },
     group: dispatcher.strict?.describe(dispatcher)?.members,
   };
 }

@@ -38,7 +38,16 @@ export interface EntropyParts {
   readonly strict?: (() => OtherTables | undefined) | undefined;
   /** Returns true while a database is being made strict. */
   readonly isFenced?: ((database: number) => boolean) | undefined;
+  /** Resolves to the activity of the clients of each member that responds, by member index. */
+  readonly clientActivity: () => Promise<ReadonlyMap<number, ClientActivity>>;
   readonly home?: HomeParts["home"] | undefined;
+}
+
+export interface ClientActivity {
+  /** The bytes that clients have sent since the start, without the node's own connections. */
+  readonly inputBytes: number;
+  /** The number of clients in a blocking command. */
+  readonly blocked: number;
 }
 
 /** Databases that are stored outside the node's main table. */

@@ -29,11 +29,13 @@ import type { StreamSink } from "../snapshot/snapshot.ts";
 import { Staging } from "../snapshot/staged-bytes.ts";
 import { sinkInHome, sinkOnDisk, sourceInHome } from "../snapshot/stored-snapshots.ts";
 import { TableSink } from "../snapshot/table-sink.ts";
+import { verifyingSink } from "../snapshot/verifying-sink.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { countFlushed, type FlushQuery } from "../store/flushed-keys.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
 import { sourceOf } from "./snapshot-source.ts";
+import { verifyingPartsOf } from "./snapshot-verification.ts";
 
 /**
  * Returns the factory for `NodeParts.entropy`. The factory throws RingletError ENTROPY_BEHIND if
@@ -133,7 +135,8 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
       ? (strict!()!.shards?.owns(keySlot(key)) ?? true)
       : (ring?.holds(key) ?? true);
   const stored = node.persisted ? sinkOnDisk(snapshots, store, node.persisted) : snapshots;
-  const checked = new FitCheck({ runtime, settings, codec, ownStore, storeOf, holds }, stored);
+  const verified = verifyingSink(stored, { ...verifyingPartsOf(node, parts), storeOf, holds });
+  const checked = new FitCheck({ runtime, settings, codec, ownStore, storeOf, holds }, verified);
   return answeringFlushes({ codec, tables: () => flushedTables(node, parts) }, checked);
 }
 

@@ -63,6 +63,7 @@ export class ClientRegistry {
   readonly #waiting = new Map<number, Waiting>();
   readonly #onAdd: ((handle: ClientHandle) => void)[] = [];
   #hiddenCount = 0;
+  #closedHiddenInputBytes = 0;
   /** The traffic of the connections that have closed. */
   readonly #closed: Record<Traffic, number> = {
     inputBytes: 0,
@@ -89,7 +90,10 @@ export class ClientRegistry {
   remove(handle: ClientHandle): void {
     const { id } = handle.session.facts;
     if (!this.#handles.delete(id)) return;
-    if (isHidden(handle.role)) this.#hiddenCount--;
+    if (isHidden(handle.role)) {
+      this.#hiddenCount--;
+      this.#closedHiddenInputBytes += handle.inputBytes;
+    }
     this.giveUp(id);
     this.#waiting.delete(id);
     for (const name of Object.keys(this.#closed) as Traffic[]) this.#closed[name] += handle[name];
@@ -171,6 +175,14 @@ export class ClientRegistry {
   get inputBytes(): number {
     let bytes = this.#closed.inputBytes;
     for (const handle of this.#handles.values()) bytes += handle.inputBytes;
+    return bytes;
+  }
+
+  /** Like inputBytes, without the hidden connections. */
+  get visibleInputBytes(): number {
+    let bytes = this.inputBytes - this.#closedHiddenInputBytes;
+    for (const handle of this.#handles.values())
+      if (isHidden(handle.role)) bytes -= handle.inputBytes;
     return bytes;
   }
 

@@ -2,6 +2,7 @@
 
 import { FRAME_AT } from "../base/layouts/frames.ts";
 import { u32At } from "../base/little-endian.ts";
+import type { Runtime } from "../base/runtime.ts";
 import { decodeFloor, decodeWrite, type FloorFrame, FRAME, FRAME_FLAG } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { isFlushed } from "../store/flushed-keys.ts";
@@ -13,12 +14,14 @@ const MAY_DELETE = FRAME_FLAG.tombstone | FRAME_FLAG.object;
 
 export class DeletedKeys {
   readonly #store: EmbeddedStore;
+  readonly #runtime: Pick<Runtime, "now">;
   /** The keys that existed before their records were applied. */
   #watched: KeyInDatabase[] = [];
   #count = 0;
 
-  constructor(store: EmbeddedStore) {
+  constructor(store: EmbeddedStore, runtime: Pick<Runtime, "now">) {
     this.#store = store;
+    this.#runtime = runtime;
   }
 
   /** Must be called with each batch of valid frames, directly before it is applied. */
@@ -56,7 +59,11 @@ export class DeletedKeys {
   }
 
   #find({ database, key }: KeyInDatabase): Entry {
-    return this.#store.databases[database]!.peek(this.#store.place(key));
+    const table = this.#store.databases[database]!;
+    const entry = table.peek(this.#store.place(key));
+    // The table's own time lags while the node is idle.
+    const expiry = entry === 0 ? 0 : table.expiry(entry);
+    return expiry !== 0 && expiry <= this.#runtime.now() ? 0 : entry;
   }
 }
 

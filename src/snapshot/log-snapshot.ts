@@ -14,7 +14,7 @@ import { requireTypeOf } from "./needed-formats.ts";
 import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, readFrames } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
-import { inValueBatches, keyText, ValueWatch } from "./value-parts.ts";
+import { asRecords, inValueBatches, keyText, ValueWatch } from "./value-parts.ts";
 
 export interface RecordsLog {
   /** This member's table, or undefined if it has none yet. */
@@ -51,12 +51,12 @@ export class LogSnapshot implements StreamSink {
       await nextTurn(this.#runtime);
     }
     const { store } = this.#log;
-    const deleted = store && new DeletedKeys(store);
+    const deleted = store && new DeletedKeys(store, this.#runtime);
     const values = new ValueWatch();
     for await (const batch of inValueBatches(readFrames(stream), ENTRY_BYTES)) {
       const covered = batch.frames.filter((frame) => this.#log.covers(frameHead(frame).database));
       const own = covered.filter((frame) => this.#owns(frame));
-      taken.elsewhere += covered.length - own.length;
+      taken.elsewhere += asRecords(batch, covered.length - own.length);
       if (own.length === 0) continue;
       deleted?.watch(own);
       const { applied, refused } = await this.#log.takeRecords(concat(own)).catch((error) => {
@@ -66,8 +66,8 @@ export class LogSnapshot implements StreamSink {
       });
       deleted?.applied(own);
       values.applied(store, batch, applied);
-      taken.applied += applied;
-      taken.refused += refused;
+      taken.applied += asRecords(batch, applied);
+      taken.refused += asRecords(batch, refused);
     }
     return { ...taken, ...someCounts({ deleted: deleted?.end() ?? 0 }) };
   }

@@ -15,9 +15,10 @@
 
 import { RingletError } from "../base/errors.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
+import { STATE_AT } from "../base/layouts/merge-states.ts";
 import { u32At } from "../base/little-endian.ts";
 import { sameBytes } from "../base/same-bytes.ts";
-import { FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
+import { decodeWrite, FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
 import { shownKey } from "../rdb/shown-key.ts";
 import type { SnapshotRequest } from "./snapshot.ts";
 
@@ -211,15 +212,30 @@ export function visitDigests(
 export class PartCount {
   #open: OfKey | undefined;
   #parts = 0;
+  #previous: Uint8Array | undefined;
 
-  /** True between a first mark and its last mark. */
-  get isInValue(): boolean {
-    return this.#open !== undefined;
-  }
-
-  /** Counts a frame or a command. */
+  /** Counts a command. */
   count(): void {
     this.#parts++;
+  }
+
+  /** Counts a frame, and checks that it belongs where it is. */
+  countFrame(frame: Uint8Array): void {
+    const open = this.#open;
+    if (open === undefined) {
+      if (continuesValue(frame)) throw missingPart(decodeWrite(frame), "its first mark is missing");
+      return;
+    }
+    const write = frame[FRAME_AT.type] === FRAME.write ? decodeWrite(frame) : undefined;
+    if (write?.database !== open.database || !sameBytes(write.key, open.key))
+      throw missingPart(open, "one of its parts belongs to another key");
+    if (this.#parts === 0 && continuesValue(frame))
+      throw missingPart(open, "its first part is missing");
+    // Only parts without elements can be equal.
+    const isLong = write.value.length > STATE_AT.elements;
+    if (this.#parts++ > 0 && isLong && sameBytes(frame, this.#previous!))
+      throw missingPart(open, "a part is repeated");
+    this.#previous = frame;
   }
 
   take(mark: Mark): void {

@@ -18,7 +18,7 @@ import { decodeHashState } from "../store/replication/hash-state.ts";
 import { stampFrom } from "../store/replication/stamp.ts";
 import { readElements } from "./collection-elements.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { continuesValue, decodeMark, isMark, missingPart, PartCount } from "./marks.ts";
+import { decodeMark, isMark, PartCount } from "./marks.ts";
 import { checkState } from "./merge-states.ts";
 import { beginningOf, type StreamBytes } from "./snapshot.ts";
 import { TURN_BYTES } from "./turns.ts";
@@ -73,10 +73,8 @@ async function* framesOf(
   let isMarked = false;
   const take = (frame: Uint8Array) => {
     const isRecord = !isMarked || !isMark(frame);
-    if (isRecord) parts.count();
-    else parts.take(decodeMark(frame));
-    if (isMarked && !parts.isInValue && continuesValue(frame))
-      throw missingPart(decodeWrite(frame), "its first mark is missing");
+    if (!isRecord) parts.take(decodeMark(frame));
+    else if (isMarked) parts.countFrame(frame);
     if (isRecord || withMarks) frames.push(frame);
     frameBytes += frame.length;
     return true;

@@ -70,6 +70,8 @@ export type ImportCounts = {
     /** Keys with digests, by the result of reading them back (verifying-sink.ts). */
     | "verified"
     | "expired"
+    | "partlyExpired"
+    | "belowFloor"
     | "merged"
     | "superseded"
     | "backend"

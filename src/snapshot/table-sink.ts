@@ -13,7 +13,14 @@ import { requireTypeOf } from "./needed-formats.ts";
 import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
 import { nextTurn, TURN_BYTES } from "./turns.ts";
-import { type FrameBatch, hasStampOf, inValueBatches, keyText, ValueWatch } from "./value-parts.ts";
+import {
+  asRecords,
+  type FrameBatch,
+  hasStampOf,
+  inValueBatches,
+  keyText,
+  ValueWatch,
+} from "./value-parts.ts";
 
 export interface TableSinkParts {
   readonly store: EmbeddedStore;
@@ -86,7 +93,7 @@ class Application {
     this.#parts = parts;
     this.#taken = { records, applied: 0, refused: 0, elsewhere: 0 };
     this.#replicas = records === 0 ? undefined : parts.ring?.replicas();
-    this.#deleted = new DeletedKeys(parts.store);
+    this.#deleted = new DeletedKeys(parts.store, parts.runtime);
   }
 
   async run(stream: StreamBytes): Promise<TakenStream> {
@@ -121,13 +128,13 @@ class Application {
     const taken = this.#taken;
     const covered = batch.frames.filter((frame) => covers?.(frameHead(frame).database) !== false);
     const frames = ring === undefined ? covered : covered.filter((frame) => isHeld(ring, frame));
-    taken.elsewhere += covered.length - frames.length;
+    taken.elsewhere += asRecords(batch, covered.length - frames.length);
     const isNewValue =
       this.#values.hasBegun(batch) ||
       (batch.value !== undefined && !hasStampOf(store, batch.value));
     const stored: Uint8Array[] = [];
     const collect = this.#replicas && ((frame: Uint8Array) => void stored.push(frame));
-    const before = taken.applied;
+    let [applied, refused] = [0, 0];
     this.#deleted.watch(frames);
     // An import must restore its records, however long ago their keys were deleted.
     store.kernel.trustRecords(1);
@@ -136,17 +143,18 @@ class Application {
         if (isSkippedFloor(frame)) continue;
         const outcome = applyRecord(store, frame, collect);
         if (outcome === "noMemory") throw this.#outOfMemory(frame, isNewValue);
-        if (outcome === "refused") taken.refused++;
-        if (outcome === "applied") taken.applied++;
+        if (outcome === "refused") refused++;
+        if (outcome === "applied") applied++;
       }
     } finally {
       store.kernel.trustRecords(0);
       store.afterCommand();
+      taken.applied += asRecords(batch, applied);
+      taken.refused += asRecords(batch, refused);
       if (stored.length > 0) this.#replicate(stored);
     }
     this.#deleted.applied(frames);
-    if (!store.hasRingKernel && frames.length > 0)
-      this.#values.applied(store, batch, taken.applied - before);
+    if (!store.hasRingKernel && frames.length > 0) this.#values.applied(store, batch, applied);
   }
 
   /** Records that were not new are sent too, because an earlier import may have failed halfway. */

@@ -31,6 +31,15 @@ export interface FrameBatch {
   readonly value?: WriteFrame | undefined;
 }
 
+/** The further parts of the frames that have been divided here. */
+const addedParts = new WeakSet<Uint8Array>();
+
+/** Converts a number of a batch's frames to records of the stream, in which a divided frame is one. */
+export const asRecords = ({ frames, value }: FrameBatch, count: number): number =>
+  value === undefined
+    ? count
+    : Math.min(count, frames.filter((one) => !addedParts.has(one)).length);
+
 /** Gives each value in parts its own batches, which end at `maxBytes`. Divides large collections. */
 export async function* inValueBatches(
   batches: AsyncIterable<readonly Uint8Array[]>,
@@ -116,11 +125,12 @@ function* inParts(frames: readonly Uint8Array[]): Generator<Uint8Array> {
     const write = decodeWrite(frame);
     const head = write.value.slice(0, ELEMENT_BYTES.head);
     head[ELEMENTS_AT.isLarge] = 1;
-    let aux = frame[FRAME_AT.aux]!;
+    let isFirst = true;
     for (const operations of dividedOperations(write.value)) {
       const part = encodeWrite({ ...write, value: concat([head, ...operations]) });
-      part[FRAME_AT.aux] = aux;
-      aux = AUX.changed;
+      part[FRAME_AT.aux] = isFirst ? frame[FRAME_AT.aux]! : AUX.changed;
+      if (!isFirst) addedParts.add(part);
+      isFirst = false;
       yield part;
     }
   }

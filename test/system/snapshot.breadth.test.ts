@@ -93,7 +93,7 @@ describe("ringlet snapshot", () => {
       else expect(streams).toBeGreaterThan(3);
       const into = await imported(target.entropy, file("snap"), ...key);
       expect([into.code, into.stderr]).toEqual([0, ""]);
-      expect(into.stdout).toMatch(/^imported 1002 records .*: 1002 were new\n$/);
+      expect(into.stdout).toMatch(/^imported 1002 records .*: 1002 were new; verified \d+ keys\n$/);
       expect(await digest(target)).toBe(await digest(source));
       const [value, time] = await send(target.port, ["GET", "key:9"], ["TTL", "h:2"]);
       expect(value).toBe("$7\r\nvalue 9\r\n");

@@ -43,7 +43,7 @@ const isUnsupported = (error: unknown): boolean =>
   error.code === "ENTROPY_REFUSED" &&
   !/says ENTROPY_(DOES_NOT_FIT|BUSY)/.test(error.message);
 
-/** Rejects with EntropyError unless the node confirms that it has accepted all records. */
+/** Rejects with EntropyError unless the node confirms the stream. */
 export async function importStream(
   to: HostPort,
   stream: StreamBytes,

@@ -2,6 +2,7 @@
 
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
+import { Verification } from "../../digest/verification.ts";
 import type { Progress } from "../../migration/progress.ts";
 import type { ImportSource } from "../../migration/rdb/import-source.ts";
 import type { RdbFile } from "../../migration/rdb/rdb-file.ts";
@@ -20,6 +21,7 @@ import { SnapshotReader } from "./file.ts";
 import { FileSurvey } from "./file-survey.ts";
 import { askChannels, importStream, streamOfFile } from "./import-channels.ts";
 import { type FlushPlan, planFlushes } from "./import-flushes.ts";
+import { ImportVerification } from "./import-verification.ts";
 import { findMembers, type SnapshotMembers } from "./members.ts";
 import { withoutFlushes, withoutMarks } from "./rewritten-streams.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
@@ -66,15 +68,23 @@ async function importChecked(
   const cluster = await clusterToImportInto(options, parts);
   const channels = cluster === undefined ? [options.to] : channelsOf(cluster);
   const flushes = await planFlushes(source, survey, channels, options.flush, parts);
-  await requireFit(source, bytes, channels, parts);
+  await requireFit(source.streams(ENTROPY.maxSnapshotBytes), bytes, channels, parts);
   // Each member applies the records of its own slots, but runs commands as a client does.
   const receivers = survey.hasRecords ? channels : channels.slice(0, 1);
+  const verification = new ImportVerification(survey, parts.codec);
   const results: Sent[] = [];
   for (const [at, to] of receivers.entries()) {
     const step = cluster ? `importing into member ${at + 1} of ${channels.length}` : "importing";
-    const adapted = adaptedFor(to, source, flushes, parts);
-    results.push(await sendTo(to, withProgress(adapted, parts.progress, step, bytes), parts));
+    const count = progressOf(parts.progress, step, bytes);
+    let sent: Sent = { streams: 0, taken: NOTHING_TAKEN };
+    for await (const stream of source.streams(ENTROPY.maxSnapshotBytes)) {
+      const adapted = count(await adaptedFor(to, stream, flushes, parts));
+      const taken = await verification.take(sent.streams, stream, importStream(to, adapted, parts));
+      sent = { streams: sent.streams + 1, taken: addTaken(sent.taken, taken ?? NOTHING_TAKEN) };
+    }
+    results.push(requireAccepted(sent, to));
   }
+  verification.requireEqual();
   await cluster?.requireUnmoved("some keys may not have been imported");
   const all = results.map(({ taken }) => taken).reduce(addTaken);
   const line = cluster
@@ -82,7 +92,9 @@ async function importChecked(
     : lineOfOne(results[0]!, options.to);
   const incomplete =
     survey.incomplete && `; the file is INCOMPLETE: ${printable(survey.incomplete)}`;
-  return line + storageNotes(all, flushes) + (incomplete ?? "");
+  const scope = { isShare: !cluster && all.elsewhere > 0, hasOlder: flushes.older.size > 0 };
+  const verified = verification.note(all.counts, scope);
+  return line + storageNotes(all, flushes) + verified + (incomplete ?? "");
 }
 
 async function clusterToImportInto(
@@ -106,19 +118,15 @@ const channelsOf = ({ members }: SnapshotMembers): HostPort[] =>
     );
   });
 
-const adaptedFor = (
+async function adaptedFor(
   to: HostPort,
-  source: StreamSource,
+  stream: StreamBytes,
   { skips, older }: FlushPlan,
   { codec }: Parts,
-): StreamSource => ({
-  async *streams(...args) {
-    for await (const stream of source.streams(...args)) {
-      const readable = older.has(to) ? await withoutMarks(stream) : stream;
-      yield skips ? await withoutFlushes(readable, codec) : readable;
-    }
-  },
-});
+): Promise<StreamBytes> {
+  const readable = older.has(to) ? await withoutMarks(stream) : stream;
+  return skips ? withoutFlushes(readable, codec) : readable;
+}
 
 /** The refusal of a backend without BF.LOADCHUNK, such as Valkey, which may still have BF.ADD. */
 const LACKS_CHUNKS = /bf\.loadchunk.*nothing of (it|the stream) was applied/is;
@@ -148,7 +156,7 @@ export async function importAof(
   };
   if (replayed === undefined) return sendUnchanged();
   try {
-    await requireFit(oneStream(replayed.file), replayed.file.size, [options.to], parts);
+    await requireFit([streamOfFile(replayed.file)], replayed.file.size, [options.to], parts);
     return (await sendCommands(replayed.file, options, parts)) + replayNotes(replayed);
   } catch (error) {
     if (isPlain && error instanceof Error && LACKS_CHUNKS.test(error.message))
@@ -160,71 +168,61 @@ export async function importAof(
 }
 
 async function sendCommands(file: RdbFile, { to }: SnapshotOptions, parts: Parts): Promise<string> {
-  const counted = withProgress(oneStream(file), parts.progress, "importing", file.size);
-  return lineOfOne(await sendTo(to, counted, parts), to);
+  const counted = progressOf(parts.progress, "importing", file.size)(streamOfFile(file));
+  const sent = requireAccepted({ streams: 1, taken: await importStream(to, counted, parts) }, to);
+  const verification = new Verification();
+  verification.skip("no digest");
+  return lineOfOne(sent, to) + verification.note;
 }
 
-const oneStream = (file: RdbFile): StreamSource => ({
-  async *streams(): AsyncGenerator<StreamBytes> {
-    yield streamOfFile(file);
-  },
-});
-
-/** Reports how much of the streams has been read. `total` is the sum of their sizes. */
-const withProgress = (
-  source: StreamSource,
-  progress: Progress,
-  step: string,
-  total: number,
-): StreamSource => ({
-  async *streams(...args) {
-    let earlier = 0;
-    for await (const stream of source.streams(...args)) {
-      const start = earlier;
-      earlier += stream.size;
-      yield {
-        size: stream.size,
-        async *pieces() {
-          let done = start;
-          for await (const piece of stream.pieces()) {
-            done += piece.length;
-            progress.count(step, done, total, "bytes");
-            yield piece;
-          }
-        },
-      };
-    }
-  },
-});
+/**
+ * Returns a function that makes each of consecutive streams report how much has been read. `total` is
+ * the sum of their sizes.
+ */
+function progressOf(progress: Progress, step: string, total: number) {
+  let earlier = 0;
+  return (stream: StreamBytes): StreamBytes => {
+    const start = earlier;
+    earlier += stream.size;
+    return {
+      size: stream.size,
+      async *pieces() {
+        let done = start;
+        for await (const piece of stream.pieces()) {
+          done += piece.length;
+          progress.count(step, done, total, "bytes");
+          yield piece;
+        }
+      },
+    };
+  };
+}
 
 /** Asks each node whether it can store all streams. Rejects with EntropyError if one cannot. */
 async function requireFit(
-  source: StreamSource,
+  streams: AsyncIterable<StreamBytes> | Iterable<StreamBytes>,
   bytes: number,
   channels: readonly HostPort[],
   parts: Parts,
 ): Promise<void> {
   const { sizeList } = await import("./size-list.ts");
-  const measured = withProgress(source, parts.progress, "measuring the memory needed", bytes);
-  const pieces = sizeList(measured.streams(ENTROPY.maxSnapshotBytes), parts.codec);
-  await askChannels(channels, pieces, parts);
+  const count = progressOf(parts.progress, "measuring the memory needed", bytes);
+  async function* measured() {
+    for await (const stream of streams) yield count(stream);
+  }
+  await askChannels(channels, sizeList(measured(), parts.codec), parts);
 }
 
-/** Rejects with EntropyError unless the node confirms that it has accepted all records. */
-async function sendTo(to: HostPort, source: StreamSource, parts: Parts): Promise<Sent> {
-  let [streams, taken] = [0, NOTHING_TAKEN];
-  for await (const stream of source.streams(ENTROPY.maxSnapshotBytes)) {
-    taken = addTaken(taken, await importStream(to, stream, parts));
-    streams++;
-  }
-  const { records, applied, refused } = taken;
+/** Throws EntropyError unless the node has accepted all records. */
+function requireAccepted(sent: Sent, to: HostPort): Sent {
+  const { records, applied, refused } = sent.taken;
   if (refused > 0) {
     throw new EntropyError(
       "ENTROPY_NOT_APPLIED",
       `${formatHostPort(to)} refused ${refused} of ${records} records, which are stamped too far ahead of its clock, and applied ${applied}. Correct the clock. It is safe to import again`,
     );
   }
-  return { streams, taken };
+  return sent;
 }
 
 const importedText = ({ streams, taken }: Sent, into: string, applied: number): string =>

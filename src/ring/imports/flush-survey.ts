@@ -10,7 +10,7 @@ import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 
 export interface FlushSurveyParts {
-  readonly ring: Pick<RingPort, "topology" | "request" | "isDoubted">;
+  readonly ring: Pick<RingPort, "topology" | "request">;
   readonly runtime: Runtime;
   readonly store: EmbeddedStore;
   readonly timeoutMs: number;
@@ -30,10 +30,8 @@ export async function surveyFlush(
   const countAt = async (member: Member): Promise<number> => {
     if (member === ring.topology.self) return countFlushed(store, runtime, query);
     try {
-      if (!ring.isDoubted(member)) {
-        const response = await ring.request(member, REQUEST_KIND.flushedKeys, body, timeoutMs);
-        return new FieldReader(response).u32();
-      }
+      const response = await ring.request(member, REQUEST_KIND.flushedKeys, body, timeoutMs);
+      return new FieldReader(response).u32();
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
     }

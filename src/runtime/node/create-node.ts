@@ -193,6 +193,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
             // Snapshots only arrive after `served` has been created.
             connect: () =>
               new ClientConnections({ ...served.clientParts(codec), name: "snapshot" }).open({}),
+            served: () => served,
             source: given.snapshotSource,
             sink: given.snapshotSink,
             strict: () => served.dispatcher.strict,

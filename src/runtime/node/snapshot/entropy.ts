@@ -1,7 +1,9 @@
 /** Sets up the entropy channel on Node.js. This module is loaded only if a node uses snapshots. */
 import type { Settings } from "../../../base/settings/settings.ts";
 import type { Codec } from "../../../codec/codec.ts";
-import type { EntropyParts } from "../../../node/snapshot-parts.ts";
+import { askSummaries, summaryOf } from "../../../doors/member-summaries.ts";
+import type { ServedNode } from "../../../doors/served-node.ts";
+import type { ClientActivity, EntropyParts } from "../../../node/snapshot-parts.ts";
 import { entropyChannel } from "../../../node/snapshots.ts";
 import { readSendAddress } from "../../../snapshot/addresses.ts";
 import { scratchFiles } from "../disk/scratch-file.ts";
@@ -11,9 +13,10 @@ import { loadEntropyCipher } from "./entropy-cipher.ts";
 
 type Given = Omit<
   EntropyParts,
-  "transport" | "cipher" | "openScratch" | "codec" | "loadRingKernel"
+  "transport" | "cipher" | "openScratch" | "codec" | "loadRingKernel" | "clientActivity"
 > & {
   readonly codec: Codec;
+  readonly served: () => ServedNode;
 };
 
 /**
@@ -27,6 +30,7 @@ export function entropyOf(settings: Settings, given: Given): ReturnType<typeof e
   const open = entropyChannel({
     ...given,
     loadRingKernel: loadKernel,
+    clientActivity: () => activityOf(given.served()),
     transport: tcpTransport(readSendAddress(settings.get("entropySendAddress"))),
     cipher: loadEntropyCipher(settings.get("reconKeyFile"), settings.get("reconIvFile"), log),
     openScratch: scratchFiles(settings.get("entropyFolder")),
@@ -35,4 +39,14 @@ export function entropyOf(settings: Settings, given: Given): ReturnType<typeof e
     for (const message of warnings) node.log.warn(message);
     return open(node);
   };
+}
+
+async function activityOf(served: ServedNode): Promise<Map<number, ClientActivity>> {
+  const { ring } = served.node;
+  const summaries = ring ? await askSummaries(ring, served) : { 0: summaryOf(served) };
+  return new Map(
+    Object.entries(summaries).flatMap(([index, { activity }]) =>
+      activity === undefined ? [] : [[Number(index), activity] as const],
+    ),
+  );
 }

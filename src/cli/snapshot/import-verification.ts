@@ -1,0 +1,111 @@
+// Collects what the receivers of an import have verified, and words the result.
+
+import { RingletError } from "../../base/errors.ts";
+import type { Codec } from "../../codec/codec.ts";
+import { Verification } from "../../digest/verification.ts";
+import { checkDigests } from "../../snapshot/check/check-digests.ts";
+import { EntropyError } from "../../snapshot/entropy-error.ts";
+import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
+import type { FileSurvey } from "./file-survey.ts";
+
+/** The number of streams whose differences are named. */
+const MAX_REPORTS = 3;
+const MISMATCH = /^the receiver says VERIFICATION_FAILED: (.*?)\.?$/s;
+
+export class ImportVerification {
+  readonly #survey: FileSurvey;
+  readonly #codec: Codec;
+  /** The result of comparing the file with its own digests, and the indexes of the streams in it. */
+  readonly #ofFile = new Verification();
+  readonly #checked = new Set<number>();
+  readonly #reports: string[] = [];
+
+  constructor(survey: FileSurvey, codec: Codec) {
+    this.#survey = survey;
+    this.#codec = codec;
+  }
+
+  /**
+   * Takes the verdict on the stream with an index, and resolves to undefined if keys differ. The other
+   * streams are still worth importing then. A key that the receiver has not verified must at least be
+   * intact in the file.
+   */
+  async take(
+    index: number,
+    stream: StreamBytes,
+    verdict: Promise<TakenStream>,
+  ): Promise<TakenStream | undefined> {
+    const taken = await verdict.catch((error: unknown) => {
+      const report = error instanceof EntropyError ? MISMATCH.exec(error.message) : null;
+      if (report === null) throw error;
+      this.#reports.push(report[1]!);
+      return undefined;
+    });
+    const { verified = 0, expired = 0 } = taken?.counts ?? {};
+    const isVerified = verified + expired > 0 && verified + expired === keysIn(taken?.counts);
+    if (this.#survey.digests > 0 && !isVerified && !this.#checked.has(index)) {
+      this.#checked.add(index);
+      await checkDigests(this.#codec, stream, this.#ofFile);
+    }
+    return taken;
+  }
+
+  /** Throws RingletError VERIFICATION_FAILED if keys have differed. */
+  requireEqual(): void {
+    if (this.#ofFile.hasFailed) {
+      throw this.#ofFile.error(
+        "the file is damaged, because its data does not match its own digests",
+        "It was imported as it is, so these keys are wrong on the target. Import another backup into an empty node",
+      );
+    }
+    if (this.#reports.length === 0) return;
+    const more = this.#reports.length - MAX_REPORTS;
+    const others = more > 0 ? `. Keys also differ in ${more} more streams` : "";
+    throw new RingletError(
+      "VERIFICATION_FAILED",
+      `${this.#reports.slice(0, MAX_REPORTS).join("; ")}${others}. The file is intact, and the other keys were imported. Delete these keys on the target, and import the file again`,
+    );
+  }
+
+  /**
+   * Returns the end of the summary. `isShare` is true if the receiver has only some of the keys, and
+   * `hasOlder` if a receiver cannot verify. Throws RingletError if keys are not accounted for.
+   */
+  note(counts: ImportCounts = {}, { isShare = false, hasOlder = false }): string {
+    const { digests, hasMarks, hasRecords } = this.#survey;
+    const result = new Verification();
+    // The commands of a backend have marks, but no digests.
+    if (digests === 0 && !(hasMarks && hasRecords)) result.skip("no digest");
+    const unanswered = isShare ? 0 : digests - keysIn(counts);
+    if (unanswered > 0 && !hasOlder) {
+      throw new RingletError(
+        "VERIFICATION_FAILED",
+        `no member has read back ${unanswered} of the file's ${digests} keys, so they may be missing. Import the file again`,
+      );
+    }
+    const { expired = 0, partlyExpired = 0, superseded = 0, belowFloor = 0 } = counts;
+    result.skip("expired", expired + partlyExpired);
+    result.skip("merged", counts.merged ?? 0);
+    result.skip("superseded", superseded + belowFloor);
+    result.skip("backend", counts.backend ?? 0);
+    result.skip("unsupported", (counts.unsupported ?? 0) + Math.max(0, unanswered));
+    // Members whose ranges overlap have read some keys twice.
+    result.verified = Math.max(0, (counts.verified ?? 0) + Math.min(0, unanswered));
+    const flushed = `; the target was flushed after ${belowFloor} of the keys were written, so it has not stored them: import into a node that has not been flushed`;
+    return result.note + (belowFloor > 0 ? flushed : "");
+  }
+}
+
+const OUTCOMES = [
+  "verified",
+  "expired",
+  "partlyExpired",
+  "merged",
+  "superseded",
+  "belowFloor",
+  "backend",
+  "unsupported",
+] as const;
+
+const keysIn = (counts: ImportCounts | undefined): number =>
+  OUTCOMES.reduce((sum, name) => sum + (counts?.[name] ?? 0), 0);

@@ -1,0 +1,130 @@
+// Explains from stamps why a stored key differs from the records of a snapshot.
+
+import { latin1 } from "../base/latin1.ts";
+import type { KeyDigest, StoredDigest } from "../digest/key-digest.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { floorOf } from "../store/records.ts";
+import { applyFrame } from "../store/replication/apply.ts";
+import { recordStamp } from "../store/replication/record-frames.ts";
+import { isNewer, type Stamp, stampFrom } from "../store/replication/stamp.ts";
+import { isMergeState, writeOf } from "./collection-slices.ts";
+import { decodeMark, isMark } from "./marks.ts";
+import type { StreamBytes } from "./snapshot.ts";
+import { readMarkedFrames } from "./snapshot-body.ts";
+
+export interface Mismatch {
+  readonly expected: KeyDigest & { readonly key: Uint8Array };
+  /** Undefined if the key is missing. */
+  readonly stored: StoredDigest | undefined;
+}
+
+/**
+ * - superseded, belowFloor: the table has a newer write or a newer flush.
+ * - merged: a ring has all that the records have, and other elements or a later expiry.
+ * - unknown: there is no record. Most tables have no tombstones, so a client may have deleted it.
+ * - lost: the table lacks data of the records, or the stream has none for the key.
+ */
+export type Cause = "superseded" | "belowFloor" | "merged" | "unknown" | "lost";
+
+export interface EvidenceParts {
+  storeOf(database: number): EmbeddedStore | undefined;
+  refresh(key: Uint8Array, database: number): Promise<void>;
+}
+
+/** What the stream has for a key. */
+interface Records {
+  newest?: Stamp;
+  isState?: boolean;
+  /** True if merging the records a second time has changed the table. */
+  wasLacking?: boolean;
+}
+
+/** After this many keys that the other replicas could not explain, they are no longer asked. */
+const MAX_FUTILE_REFRESHES = 100;
+
+/** Reads the stream only as far as there are keys to explain. */
+export class RecordEvidence {
+  readonly #parts: EvidenceParts;
+  readonly #batches: AsyncGenerator<readonly Uint8Array[]>;
+  #frames: Iterator<Uint8Array> = [].values();
+  /** The number of marks with digests that have been read. */
+  #marks = 0;
+  #futileRefreshes = 0;
+
+  constructor(stream: StreamBytes, parts: EvidenceParts) {
+    this.#parts = parts;
+    this.#batches = readMarkedFrames(stream);
+  }
+
+  /** Explains keys of the mark with digests that has this index. The indexes must increase. */
+  async causesOf(index: number, database: number, keys: readonly Mismatch[]): Promise<Cause[]> {
+    const store = this.#parts.storeOf(database);
+    if (store === undefined) return keys.map(() => "lost");
+    const found = new Map<string, Records>(keys.map(({ expected }) => [latin1(expected.key), {}]));
+    await this.#readUpTo(index, (frame) => {
+      const write = writeOf(frame);
+      const records = write?.database === database ? found.get(latin1(write.key)) : undefined;
+      if (write === undefined || records === undefined) return;
+      const stamp = stampFrom(write.stamp, write.node);
+      if (records.newest === undefined || isNewer(stamp, records.newest)) records.newest = stamp;
+      if (!store.hasRingKernel || !isMergeState(frame)) return;
+      records.isState = true;
+      const held = heldStamp(store, database, write.key);
+      // After a newer write, the tombstones that would make this merge harmless may be gone.
+      if (held === undefined || isNewer(held, stamp)) return;
+      if (applyFrame(store, frame) === "applied") records.wasLacking = true;
+      store.afterCommand();
+    });
+    const causes: Cause[] = [];
+    for (const key of keys) {
+      const cause = () => causeOf(store, database, key, found.get(latin1(key.expected.key))!);
+      const isUnexplained = () => cause() === "lost" || cause() === "unknown";
+      if (this.#futileRefreshes < MAX_FUTILE_REFRESHES && isUnexplained()) {
+        await this.#parts.refresh(key.expected.key, database);
+        if (isUnexplained()) this.#futileRefreshes++;
+      }
+      causes.push(cause());
+    }
+    return causes;
+  }
+
+  async close(): Promise<void> {
+    await this.#batches.return(undefined);
+  }
+
+  /** Visits the frames between the mark with this index and the one before it. */
+  async #readUpTo(index: number, visit: (frame: Uint8Array) => void): Promise<void> {
+    while (this.#marks <= index) {
+      const { done, value: frame } = this.#frames.next();
+      if (done) {
+        const batch = await this.#batches.next();
+        if (batch.done) return;
+        this.#frames = batch.value.values();
+      } else if (isMark(frame)) this.#marks += Number(decodeMark(frame).type === "digests");
+      else if (this.#marks === index) visit(frame);
+    }
+  }
+}
+
+function causeOf(
+  store: EmbeddedStore,
+  database: number,
+  { expected, stored }: Mismatch,
+  { newest, isState, wasLacking }: Records,
+): Cause {
+  if (newest === undefined || wasLacking) return "lost";
+  if (!isNewer(newest, floorOf(store, database))) return "belowFloor";
+  const held = heldStamp(store, database, expected.key);
+  if (held === undefined) return "unknown";
+  if (isNewer(held, newest)) return isState && stored !== undefined ? "merged" : "superseded";
+  if (isNewer(newest, held) || !store.hasRingKernel) return "lost";
+  // In a ring, a change of the expiry keeps the stamp of the value.
+  const isSameContent = stored === undefined || stored.digest === expected.digest;
+  if (isState) return "merged";
+  return isSameContent ? "unknown" : "lost";
+}
+
+function heldStamp(store: EmbeddedStore, database: number, key: Uint8Array): Stamp | undefined {
+  const held = recordStamp(store, database, key);
+  return held && stampFrom(held.stamp, held.node);
+}

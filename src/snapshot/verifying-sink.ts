@@ -1,0 +1,195 @@
+/**
+ * Reads the keys of a stream back after it has been stored, and compares them with its digests.
+ *
+ * A key that differs is a failure, unless there is evidence of another cause: it has expired, the
+ * table has a newer write or more elements (record-evidence.ts), or other clients were active where
+ * stamps cannot tell. The import checks the file itself whenever a key is excused.
+ */
+
+import { RingletError } from "../base/errors.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { RespRequestFace } from "../codec/resp-request.ts";
+import type { RespValue } from "../codec/resp-value.ts";
+import { decodeDigest, hasExpiredBy, isSameKey } from "../digest/key-digest.ts";
+import { Verification } from "../digest/verification.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
+import { kindOf } from "./any-snapshot.ts";
+import { type CommandConnection, CommandRunner } from "./commands/command-runner.ts";
+import { errorOf, itemsOf } from "./commands/reply-values.ts";
+import { EntropyError } from "./entropy-error.ts";
+import { type DigestsMark, digestsIn } from "./marks.ts";
+import { readMarks } from "./read-marks.ts";
+import { type Mismatch, RecordEvidence } from "./record-evidence.ts";
+import {
+  addTaken,
+  beginningOf,
+  type ImportCounts,
+  NOTHING_TAKEN,
+  type StreamBytes,
+  type StreamSink,
+  someCounts,
+} from "./snapshot.ts";
+import { hasMarks } from "./snapshot-body.ts";
+import { nextTurn } from "./turns.ts";
+
+export interface VerifyingParts {
+  readonly runtime: Runtime;
+  readonly codec: Pick<RespRequestFace, "parseRequests">;
+  /** Opens a client connection to the node. Undefined if the keys are in a backend. */
+  readonly connect: (() => CommandConnection) | undefined;
+  /** Returns the level at which keys are read back. */
+  readLevel(): string;
+  storeOf(database: number): EmbeddedStore | undefined;
+  /** Returns true if this member applies the records of a key. */
+  holds(key: Uint8Array, database: number): boolean;
+  /** Fetches what the other replicas have at a key. */
+  refresh(key: Uint8Array, database: number): Promise<void>;
+  /** Resolves to a function that says whether a client of any member has been active since. */
+  watchClients(): Promise<() => Promise<boolean>>;
+}
+
+/** The keys in one MDIGEST. */
+const BATCH_KEYS = 2000;
+/** The difference between the clocks of members that the ring leaves uncorrected. */
+const CLOCK_SLACK_MS = 1000;
+/** The cluster has not switched to the format that has MDIGEST. */
+const UNSUPPORTED = /^ERR .*(needs log version|until it has switched to ring format)/;
+
+/** Rejects with RingletError VERIFICATION_FAILED, or with EntropyError if keys cannot be read. */
+export const verifyingSink = (sink: StreamSink, parts: VerifyingParts): StreamSink => ({
+  async take(stream, from) {
+    const head = await beginningOf(stream);
+    const isCommands = stream.size > 0 && kindOf(head) === "commands";
+    if (!isCommands && !hasMarks(head)) return sink.take(stream, from);
+    const evictions = evictionsOf(parts);
+    const wereActive = await parts.watchClients();
+    const taken = await sink.take(stream, from);
+    // The sender reports refused records as a failure of their own.
+    if (taken.refused > 0) return taken;
+    const hasEvicted = () => evictionsOf(parts) !== evictions;
+    const counts = await new ReadBack(stream, isCommands, {
+      ...parts,
+      wereActive,
+      hasEvicted,
+    }).run();
+    return addTaken(taken, { ...NOTHING_TAKEN, ...someCounts(counts) });
+  },
+});
+
+function evictionsOf({ storeOf }: VerifyingParts): number {
+  const stores = new Set(Array.from({ length: DATABASES }, (_, database) => storeOf(database)));
+  return [...stores].reduce((sum, store) => sum + (store?.counter("evicted") ?? 0), 0);
+}
+
+interface ReadBackParts extends VerifyingParts {
+  wereActive(): Promise<boolean>;
+  hasEvicted(): boolean;
+}
+
+class ReadBack {
+  readonly #stream: StreamBytes;
+  readonly #parts: ReadBackParts;
+  /** Undefined for commands, which have no stamps, and reach the keys of all members. */
+  readonly #evidence: RecordEvidence | undefined;
+  readonly #counts: { -readonly [name in keyof ImportCounts]: number } = {};
+  readonly #failures = new Verification();
+  #runner: CommandRunner | undefined;
+  #wereActive = false;
+
+  constructor(stream: StreamBytes, isCommands: boolean, parts: ReadBackParts) {
+    this.#stream = stream;
+    this.#parts = parts;
+    this.#evidence = isCommands ? undefined : new RecordEvidence(stream, parts);
+  }
+
+  async run(): Promise<ImportCounts> {
+    const { codec, runtime } = this.#parts;
+    try {
+      let index = 0;
+      for await (const mark of readMarks(codec, this.#stream)) {
+        if (mark.type !== "digests") continue;
+        await this.#judge(index++, mark.database, await this.#mismatchesIn(mark));
+        await nextTurn(runtime);
+      }
+    } finally {
+      this.#runner?.close();
+      await this.#evidence?.close();
+    }
+    if (!this.#failures.hasFailed) return this.#counts;
+    const cause = this.#parts.hasEvicted() ? "the node has evicted keys, and " : "";
+    const message = `${cause}the stored data does not match the snapshot: ${this.#failures.differences}`;
+    throw new RingletError("VERIFICATION_FAILED", message);
+  }
+
+  async #mismatchesIn(mark: DigestsMark): Promise<Mismatch[]> {
+    const { connect, holds } = this.#parts;
+    const { database } = mark;
+    const all = [...digestsIn(mark)];
+    const own = connect && this.#evidence ? all.filter(({ key }) => holds(key, database)) : all;
+    const mismatches: Mismatch[] = [];
+    if (connect === undefined) this.#count("backend", own.length);
+    for (let at = 0; connect !== undefined && at < own.length; at += BATCH_KEYS) {
+      const batch = own.slice(at, at + BATCH_KEYS);
+      const items = await this.#read(connect, database, batch);
+      if (items === undefined) {
+        this.#count("unsupported", batch.length);
+        continue;
+      }
+      const before = mismatches.length;
+      for (const [index, expected] of batch.entries()) {
+        const item = items[index];
+        const stored = item !== undefined && "bytes" in item ? decodeDigest(item.bytes) : undefined;
+        if (stored === undefined || !isSameKey(stored, expected))
+          mismatches.push({ expected, stored });
+      }
+      this.#count("verified", batch.length - (mismatches.length - before));
+    }
+    return mismatches;
+  }
+
+  async #read(
+    connect: () => CommandConnection,
+    database: number,
+    keys: readonly { readonly key: Uint8Array }[],
+  ): Promise<readonly RespValue[] | undefined> {
+    this.#runner ??= new CommandRunner(connect());
+    const commands = [
+      ["RINGLET", "CONSISTENCY", this.#parts.readLevel()],
+      ["SELECT", database],
+      ["MDIGEST", ...keys.map(({ key }) => key)],
+    ];
+    const replies = await Promise.all(commands.map((command) => this.#runner!.ask(command)));
+    const error = replies.map(errorOf).find((one) => one !== undefined);
+    if (error === undefined) return itemsOf(replies.at(-1));
+    if (UNSUPPORTED.test(error)) return undefined;
+    throw new EntropyError(
+      "ENTROPY_NOT_APPLIED",
+      `the stream was applied, but its keys could not be read back: ${error.replace(/\.$/, "")}. Import the snapshot again when the cause is fixed`,
+    );
+  }
+
+  /** Counts or reports the keys that differ among those of the mark with this index. */
+  async #judge(index: number, database: number, mismatches: readonly Mismatch[]): Promise<void> {
+    const { runtime, wereActive, hasEvicted } = this.#parts;
+    const now = runtime.now() + CLOCK_SLACK_MS;
+    const live = mismatches.filter(({ expected }) => !hasExpiredBy(expected, now));
+    const gone = mismatches.filter(({ expected: { expiry } }) => expiry !== 0n && expiry <= now);
+    this.#count("expired", gone.length);
+    this.#count("partlyExpired", mismatches.length - live.length - gone.length);
+    if (live.length === 0) return;
+    const causes = await this.#evidence?.causesOf(index, database, live);
+    if (causes === undefined || causes.includes("unknown")) this.#wereActive ||= await wereActive();
+    for (const [at, { expected, stored }] of live.entries()) {
+      const cause = causes?.[at] ?? "unknown";
+      if (cause !== "unknown" && cause !== "lost") this.#count(cause, 1);
+      else if (cause === "unknown" && this.#wereActive && (stored !== undefined || !hasEvicted())) {
+        this.#count("superseded", 1);
+      } else this.#failures.differs(database, expected.key, stored ? "different" : "missing");
+    }
+  }
+
+  #count(name: keyof ImportCounts, keys: number): void {
+    this.#counts[name] = (this.#counts[name] ?? 0) + keys;
+  }
+}
