@@ -29,16 +29,13 @@ export interface FrameBatch {
   readonly frames: readonly Uint8Array[];
   /** Set if all frames are parts of one value. It is the same object for all batches of the value. */
   readonly value?: WriteFrame | undefined;
+  /** With `value`, the number of the frames that begin a record of the stream. */
+  readonly records?: number | undefined;
 }
 
-/** The further parts of the frames that have been divided here. */
-const addedParts = new WeakSet<Uint8Array>();
-
 /** Converts a number of a batch's frames to records of the stream, in which a divided frame is one. */
-export const asRecords = ({ frames, value }: FrameBatch, count: number): number =>
-  value === undefined
-    ? count
-    : Math.min(count, frames.filter((one) => !addedParts.has(one)).length);
+export const asRecords = ({ records }: FrameBatch, count: number): number =>
+  Math.min(count, records ?? count);
 
 /** Gives each value in parts its own batches, which end at `maxBytes`. Divides large collections. */
 export async function* inValueBatches(
@@ -48,15 +45,21 @@ export async function* inValueBatches(
   let frames: Uint8Array[] = [];
   let value: WriteFrame | undefined;
   let bytes = 0;
+  const addedParts = new WeakSet<Uint8Array>();
+  const taken = (): FrameBatch => ({
+    frames,
+    value,
+    records: value && frames.filter((frame) => !addedParts.has(frame)).length,
+  });
   for await (const batch of batches) {
-    for (const frame of batch.some(isDivisible) ? inParts(batch) : batch) {
+    for (const frame of batch.some(isDivisible) ? inParts(batch, addedParts) : batch) {
       const continues = continuesValue(frame);
       if (continues && value === undefined) {
         const first = frames.pop() ?? frame;
         if (frames.length > 0) yield { frames };
         [frames, value, bytes] = [first === frame ? [] : [first], decodeWrite(first), first.length];
       } else if (value !== undefined && (!continues || bytes + frame.length > maxBytes)) {
-        yield { frames, value };
+        yield taken();
         [frames, value, bytes] = [[], continues ? value : undefined, 0];
       }
       frames.push(frame);
@@ -66,7 +69,7 @@ export async function* inValueBatches(
     if (value === undefined && frames.length > 1)
       yield { frames: frames.splice(0, frames.length - 1) };
   }
-  if (frames.length > 0) yield { frames, value };
+  if (frames.length > 0) yield taken();
 }
 
 /** Follows the values of a stream through a table without merge states. */
@@ -116,7 +119,11 @@ const isDivisible = (frame: Uint8Array): boolean =>
   hasElements(frame) &&
   moduleFormatOf(decodeWrite(frame).value[0]!) === undefined;
 
-function* inParts(frames: readonly Uint8Array[]): Generator<Uint8Array> {
+/** Puts all parts of a divided frame except the first into `addedParts`. */
+function* inParts(
+  frames: readonly Uint8Array[],
+  addedParts: WeakSet<Uint8Array>,
+): Generator<Uint8Array> {
   for (const frame of frames) {
     if (!isDivisible(frame)) {
       yield frame;
