@@ -39,6 +39,8 @@ export interface RdbFile {
 export interface RdbDownloads {
   /** The clients that have sent REPLCONF RDB-ONLY 1. */
   readonly clients: WeakSet<ClientState>;
+  /** The clients that have sent REPLCONF CAPA EOF. Created on first use. */
+  readersOfMarks?: WeakSet<ClientState>;
   /** The clients that have asked to replicate. Created on first use. */
   replicas?: WeakSet<ClientState>;
   /** The number of downloads in progress. */

@@ -1,6 +1,7 @@
 // Sends an RDB file to `redis-cli --rdb`. The file is written to disk first, so that a slow client
 // holds little memory, and a failure is reported before the client has received a part of it.
 
+import { randomBytes } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { fromLatin1 } from "../../base/latin1.ts";
@@ -28,6 +29,8 @@ const STALL_MS = 60_000;
 const CHECK_MS = 250;
 /** While the file is written, a newline at this interval keeps proxies from closing the connection. */
 const KEEP_ALIVE_MS = 1000;
+/** The mark that ends a file has two hexadecimal digits for each of these random bytes. */
+const MARK_BYTES = 20;
 
 export async function download(served: ServedNode, session: ClientState): LaterReply {
   const { state, clients, settings, log, statistics } = served.dispatcher;
@@ -66,6 +69,10 @@ export async function download(served: ServedNode, session: ClientState): LaterR
     }
   }, CHECK_MS);
 
+  // With a length instead of a mark, redis-cli leaves the end of a longer file that it overwrites.
+  const mark = downloads.readersOfMarks?.has(session)
+    ? randomBytes(MARK_BYTES).toString("hex")
+    : undefined;
   const partAt = async (at: number, size: number): LaterReply => {
     activeAt = performance.now();
     const bytes = new Uint8Array(Math.min(PART_BYTES, size - at));
@@ -74,8 +81,9 @@ export async function download(served: ServedNode, session: ClientState): LaterR
     if (isLast) end();
     const write = (reply: RespWriter) => {
       // Unlike a bulk string, the file is not followed by a line break.
-      if (at === 0) reply.raw(fromLatin1(`$${size}\r\n`));
+      if (at === 0) reply.raw(fromLatin1(mark ? `$EOF:${mark}\r\n` : `$${size}\r\n`));
       reply.raw(bytes);
+      if (isLast && mark) reply.raw(fromLatin1(mark));
       statistics.activity.toReplicasBytes += bytes.length;
       if (isLast) session.closing = true;
     };

@@ -40,12 +40,18 @@ export const replconf: SessionCommand = {
   summary: "Accepts the options CAPA and RDB-ONLY 1, which `redis-cli --rdb` sends before SYNC.",
   run({ host, session, args, reply }) {
     if (args.length % 2 === 0) throw syntaxError();
+    const { rdbDownloads } = host.state;
     for (let at = 1; at < args.length; at += 2) {
-      if (args.word(at) === "capa") continue;
+      if (args.word(at) === "capa") {
+        if (rdbDownloads === undefined || args.word(at + 1) !== "eof") continue;
+        rdbDownloads.readersOfMarks ??= new WeakSet();
+        rdbDownloads.readersOfMarks.add(session);
+        continue;
+      }
       if (args.word(at) !== "rdb-only" || args.word(at + 1) !== "1") {
         throw refuseReplica(host, session);
       }
-      host.state.rdbDownloads?.clients.add(session);
+      rdbDownloads?.clients.add(session);
     }
     reply.ok();
   },

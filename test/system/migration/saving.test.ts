@@ -32,6 +32,7 @@ import {
   HOST,
   logOf,
   runLines,
+  runSnapshot,
   startServer,
   startStandalone,
 } from "./servers.ts";
@@ -60,8 +61,11 @@ const isSaved = async (endpoint: Endpoint) => (await field(endpoint, "bgsave_in_
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 
 /** Downloads the data with redis-cli, and returns the directory of the file. */
-async function download(context: TestContext, { port }: Endpoint): Promise<string> {
-  const dir = temporaryFolder();
+async function download(
+  context: TestContext,
+  { port }: Endpoint,
+  dir = temporaryFolder(),
+): Promise<string> {
   const args = ["-h", HOST, "-p", `${port}`, "--rdb", dumpIn(dir)];
   await promisify(execFile)(requireProgram(context, "redis-cli"), args);
   return dir;
@@ -277,6 +281,18 @@ describe("the RDB file", () => {
 });
 
 describe("redis-cli --rdb", () => {
+  it("replaces a longer backup whole", async (context) => {
+    const server = await startStandalone();
+    await server.client.mset("small", "value", "large", randomBytes(10_000));
+    const dir = await download(context, server);
+    await server.client.del("large");
+    await download(context, server, dir);
+
+    const target = await startStandalone();
+    await runSnapshot("import", dumpIn(dir), "--node", `${HOST}:${target.port}`);
+    expect(await target.client.mget("small", "large")).toEqual(["value", null]);
+  });
+
   it("downloads all types, databases and functions", async (context) => {
     const server = await startStandalone();
     await runLines(
