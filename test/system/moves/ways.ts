@@ -123,7 +123,8 @@ export async function downloadTo({ port }: Deployment, file: string, context: Te
 
 async function download(backup: Backup): Promise<string[]> {
   await setRdbTarget(backup);
-  const file = join(backup.source.folder, "download.rdb");
+  // redis-cli does not truncate an existing file.
+  const file = join(mkdtempSync(join(backup.source.folder, "download-")), "dump.rdb");
   await downloadTo(backup.source, file, backup.context);
   return [file];
 }
@@ -218,11 +219,12 @@ async function sendToPeers({ source, targets, emptyTarget, withWrites }: Backup)
   await source.restart((one) => (senders.includes(one) ? ["--entropy-peers", peers.join()] : []));
   const processes = source.mode === "members" ? 2 : 1;
   for (const sender of senders) {
-    // Each attempt gets the time limit of one wait.
-    for (let attempts = 1; attempts <= processes * peers.length; attempts++) {
-      await until(async () => (await metricOf(sender, "peers_attempted_total")) >= attempts);
+    // The time limit applies to each stream.
+    const isDone = async () => (await metricOf(sender, "cycles_total")) >= processes;
+    while (!(await isDone())) {
+      const streams = await metricOf(sender, "streams_total");
+      await until(async () => (await metricOf(sender, "streams_total")) > streams || isDone());
     }
-    await until(async () => (await metricOf(sender, "cycles_total")) >= processes);
     const sent = await metricOf(sender, "peers_exchanged_total");
     if (sent < processes * peers.length) throw new Error(`not sent:\n${sender.running!.log()}`);
   }
@@ -370,7 +372,7 @@ export const WAYS = [
   },
   {
     name: "redis-cli --rdb",
-    pairs: readable(pairsOf(SAVING, MODES)),
+    pairs: pairsOf(STORES, MODES),
     backUp: underWrites(download),
     run: importFile,
   },
@@ -396,6 +398,7 @@ export const WAYS = [
   {
     name: "--entropy-peers",
     pairs: pairsOf(RINGLET, RINGLET),
+    options: { flags: ["--entropy-stream", "256kb"] },
     usesUpSource: true,
     backUp: sendToPeers,
     run: awaitReplicas,
@@ -422,7 +425,7 @@ export const WAYS = [
     backUp: copyAppendOnly(false),
     run: importOverChannel,
   },
-  { name: "migrate", pairs: readable(pairsOf(SERVERS, RINGLET)), run: migrate },
+  { name: "migrate", pairs: pairsOf(SERVERS, STORES), run: migrate },
   { name: "REPLICAOF", pairs: pairsOf(SERVERS, ["standalone"]), run: replicate },
   {
     name: "bucket restore",
