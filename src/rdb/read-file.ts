@@ -6,13 +6,13 @@
 // checksum of everything before it, or with 0.
 
 import { latin1 } from "../base/latin1.ts";
+import { shownKey } from "../base/shown-key.ts";
 import { MAX_KEY_EXPIRY } from "../store/far-expiry.ts";
 import { passModule } from "./module-items.ts";
 import { type ModuleContents, moduleName, readModuleValue } from "./module-values.ts";
 import { broken, RdbError } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import { decodeSearchCommand, SEARCH_FIELD, type SearchCommand } from "./search-commands.ts";
-import { shownKey } from "./shown-key.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
 
 const PART = {

@@ -18,8 +18,8 @@ import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
 import { STATE_AT } from "../base/layouts/merge-states.ts";
 import { u32At } from "../base/little-endian.ts";
 import { sameBytes } from "../base/same-bytes.ts";
+import { shownKey } from "../base/shown-key.ts";
 import { decodeWrite, FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
-import { shownKey } from "../rdb/shown-key.ts";
 import type { SnapshotRequest } from "./snapshot.ts";
 
 interface OfKey {

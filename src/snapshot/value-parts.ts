@@ -13,10 +13,10 @@ import {
 } from "../base/layouts/collections.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
+import { shownKey } from "../base/shown-key.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, encodeWrite, view, type WriteFrame } from "../link/frame.ts";
 import { moduleFormatOf } from "../rdb/module-values.ts";
-import { shownKey } from "../rdb/shown-key.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { recordStamp } from "../store/replication/record-frames.ts";

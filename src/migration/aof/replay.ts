@@ -7,11 +7,11 @@
 
 import { keySlot } from "../../base/key-slot.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { shownKey } from "../../base/shown-key.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import type { FilePart } from "../../rdb/read-file.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
 import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";

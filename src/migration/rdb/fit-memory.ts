@@ -1,9 +1,9 @@
 // Checks whether a node has enough memory for an RDB file. Unless the file is far from the limit,
 // its keys are written to a private store, a few at a time, to measure what they take.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { readFile } from "../../rdb/read-file.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { sleep } from "../../runtime/web/turns.ts";
 import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import {

@@ -1,9 +1,9 @@
 // Checks whether a node can store the contents of an RDB file. The node itself is asked, so that
 // the answer is right for rings, strict databases and backends.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { sealPayload } from "../../rdb/payload.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";

@@ -1,6 +1,7 @@
 // Converts values for the server that is to load an export. Redis and Valkey share the encodings
 // up to RDB version 11. Since then each has added its own, which the other one refuses.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { MAX_EXPIRY_MS } from "../../commands/parse.ts";
 import { VALKEY_FILTER_TYPE } from "../../rdb/bloom/format.ts";
 import { moduleName } from "../../rdb/module-values.ts";
@@ -10,7 +11,6 @@ import { RdbInput } from "../../rdb/rdb-input.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { readRest } from "../../rdb/read-stream.ts";
 import { readElements } from "../../rdb/read-value.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { FIRST_OF_VALKEY, TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";

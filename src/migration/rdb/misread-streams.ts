@@ -1,10 +1,10 @@
 // Finds the streams that Redis 8.8 and Valkey 9.1 cannot read. They store the length of a listpack
 // element of certain sizes in one byte less than earlier versions, and no encoding suits both.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { concat } from "../../codec/concat.ts";
 import { hasPaddedLength, MIN_MISREAD_BYTES } from "../../rdb/packed.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { isStreamType } from "../../rdb/value-types.ts";
 
 const MAX_NAMED_KEYS = 20;

@@ -1,8 +1,8 @@
 // Reads large values for an export with DUMPPART, and checks that no part is missing.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import type { ExportTarget } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";

@@ -1,9 +1,9 @@
 // Decides which connection receives each key of a file. Only sharded Durable Objects have more than
 // one connection, and only their Worker knows which shard owns a key.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { readFile } from "../../rdb/read-file.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
 import { commandsOf } from "./commands-of.ts";
 import type { CheckedFile } from "./look-through.ts";

@@ -1,8 +1,8 @@
 // Exports and imports the definitions of search indexes over a client connection.
 
 import { latin1 } from "../../base/latin1.ts";
+import { shownKey } from "../../base/shown-key.ts";
 import type { SearchCommand } from "../../rdb/search-commands.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import type { NodeConnection } from "./node-connection.ts";

@@ -1,7 +1,7 @@
 // Handles the keys that an export finds on a shard that does not own them. They come from
 // shard(key), or from a change of shardBy. A file can hold each key only once.
 
-import { shownKey } from "../../rdb/shown-key.ts";
+import { shownKey } from "../../base/shown-key.ts";
 import { numberOf } from "../../snapshot/commands/reply-values.ts";
 import type { Shards } from "./node-connection.ts";
 import { ownersOf } from "./placement.ts";

@@ -1,8 +1,8 @@
 // The keys of a file whose types Ringlet does not have: arrays, and most types of modules.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { ARRAY_TYPE_NAME } from "../../rdb/read-file.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 
 /** A refusal that skipping the unsupported keys would avoid. */
 export class UnsupportedKeysError extends RdbError {}

@@ -1,12 +1,12 @@
 // Reads the values and expiry times of keys for an export: many at a time with MEXPORT, and large ones
 // in parts. Backends and older releases have no digests, and need MDUMP, or DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
 
+import { shownKey } from "../../base/shown-key.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
 import { DIGEST_BYTES } from "../../commands/generic/mexport.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
 import { broken, RdbError } from "../../rdb/rdb-error.ts";
-import { shownKey } from "../../rdb/shown-key.ts";
 import { errorOf, integerOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { NO_DIGESTS } from "./digest-fields.ts";

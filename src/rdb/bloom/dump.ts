@@ -1,6 +1,7 @@
 // Serializes a large Bloom filter in steps, for DUMP, saves and exports.
 
 import { FILTER } from "../../base/layouts/filters.ts";
+import { shownKey } from "../../base/shown-key.ts";
 import { blockName, idOf, rangeOf } from "../../store/bloom/elements.ts";
 import { BATCH_BLOCKS, headerIn } from "../../store/bloom/filter-reader.ts";
 import { bytesOf, decodeHeader } from "../../store/bloom/header.ts";
@@ -8,7 +9,6 @@ import type { OpenElements } from "../../store/elements.ts";
 import type { Steps } from "../../store/slices/steps.ts";
 import type { FrozenElements } from "../frozen-elements.ts";
 import type { ModuleOutput } from "../module-items.ts";
-import { shownKey } from "../shown-key.ts";
 import { writeFilter } from "./image.ts";
 
 /** A filter with more bits is serialized in steps. */

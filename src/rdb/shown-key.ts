@@ -1,1 +1,0 @@
-export { shownKey } from "../base/shown-key.ts";
