@@ -95,10 +95,12 @@ async function writeNewest(
   const partWriter = new PartWriter(writer, target);
   let hasChanges = false;
   let keys = 0;
+  let recordsRead = 0;
   for (const spool of [changed, scanned]) {
     for await (const records of spool.newestFirst()) {
       check();
       count?.(keys);
+      recordsRead += records.length;
       for (const record of records) {
         const { database, key, expiry } = record;
         if (copy.isFlushed(record)) continue;
@@ -123,12 +125,20 @@ async function writeNewest(
       }
     }
   }
-  if (keys >= copy.lastingKeys) return keys;
-  throw new RdbError(
-    "VERIFICATION_FAILED",
-    `the copy has ${keys} keys, but the node had at least ${copy.lastingKeys}. The file was discarded, and an earlier file is unchanged. Try again, and report the fault if it remains`,
-  );
+  if (recordsRead !== copy.records) {
+    throw incomplete(`the temporary files have ${recordsRead} of ${copy.records} records`);
+  }
+  if (keys < copy.lastingKeys) {
+    throw incomplete(`the copy has ${keys} keys, but the node had at least ${copy.lastingKeys}`);
+  }
+  return keys;
 }
+
+const incomplete = (finding: string) =>
+  new RdbError(
+    "VERIFICATION_FAILED",
+    `${finding}. The file was discarded, and an earlier file is unchanged. Try again, and report the fault if it remains`,
+  );
 
 /** Writes the keys of a run that are not in `changed`, and returns their number. */
 function writeUnchanged(

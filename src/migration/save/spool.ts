@@ -83,9 +83,8 @@ export class Spool {
     this.#buffer.add(body);
   }
 
-  /** Like add(), for many keys of one database. */
+  /** Like add(), for at least one key of one database. */
   addRun(database: number, flushes: number, { bytes, index }: EncodedValues): void {
-    if (bytes.length === 0) return;
     const key = new Uint8Array(index.buffer, index.byteOffset, index.byteLength);
     this.add({ database, flushes, key, expiry: 0, body: bytes, version: 0 });
   }

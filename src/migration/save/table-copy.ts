@@ -62,6 +62,8 @@ export class TableCopy implements FeedListener {
   readonly later: FeedListener["later"];
   /** The number of keys at the point in time that could not expire. A complete copy has no fewer. */
   lastingKeys = 0;
+  /** The number of records that the copy has passed to `scanned` and `changed`. */
+  records = 0;
   readonly #store: EmbeddedStore;
   readonly #spools: Spools;
   readonly #batch: ValueBatch;
@@ -187,7 +189,11 @@ export class TableCopy implements FeedListener {
         }
         if (next === 0 || batch.isFull || others.length >= HOST_KEYS_PER_STEP) break;
       }
-      scanned.addRun(database.index, flushes, batch.takeKeys(database.index));
+      const run = batch.takeKeys(database.index);
+      if (run.bytes.length > 0) {
+        scanned.addRun(database.index, flushes, run);
+        this.records++;
+      }
     } finally {
       batch.close();
     }
@@ -226,7 +232,7 @@ export class TableCopy implements FeedListener {
     const open = new Elements(store, database.index, placed);
     const entry = database.peek(placed);
     if (entry === 0) {
-      spool.add({ database: database.index, flushes, key, ...DELETED });
+      this.#add(spool, { database: database.index, flushes, key, ...DELETED });
       return;
     }
     // An empty filter takes little memory, but can be large when it is serialized.
@@ -257,10 +263,15 @@ export class TableCopy implements FeedListener {
       const version = writeValue(call, 0, entry, output, TYPE.stream2);
       const { digest } = digestNow(store, database.index, key)!;
       const value = { body: output.done(), version, digest };
-      spool.add({ database: database.index, flushes, key, expiry, ...value });
+      this.#add(spool, { database: database.index, flushes, key, expiry, ...value });
     } finally {
       store.countsAccesses = countsAccesses;
     }
+  }
+
+  #add(spool: Spool, record: SpooledKey): void {
+    spool.add(record);
+    this.records++;
   }
 
   *#serializeHeld(): Generator<void, void, void> {
@@ -274,7 +285,11 @@ export class TableCopy implements FeedListener {
       }
       this.#held.pop();
       const { expiry, version, digest, isMisread } = value;
-      changed.add({ ...record, expiry, ...parts.describe({ start, version, digest, isMisread }) });
+      this.#add(changed, {
+        ...record,
+        expiry,
+        ...parts.describe({ start, version, digest, isMisread }),
+      });
     }
   }
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it, type TestContext, vi } from "vitest";
 import { PartWriter } from "../../../src/migration/rdb/part-writer.ts";
 import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
+import { Spool } from "../../../src/migration/save/spool.ts";
 import { Additions } from "../../../src/snapshot/commands/key-commands.ts";
 import { RecordTranslator } from "../../../src/snapshot/commands/record-commands.ts";
 import { LargeValue } from "../../../src/snapshot/large-value.ts";
@@ -83,6 +84,11 @@ const FAULTS = {
       replace(PartWriter, "add", (add, ...args) => parts++ !== 1 && add(...args));
     },
   },
+  "loses a batch of keys": { inject: () => replace(Spool, "addRun", () => {}) },
+  "loses a single key": {
+    inject: () =>
+      replace(Spool, "add", (add, record) => textOf(record.key) === "events" || add(record)),
+  },
   "skips the keys of a page": {
     key: "lease",
     inject: () =>
@@ -147,6 +153,7 @@ const OF_EXPORT = [
   "skips a key that it has read",
   "drops a part of a long value",
 ] as const;
+const OF_SPOOL = [...OF_WRITER, "loses a batch of keys", "loses a single key"] as const;
 const OF_TABLE = [
   "skips the keys of a page",
   "skips a part before it counts them",
@@ -161,7 +168,7 @@ const OF_COMMANDS = [
 /** A ring saves as it exports, and other modes copy their table. */
 const sendersOf = (mode: Mode): Sender[] => [
   { name: "snapshot export to an RDB file", mode, faults: OF_EXPORT, write: exportRdb },
-  { name: "SAVE", mode, faults: mode === "ring" ? OF_EXPORT : OF_WRITER, write: save },
+  { name: "SAVE", mode, faults: mode === "ring" ? OF_EXPORT : OF_SPOOL, write: save },
   { name: "redis-cli --rdb", mode, faults: OF_WRITER.slice(0, 1), write: downloadTo },
   { name: "a native snapshot", mode, faults: OF_TABLE, write: exportSnapshot },
   {
