@@ -1,5 +1,7 @@
 // Checks that a cluster has switched to the formats that the contents of a snapshot need.
 
+import { ELEMENT, ELEMENT_AT, ELEMENT_BYTES, KIND } from "../base/layouts/collections.ts";
+import { u32At } from "../base/little-endian.ts";
 import type { RingFormatName } from "../base/ring-format.ts";
 import { requireRingFormat } from "../commands/ring-formats.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
@@ -14,8 +16,22 @@ export function formatOfRecord(frame: Uint8Array, anyState: boolean): RingFormat
   if (!anyState && !hasElements(frame)) return "initial";
   const head = frameHead(frame);
   const isCollection = head.type === FRAME.write && (head.flags & FRAME_FLAG.object) !== 0;
-  const type = isCollection ? typeOfKind(decodeWrite(frame).value[0]!) : undefined;
+  const value = isCollection ? decodeWrite(frame).value : undefined;
+  if (value?.[0] === KIND.hash && hasElements(frame) && !hasExpiringFields(value)) return "initial";
+  const type = value && typeOfKind(value[0]!);
   return type === undefined || type.ringFormat === "initial" ? "allTypes" : type.ringFormat;
+}
+
+/** `value` has the plain elements of a hash, or of a part of one. */
+function hasExpiringFields(value: Uint8Array): boolean {
+  for (let at: number = ELEMENT_BYTES.head; at < value.length; ) {
+    if (value[at] === ELEMENT.expiring) return true;
+    at +=
+      ELEMENT_BYTES.set +
+      u32At(value, at + ELEMENT_AT.nameLength) +
+      u32At(value, at + ELEMENT_AT.valueLength);
+  }
+  return false;
 }
 
 /** Throws EntropyError ENTROPY_BAD_RECORD if a store cannot hold the type of a record yet. */

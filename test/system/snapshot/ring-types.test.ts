@@ -165,3 +165,28 @@ it("command snapshots and RDB files carry every type out of a ring and into anot
   await importInto(clientOf(ring.node(1)), file);
   await expectEverywhere(ring, { ...contents, "library lib": code });
 });
+
+it("a ring that has not switched takes hashes of any size, unless their fields expire", async () => {
+  const source = await startNode();
+  const client = clientOf(source);
+  const fields = (count: number, bytes: number) =>
+    numbers.slice(0, count).flatMap((i) => [`f${i}`, "v".repeat(bytes)]);
+  await client.client.hset("small", ...fields(2, 1));
+  await client.client.hset("medium", ...fields(400, 1));
+  await client.client.hset("parts", ...fields(1000, 700));
+  await client.client.pexpireat("parts", 9e12);
+  const path = join(temporaryFolder(), "hashes.snapshot");
+  const exportAll = () =>
+    runSnapshot("export", path, "--node", `${HOST}:${source.address.port}`, ...PLAIN);
+  const ring = await startRing(2, { formatUpgrade: "postpone" });
+
+  await runLines(client, "HPEXPIREAT parts 9000000000000 FIELDS 1 f999");
+  await exportAll();
+  await expect(importTo(ring.node(0), path)).rejects.toThrow(/DOES_NOT_FIT.*"parts"/);
+  expect(await clientOf(ring.node(0)).client.dbsize()).toBe("0");
+
+  await runLines(client, "HPERSIST parts FIELDS 1 f999");
+  await exportAll();
+  await importTo(ring.node(0), path);
+  await expectEverywhere(ring, await contentsOf(client));
+});
