@@ -5,6 +5,19 @@ import { DIGEST_FACTOR } from "../base/layouts/digests.ts";
 const imul = Math.imul;
 const rotated = (word: number, bits: number): number => (word << bits) | (word >>> (32 - bits));
 
+// As signed integers, the factors need no conversion in the loop.
+const FIRST = DIGEST_FACTOR.first | 0;
+const SECOND = DIGEST_FACTOR.second | 0;
+const THIRD = DIGEST_FACTOR.third | 0;
+const FOURTH = DIGEST_FACTOR.fourth | 0;
+const FIFTH = DIGEST_FACTOR.fifth | 0;
+
+/** Each function mixes one half of a 64-bit number into its lane. nextHigh() takes the new `low`. */
+const nextLow = (low: number, high: number, word: number): number =>
+  (rotated(low ^ imul(rotated(imul(word, FIRST), 15), SECOND), 13) + high) | 0;
+const nextHigh = (low: number, high: number, word: number): number =>
+  imul(rotated(high ^ imul(rotated(imul(word, THIRD), 16), FOURTH), 17) + low, FIFTH);
+
 /** Hashes elements one after another, and adds up their hashes, so that their order is irrelevant. */
 export class ElementHash {
   /** The two lanes of the current element, and of the sum. */
@@ -36,16 +49,14 @@ export class ElementHash {
   /** Begins an element. `tag` is a DIGEST_TAG. One number must follow. */
   begin(tag: number): this {
     this.#low = tag;
-    this.#high = DIGEST_FACTOR.first | 0;
+    this.#high = FIRST;
     return this;
   }
 
   /** Adds a number of 64 bits, given as its two halves. */
   words(low: number, high: number): this {
-    const first = imul(rotated(imul(low, DIGEST_FACTOR.first), 15), DIGEST_FACTOR.second);
-    const second = imul(rotated(imul(high, DIGEST_FACTOR.third), 16), DIGEST_FACTOR.fourth);
-    this.#low = (rotated(this.#low ^ first, 13) + this.#high) | 0;
-    this.#high = imul(rotated(this.#high ^ second, 17) + this.#low, DIGEST_FACTOR.fifth);
+    this.#low = nextLow(this.#low, this.#high, low);
+    this.#high = nextHigh(this.#low, this.#high, high);
     return this;
   }
 
@@ -68,7 +79,14 @@ export class ElementHash {
   bytes(bytes: Uint8Array, start = 0, end = bytes.length): this {
     this.words(end - start, 0);
     let at = start;
-    for (; at + 8 <= end; at += 8) this.words(wordAt(bytes, at), wordAt(bytes, at + 4));
+    let lowLane = this.#low;
+    let highLane = this.#high;
+    for (; at + 8 <= end; at += 8) {
+      lowLane = nextLow(lowLane, highLane, wordAt(bytes, at));
+      highLane = nextHigh(lowLane, highLane, wordAt(bytes, at + 4));
+    }
+    this.#low = lowLane;
+    this.#high = highLane;
     if (at === end) return this;
     let low = 0;
     let high = 0;
@@ -83,10 +101,10 @@ export class ElementHash {
   end(): void {
     const low = this.#low;
     const high = this.#high;
-    let a = (imul(low ^ (low >>> 16), DIGEST_FACTOR.second) + high) | 0;
-    let b = (imul(high ^ (high >>> 15), DIGEST_FACTOR.third) + (a ^ (a >>> 13))) | 0;
-    a = (imul(a ^ (a >>> 15), DIGEST_FACTOR.fourth) + (b ^ (b >>> 16))) | 0;
-    b = (imul(b ^ (b >>> 13), DIGEST_FACTOR.first) + (a ^ (a >>> 16))) | 0;
+    let a = (imul(low ^ (low >>> 16), SECOND) + high) | 0;
+    let b = (imul(high ^ (high >>> 15), THIRD) + (a ^ (a >>> 13))) | 0;
+    a = (imul(a ^ (a >>> 15), FOURTH) + (b ^ (b >>> 16))) | 0;
+    b = (imul(b ^ (b >>> 13), FIRST) + (a ^ (a >>> 16))) | 0;
     this.#lowSum = (this.#lowSum + (a ^ (a >>> 14))) | 0;
     this.#highSum = (this.#highSum + (b ^ (b >>> 15))) | 0;
   }

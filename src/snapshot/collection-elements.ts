@@ -2,6 +2,7 @@
 // assembly/kernel/disk/elements.ts and assembly/kernel/merge/state-format.ts.
 
 import { RingletError } from "../base/errors.ts";
+import { fromLatin1 } from "../base/latin1.ts";
 import { ELEMENT_AT, LIST_RUN_AT } from "../base/layouts/collections.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
 import { STATE_AT, STATE_ELEMENT_AT, STATE_ELEMENT_FLAG } from "../base/layouts/merge-states.ts";
@@ -134,7 +135,7 @@ export function* liveElements(state: Uint8Array): Generator<PlainElement, void, 
 function scoreText(score: number): Uint8Array {
   check(!Number.isNaN(score));
   const text = Number.isFinite(score) ? String(score) : score > 0 ? "+inf" : "-inf";
-  return new TextEncoder().encode(text);
+  return fromLatin1(text);
 }
 
 function check(condition: boolean): asserts condition {

@@ -5,7 +5,7 @@ import { StagedBytes, type Staging } from "./staged-bytes.ts";
 
 /** Bytes that must not be split across streams. */
 export interface Unit {
-  readonly bytes: Uint8Array;
+  readonly bytes: Uint8Array | readonly Uint8Array[];
   /** The prefix that a stream needs if this is its first unit. */
   readonly start: Uint8Array;
   /** True if the unit must go into the same stream as the previous unit. */
@@ -25,7 +25,9 @@ export async function* inStreams(
   let stage: StagedBytes | undefined;
   try {
     for await (const { bytes, start, continues = false } of units) {
-      if (stage !== undefined && !continues && stage.size + bytes.length > maxBytes) {
+      const pieces = bytes instanceof Uint8Array ? [bytes] : bytes;
+      const size = pieces.reduce((sum, { length }) => sum + length, 0);
+      if (stage !== undefined && !continues && stage.size + size > maxBytes) {
         await stage.settled();
         yield stage;
         stage.release();
@@ -35,7 +37,7 @@ export async function* inStreams(
         stage = new StagedBytes(staging);
         stage.add(start);
       }
-      stage.add(bytes);
+      for (const piece of pieces) stage.add(piece);
       if (stage.isFull) await stage.settled();
     }
     if (stage === undefined) {

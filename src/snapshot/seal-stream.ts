@@ -45,11 +45,12 @@ export async function* sealStream(
     left -= piece.length;
     for (let at = 0; at < piece.length; ) {
       const part = piece.subarray(at, at + chunk.length - filled);
-      chunk.set(part, filled);
+      const isWhole = part.length === chunk.length;
+      if (!isWhole) chunk.set(part, filled);
       filled += part.length;
       at += part.length;
       if (filled < chunk.length) continue;
-      yield codec.sealChunk(chunk, cipher);
+      yield codec.sealChunk(isWhole ? part : chunk, cipher);
       filled = 0;
     }
   }

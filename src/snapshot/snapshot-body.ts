@@ -79,7 +79,9 @@ async function* framesOf(
     frameBytes += frame.length;
     return true;
   };
-  for await (const piece of stream.pieces()) {
+  for await (const { buffer, byteOffset, length } of stream.pieces()) {
+    // A piece can be a Buffer of Node.js, whose views take longer to create.
+    const piece = new Uint8Array(buffer, byteOffset, length);
     for (let at = 0; at < piece.length; ) {
       let part = piece.subarray(at, at + TURN_BYTES);
       at += part.length;

@@ -40,7 +40,7 @@ export interface GroupOptions {
   readonly maxBytes: number;
 }
 
-/** Some small keys, or one large value. It is valid until the next group is requested. */
+/** Some small keys, or one large value, which is valid until the next group is requested. */
 export type Group = {
   readonly database: number;
   /** The time up to which expiries had been applied. */

@@ -4,6 +4,7 @@
 import { LOG_VERSION } from "../base/log-version.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { concat } from "../codec/concat.ts";
+import { isSameKey, writeOf } from "./collection-slices.ts";
 import { inStreams, type Unit } from "./in-streams.ts";
 import { encodeMark, salvageMarks } from "./marks.ts";
 import type { SnapshotRequest, StreamBytes, StreamSource } from "./snapshot.ts";
@@ -39,7 +40,8 @@ export class TableSource implements StreamSource {
     for await (const group of groups.read()) {
       const digests = group.digests === undefined ? [] : [encodeMark(group.digests)];
       if ("chunks" in group) {
-        yield { bytes: concat([...group.chunks, ...digests]), start };
+        if (withMarks) yield { bytes: [...group.chunks, ...digests], start };
+        else yield* separately(group.chunks, start);
         continue;
       }
       const { database, time, key, value } = group;
@@ -53,3 +55,11 @@ export class TableSource implements StreamSource {
     }
   }
 }
+
+/** Without digests, a stream can end after any chunk that completes a key. */
+const separately = (chunks: readonly Uint8Array[], start: Uint8Array): Unit[] =>
+  chunks.map((bytes, at) => ({
+    bytes,
+    start,
+    continues: isSameKey(writeOf(chunks[at - 1]), writeOf(bytes)),
+  }));

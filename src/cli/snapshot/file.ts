@@ -225,7 +225,7 @@ export class SnapshotReader implements StreamSource {
 
   /** Reads exactly `length` bytes, or throws if the file is truncated. */
   #read(at: number, length: number): Buffer {
-    const bytes = Buffer.alloc(length);
+    const bytes = Buffer.allocUnsafeSlow(length);
     for (let done = 0; done < length; ) {
       const count = readSync(this.#file, bytes, done, length - done, at + done);
       if (count === 0) throw this.#broken("it is truncated");

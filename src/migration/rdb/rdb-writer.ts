@@ -123,7 +123,11 @@ export class RdbWriter {
 
   #listSeals(): void {
     const seals = this.#seals!;
-    if (seals.length > 0) this.auxiliary(DIGEST_FIELD.list, seals.encode());
+    if (seals.length === 0) return;
+    // Seals are hashes, so an attempt to compress them would only take time.
+    const list = seals.encode();
+    const output = this.#tail().u8(RDB_PART.auxiliary).string(fromLatin1(DIGEST_FIELD.list));
+    output.length(list.length).raw(list);
     seals.clear();
   }
 

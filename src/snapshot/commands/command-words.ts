@@ -1,10 +1,15 @@
 // Helpers that build commands from strings and byte arrays.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Command } from "./read-commands.ts";
 
 export type Words = readonly (string | Uint8Array)[];
 
-export const word = (text: string): Uint8Array => new TextEncoder().encode(text);
+const ASCII = /^[\0-\x7f]*$/;
+
+/** TextEncoder takes several times as long for a command name or a number. */
+export const word = (text: string): Uint8Array =>
+  ASCII.test(text) ? fromLatin1(text) : new TextEncoder().encode(text);
 
 export const words = (all: Words): Command =>
   all.map((one) => (typeof one === "string" ? word(one) : one));

@@ -16,6 +16,7 @@ import {
   runSnapshot,
 } from "../migration/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
+import { startNodes } from "../strict/targets.ts";
 import { until } from "../until.ts";
 import { STREAM_BYTES, writeSlicedKeys } from "./sliced-keys.ts";
 
@@ -178,15 +179,23 @@ it("a ring that has not switched takes hashes of any size, unless their fields e
   const path = join(temporaryFolder(), "hashes.snapshot");
   const exportAll = () =>
     runSnapshot("export", path, "--node", `${HOST}:${source.address.port}`, ...PLAIN);
-  const ring = await startRing(2, { formatUpgrade: "postpone" });
+  const quorum = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;
+  const members = await startNodes(2, { ...CHANNEL, ...quorum, formatUpgrade: "postpone" });
+  onTestFinished(async () => void (await Promise.all(members.map((member) => member.close()))));
+  await Promise.all(members.map((member) => member.ready()));
+  const [first, second] = members as [Node, Node];
 
   await runLines(client, "HPEXPIREAT parts 9000000000000 FIELDS 1 f999");
   await exportAll();
-  await expect(importTo(ring.node(0), path)).rejects.toThrow(/DOES_NOT_FIT.*"parts"/);
-  expect(await clientOf(ring.node(0)).client.dbsize()).toBe("0");
+  await expect(importTo(first, path)).rejects.toThrow(/DOES_NOT_FIT.*"parts"/);
+  expect(await clientOf(first).client.dbsize()).toBe("0");
 
   await runLines(client, "HPERSIST parts FIELDS 1 f999");
   await exportAll();
-  await importTo(ring.node(0), path);
-  await expectEverywhere(ring, await contentsOf(client));
+  await importTo(first, path);
+  for (const key of ["small", "medium", "parts"]) {
+    const copy = clientOf(second).client;
+    expect(await copy.hgetall(key)).toEqual(await client.client.hgetall(key));
+    expect(await copy.pexpiretime(key)).toBe(await client.client.pexpiretime(key));
+  }
 });

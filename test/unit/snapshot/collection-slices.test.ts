@@ -1,5 +1,6 @@
 // A receiver without merge states must find the slices that belong to one collection.
 import { expect, it } from "vitest";
+import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { plainSink } from "../../../src/snapshot/plain-records.ts";
 import { streamOf } from "../../../src/snapshot/snapshot.ts";
@@ -8,6 +9,7 @@ import { Staging } from "../../../src/snapshot/staged-bytes.ts";
 import { TableSink } from "../../../src/snapshot/table-sink.ts";
 import { TableSource } from "../../../src/snapshot/table-source.ts";
 import { withWholeKeys } from "../../../src/snapshot/whole-keys.ts";
+import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { Harness } from "../store/harness.ts";
 import { openKernel, START_MS } from "../store/store-under-test.ts";
 
@@ -46,7 +48,7 @@ it("joins the slices of an older file across a stream that has only strings", as
   const [hashes, strings] = [ringTable(), ringTable()];
   for (let i = 0; i < 1000; i++) hashes.run("hset", "hash", `field:${i}`, i);
   strings.run("set", "string", 1);
-  const [first, ...rest] = await framesOf(hashes);
+  const [first, ...rest] = recordFrames(hashes.store, 0, fromLatin1("hash"), 5000);
   expect(rest).not.toEqual([]);
   const streams = [[first!], await framesOf(strings), rest].map(streamWith);
   expect(await withWholeKeys(streams)).toHaveLength(1);
