@@ -56,6 +56,8 @@ const MAX_STATE_ELEMENTS = 8192;
 /** The time after which clients may run, in ms. */
 const TURN_MS = 2;
 const DIGEST_BYTES = 8;
+/** A group cannot be divided, and with its collections and digests it can be this many pages long. */
+const GROUP_PAGES = 4;
 
 export class TableGroups {
   readonly #parts: TableGroupsParts;
@@ -109,7 +111,7 @@ export class TableGroups {
       since: 0n,
       until: LATEST_STAMP,
       link: ANY_LINK,
-      pageBytes: Math.min(TURN_BYTES, maxBytes),
+      pageBytes: Math.min(TURN_BYTES, withDigests ? Math.ceil(maxBytes / GROUP_PAGES) : maxBytes),
       isForDisk: form !== "oldest",
       framesOf: (key) => {
         if (foreign?.has(key)) return [];

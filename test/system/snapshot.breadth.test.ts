@@ -87,7 +87,9 @@ describe("ringlet snapshot", () => {
       await fill(source);
       const out = await exported(source, file("snap"), ...key);
       expect([out.code, out.stderr]).toEqual([0, ""]);
-      expect(out.stdout).toMatch(/^exported 1002 records in \d+ streams? \(\d+ bytes\) to \S+\n$/);
+      expect(out.stdout).toMatch(
+        /^exported 1002 records in \d+ streams? \(\d+ bytes\) to \S+; verified 1002 keys\n$/,
+      );
       const streams = Number(/in (\d+) stream/.exec(out.stdout)![1]);
       if (flags.length === 0) expect(streams).toBe(1);
       else expect(streams).toBeGreaterThan(3);

@@ -232,3 +232,17 @@ it("sends records with marks only on request, and only after the format switch",
   strict.store.logVersion = LOG_VERSION.bloomFilters;
   expect(await versions({ withMarks: true })).toEqual([3, 1]);
 });
+
+it("a stream of records stays within its size, including the digests", async () => {
+  const source = newStore(false);
+  source.chunk(range(300).map((i) => ["set", `string:${i}`, i]));
+  source.chunk(range(300).map((i) => ["hset", `hash:${i}`, "field", i]));
+  const verification = new Verification();
+  for await (const stream of new TableSource(sourceParts(source.store)).streams(4096, {
+    withMarks: true,
+  })) {
+    expect(stream.size).toBeLessThanOrEqual(4096);
+    await checkDigests(codec, stream, verification);
+  }
+  expect(verification.note).toBe("; verified 600 keys");
+});
