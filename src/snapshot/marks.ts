@@ -13,11 +13,11 @@
  * had expired at the sender's `time` have no part in a digest.
  */
 
+import { areEqualBytes } from "../base/compare-bytes.ts";
 import { RingletError } from "../base/errors.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
 import { STATE_AT } from "../base/layouts/merge-states.ts";
 import { u32At } from "../base/little-endian.ts";
-import { sameBytes } from "../base/same-bytes.ts";
 import { shownKey } from "../base/shown-key.ts";
 import { decodeWrite, FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
 import type { SnapshotRequest } from "./snapshot.ts";
@@ -227,13 +227,13 @@ export class PartCount {
       return;
     }
     const write = frame[FRAME_AT.type] === FRAME.write ? decodeWrite(frame) : undefined;
-    if (write?.database !== open.database || !sameBytes(write.key, open.key))
+    if (write?.database !== open.database || !areEqualBytes(write.key, open.key))
       throw missingPart(open, "one of its parts belongs to another key");
     if (this.#parts === 0 && continuesValue(frame))
       throw missingPart(open, "its first part is missing");
     // Only parts without elements can be equal.
     const isLong = write.value.length > STATE_AT.elements;
-    if (this.#parts++ > 0 && isLong && sameBytes(frame, this.#previous!))
+    if (this.#parts++ > 0 && isLong && areEqualBytes(frame, this.#previous!))
       throw missingPart(open, "a part is repeated");
     this.#previous = frame;
   }
@@ -246,7 +246,7 @@ export class PartCount {
       return;
     }
     const open = this.#open;
-    if (open?.database !== mark.database || !sameBytes(open.key, mark.key))
+    if (open?.database !== mark.database || !areEqualBytes(open.key, mark.key))
       throw missingPart(mark, "its first mark is missing");
     if (this.#parts !== mark.parts)
       throw missingPart(mark, `it has ${this.#parts} parts instead of ${mark.parts}`);
