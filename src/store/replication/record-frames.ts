@@ -60,15 +60,38 @@ export function recordFrames(
     const expiry = BigInt(expiryOf(store, entry));
     return [encodeWrite({ ...head, flags, expiry, value: bodyAt(store, entry) })];
   }
-  if (table.type(entry) !== "hash" || table.hasExpiringFields(entry)) {
-    return [elementFrame(store, entry)];
-  }
+  if (!isPlainHash(store, database, entry)) return [elementFrame(store, entry)];
   // Every release can read a plain hash in this form, in every mode.
   const state = hashStateAt(store, database, store.place(key));
   return (state === undefined ? [] : splitState(state, maxBytes)).map((part) => {
     const [expiry, value] = [BigInt(part.expiry), encodeHashState(part)];
     return encodeWrite({ ...head, flags: FRAME_FLAG.object, expiry, value });
   });
+}
+
+/**
+ * Like recordFrames(), for the disk of a standalone node. A hash stays in the kernel's format, because
+ * its state would need an object for each field. The table must not change between two frames.
+ */
+export function diskFrames(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+  sliceBytes: number,
+): Iterable<Uint8Array> {
+  const entry = peekRecord(store, database, store.place(key));
+  if (entry === 0 || !isPlainHash(store, database, entry))
+    return recordFrames(store, database, key);
+  const share = Math.ceil(store.databases[database]!.objectBytes(entry) / HASH_SLICES);
+  return recordSlices(store, database, key, Math.max(sliceBytes, share));
+}
+
+/** The kernel walks from the first element to each slice, so a huge hash gets larger slices. */
+const HASH_SLICES = 64;
+
+function isPlainHash({ databases }: EmbeddedStore, database: number, entry: Entry): boolean {
+  const table = databases[database]!;
+  return table.isObject(entry) && table.type(entry) === "hash" && !table.hasExpiringFields(entry);
 }
 
 /** Encodes the live elements of a collection without their stamps. Throws OutOfMemory. */

@@ -8,7 +8,7 @@ import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_NODE, AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 import { filterFrames, isLargeFilter } from "./filter-frames.ts";
-import { recordFrames } from "./record-frames.ts";
+import { diskFrames, recordFrames } from "./record-frames.ts";
 import { FIRST_SLICE, scanState } from "./state-scan.ts";
 
 /**
@@ -222,6 +222,10 @@ export class TablePages {
       // Its frames must be consecutive, so they follow the other records of this step.
       const name = key.slice();
       return [{ key: name, slice, frames: filterFrames(store, database, name) }];
+    }
+    if (!store.hasRingKernel && options.isForDisk) {
+      for (const part of diskFrames(store, database, key, pageBytes)) add(page, part);
+      return [];
     }
     if (read?.next === undefined) {
       for (const part of read ? [read.bytes] : recordFrames(store, database, key)) add(page, part);

@@ -4,6 +4,7 @@ import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { frameHead, frameKey } from "../../../../src/link/frame.ts";
 import { ANY_LINK, LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";
 import { applyFrame } from "../../../../src/store/replication/apply.ts";
+import { hasElements } from "../../../../src/store/replication/element-frames.ts";
 import { splitFrames } from "../../../../src/store/replication/state-frames.ts";
 import { TablePages } from "../../../../src/store/replication/table-pages.ts";
 import { Harness } from "../harness.ts";
@@ -37,6 +38,22 @@ it.each([
   }
   pages.release();
   expect([frames, to.database.size]).toEqual([800, 800]);
+});
+
+it("writes a large hash for the disk in slices of the kernel's format", () => {
+  const [from, to] = [new Harness(), new Harness()];
+  for (let i = 0; i < 3000; i++) from.run("hset", "hash", `field:${i}`, `${i}`.padEnd(100));
+  from.run("pexpireat", "hash", 9_000_000_000_000);
+  const pages = new TablePages(from.store, PAGE_BYTES);
+  const options = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
+  const { parts } = pages.read({ database: 0, cursor: 0 }, { ...options, isForDisk: true });
+  pages.release();
+  const frames = parts.flatMap(splitFrames);
+  expect(frames.every(hasElements)).toBe(true);
+  expect(Math.max(...frames.map(({ length }) => length))).toBeLessThan(2 * PAGE_BYTES);
+  for (const frame of frames) applyFrame(to.store, frame);
+  expect(to.run("hgetall", "hash")).toEqual(from.run("hgetall", "hash"));
+  expect(to.run("pexpiretime", "hash")).toBe(9_000_000_000_000);
 });
 
 it("returns the slices of a collection consecutively, even if another has the same hash", () => {
