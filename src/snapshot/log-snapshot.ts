@@ -5,6 +5,7 @@
 
 import { keySlot } from "../base/key-slot.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { sleep } from "../base/sleep.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -29,6 +30,10 @@ export interface RecordsLog {
 
 /** The size up to which a value is one entry of the log. A much larger entry can cause an election. */
 const ENTRY_BYTES = 2 * 1024 * 1024;
+/** An entry is proposed up to this many times, so that an import survives an election. */
+const MAX_ATTEMPTS = 5;
+const RETRY_MS = 500;
+const UNAVAILABLE = /^the snapshot import failed: (UNKNOWN )?CLUSTERDOWN /;
 
 export class LogSnapshot implements StreamSink {
   readonly #log: RecordsLog;
@@ -59,17 +64,32 @@ export class LogSnapshot implements StreamSink {
       taken.elsewhere += asRecords(batch, covered.length - own.length);
       if (own.length === 0) continue;
       deleted?.watch(own);
-      const { applied, refused } = await this.#log.takeRecords(concat(own)).catch((error) => {
+      const { applied, refused, isRepeated } = await this.#append(concat(own)).catch((error) => {
         if (!(error instanceof EntropyError) || batch.value === undefined) throw error;
         const note = `Until then, ${keyText(batch.value)} may be incomplete`;
         throw new EntropyError(error.code, `${error.message}. ${note}`, { cause: error });
       });
       deleted?.applied(own);
-      values.applied(store, batch, applied);
+      // An attempt whose outcome is unknown may have stored the first parts of a value.
+      const mayHaveBegun = isRepeated && !values.hasBegun(batch);
+      values.applied(store, batch, mayHaveBegun ? own.length : applied);
       taken.applied += asRecords(batch, applied);
       taken.refused += asRecords(batch, refused);
     }
     return { ...taken, ...someCounts({ deleted: deleted?.end() ?? 0 }) };
+  }
+
+  /** Records are applied by stamp, so an entry whose outcome is unknown can be repeated. */
+  async #append(frames: Uint8Array) {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return { ...(await this.#log.takeRecords(frames)), isRepeated: attempt > 1 };
+      } catch (error) {
+        const isUnavailable = error instanceof EntropyError && UNAVAILABLE.test(error.message);
+        if (!isUnavailable || attempt === MAX_ATTEMPTS) throw error;
+      }
+      await sleep(this.#runtime, RETRY_MS);
+    }
   }
 
   #owns(frame: Uint8Array): boolean {

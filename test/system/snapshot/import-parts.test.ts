@@ -2,6 +2,7 @@
 import { expect, it, vi } from "vitest";
 import { withoutMarks } from "../../../src/cli/snapshot/rewritten-streams.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { EntropyError } from "../../../src/snapshot/entropy-error.ts";
 import { places } from "../cluster-harness.ts";
 import { contentsOf } from "../migration/contents.ts";
 import { connect, HOST } from "../migration/servers.ts";
@@ -61,6 +62,27 @@ it("names a key that a client changes between two entries of a strict log", asyn
   await expect(importTo(target, await exported(source))).rejects.toThrow(
     /a client changed the key "list" of database 0 while its parts were being imported/,
   );
+});
+
+it("repeats an entry of a strict log whose outcome is unknown, and still notices a client", async () => {
+  const [source, target] = [await startNode(), await startNode({ strict: "all" })];
+  await ask(source, "RPUSH", "list", ...ITEMS);
+  const path = await exported(source);
+  const strict = target.served.dispatcher.strict!;
+  const takeRecords = strict.takeRecords.bind(strict);
+  const loseReply = (...command: string[]) =>
+    vi.spyOn(strict, "takeRecords").mockImplementationOnce(async (frames) => {
+      await takeRecords(frames);
+      await ask(target, ...command);
+      const message = "the snapshot import failed: UNKNOWN CLUSTERDOWN there is no leader";
+      throw new EntropyError("ENTROPY_NOT_APPLIED", message);
+    });
+  loseReply("PING");
+  expect(await importTo(target, path)).toMatch(/verified 1 key$/);
+  expect(await ask(target, "LRANGE", "list", 0, -1)).toEqual(ITEMS);
+  await ask(target, "DEL", "list");
+  loseReply("RPUSH", "list", "late");
+  await expect(importTo(target, path)).rejects.toThrow('a client changed the key "list"');
 });
 
 it("removes a collection of which only a part fits", async () => {
