@@ -64,7 +64,8 @@ export async function planFlushes(
   }
   const skipped = { ...plan, skips: true, note: "; the file's flush was skipped" };
   if (choice === "skip") return skipped;
-  if (deleted > 0 || (survey.hasFlushCommands && !isExact)) throw wouldDelete(deleted, survey);
+  if (deleted > 0 || (survey.hasFlushCommands && !isExact))
+    throw wouldDelete(deleted, isExact, survey);
   // A command also deletes the keys that the file has written before it.
   if (survey.hasFlushCommands) return plan;
   return isExact ? { ...skipped, note: "" } : skipped;
@@ -94,11 +95,13 @@ async function* rewrittenKeys(source: StreamSource, { floors }: FileSurvey) {
   }
 }
 
-function wouldDelete(deleted: number, { floors, hasFlushCommands }: FileSurvey): EntropyError {
+function wouldDelete(deleted: number, isExact: boolean, survey: FileSurvey): EntropyError {
+  const { floors, hasFlushCommands } = survey;
   const what = hasFlushCommands
     ? "the file has FLUSHALL, FLUSHDB or SWAPDB"
     : `the file records a flush of its source, the last at ${lastTime(floors.values())}`;
-  const keys = deleted === 0 ? "any keys" : `${deleted} ${deleted === 1 ? "key" : "keys"}`;
+  const count = `${isExact ? "" : "at least "}${deleted} ${deleted === 1 ? "key" : "keys"}`;
+  const keys = deleted === 0 ? "any keys" : count;
   return new EntropyError(
     "ENTROPY_WOULD_DELETE",
     `${what}, which would delete ${keys} of the target; nothing was imported. Add --flush skip to keep the target's keys, or --flush apply to delete them`,

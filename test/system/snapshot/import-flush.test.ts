@@ -1,8 +1,9 @@
 // Tests that an import deletes the target's keys only as asked, and counts them.
 import { setTimeout } from "node:timers/promises";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
 import { ask, exported, fileOf, importTo, range, startNode, startRing } from "./import-rig.ts";
 
@@ -62,7 +63,8 @@ it("a flush that deletes nothing does not hide the records of a later import", a
   expect(await ask(target, "DBSIZE")).toBe(41);
 });
 
-it.each(Object.entries(TARGETS))(
+// A standalone node counts them with the same code as a ring.
+it.each(Object.entries(TARGETS).slice(breadth(1, 0)))(
   "counts the keys that tombstones delete in %s",
   async (_, start) => {
     const nodes = await start();
@@ -101,6 +103,25 @@ it.each(["FLUSHALL", "FLUSHDB", "SWAPDB 0 1"])(
     expect(await ask(target, "DBSIZE")).toBe(1);
   },
 );
+
+it("counts the keys of slow members, and does not take silence for an empty member", async () => {
+  const ring = await startRing(places(2, 2));
+  const target = ring.node(0);
+  await fill(target);
+  const fileWith = (...lines: string[]) =>
+    fileOf(lines.map((line) => loadCodec().writeRequest(words(line))));
+  const file = await fileWith("FLUSHDB");
+  const doubts = vi.spyOn(target.served.node.ring!, "isDoubted").mockReturnValue(true);
+  await expect(importTo(target, file)).rejects.toThrow("would delete 40 keys");
+  doubts.mockRestore();
+
+  await Promise.all([ring.stopMember(1), ring.stopMember(3)]);
+  const { size } = target.served.node.store.databases[0]!;
+  await expect(importTo(target, file)).rejects.toThrow(`would delete at least ${size} keys`);
+  await expect(importTo(target, await fileWith("SELECT 1", "FLUSHDB"))).rejects.toThrow(
+    "would delete any keys",
+  );
+});
 
 it("the channel between running nodes still applies a flush", async () => {
   const [source, target] = [(await startRing(places(2))).node(0), await startNode()];

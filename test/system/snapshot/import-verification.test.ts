@@ -9,6 +9,7 @@ import { type Command, readMarkedCommands } from "../../../src/snapshot/commands
 import { encodeMark } from "../../../src/snapshot/marks.ts";
 import { beginningOf } from "../../../src/snapshot/snapshot.ts";
 import { BODY_HEAD, readFrames, readMarkedFrames } from "../../../src/snapshot/snapshot-body.ts";
+import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 import {
@@ -87,25 +88,9 @@ const changing =
 const withoutKey = (frames: Uint8Array[]) => frames.filter((frame) => !isOf("other")(frame));
 const withWrongValue = changing("string", () => ({ value: Buffer.from("wrong") }));
 
-describe.each(Object.entries(TARGETS))("an import into %s", (_, start) => {
-  it("refuses a missing, repeated or foreign part before it writes", async () => {
-    const [path, target] = [await exported(await fill(await startNode())), await start()];
-    const second = (frames: Uint8Array[]) => frames.findIndex(isOf("long")) + 1;
-    const damages = [
-      (frames: Uint8Array[]) => frames.toSpliced(second(frames), 1),
-      (frames: Uint8Array[]) => frames.toSpliced(second(frames), 0, frames[second(frames)]!),
-      (frames: Uint8Array[]) => frames.with(second(frames), frames.find(isOf("other"))!),
-      (frames: Uint8Array[]) => frames.with(second(frames), frames[second(frames) + 1]!),
-    ];
-    for (const damage of damages) {
-      const importing = importTo(target, await withFrames(path, damage));
-      await expect(importing).rejects.toThrow(/"long" of database 0 is incomplete/);
-    }
-    expect(await ask(target, "DBSIZE")).toBe(0);
-    expect(await importTo(target, path)).toMatch(/^imported .* were new; verified 4 keys$/);
-    expect(await ask(target, "LRANGE", "long", 0, -1)).toEqual(LONG);
-  });
+const MODES = Object.entries(TARGETS);
 
+describe.each(MODES)("an import into %s", (_, start) => {
   it("names a dropped key, a dropped element, a changed value and a changed expiry", async () => {
     const [path, target] = [await exported(await fill(await startNode())), await start()];
     const withoutElement = changing("set", ({ value }) => ({ value: value.subarray(0, -10) }));
@@ -139,6 +124,27 @@ describe.each(Object.entries(TARGETS))("an import into %s", (_, start) => {
     const damaged = await withFrames(path, withWrongValue);
     await expect(importTo(target, damaged)).rejects.toThrow(/file is damaged.*"string"/);
     expect(await ask(target, "GET", "string")).toBe("newer");
+  });
+});
+
+// These checks use the same code in every mode.
+describe.each(breadth(MODES.slice(0, 1), MODES))("an import into %s", (_, start) => {
+  it("refuses a missing, repeated or foreign part before it writes", async () => {
+    const [path, target] = [await exported(await fill(await startNode())), await start()];
+    const second = (frames: Uint8Array[]) => frames.findIndex(isOf("long")) + 1;
+    const damages = [
+      (frames: Uint8Array[]) => frames.toSpliced(second(frames), 1),
+      (frames: Uint8Array[]) => frames.toSpliced(second(frames), 0, frames[second(frames)]!),
+      (frames: Uint8Array[]) => frames.with(second(frames), frames.find(isOf("other"))!),
+      (frames: Uint8Array[]) => frames.with(second(frames), frames[second(frames) + 1]!),
+    ];
+    for (const damage of damages) {
+      const importing = importTo(target, await withFrames(path, damage));
+      await expect(importing).rejects.toThrow(/"long" of database 0 is incomplete/);
+    }
+    expect(await ask(target, "DBSIZE")).toBe(0);
+    expect(await importTo(target, path)).toMatch(/^imported .* were new; verified 4 keys$/);
+    expect(await ask(target, "LRANGE", "long", 0, -1)).toEqual(LONG);
   });
 
   it("names the damaged keys of a command snapshot", async () => {
