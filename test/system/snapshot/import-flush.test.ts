@@ -1,20 +1,32 @@
 // Tests that an import deletes the target's keys only as asked, and counts them.
 import { setTimeout } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
+import { nextStamp } from "../../../src/ring/stamps/stamp-limit.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
+import { until } from "../until.ts";
 import { ask, exported, fileOf, importTo, range, startNode, startRing } from "./import-rig.ts";
 
 const CUSTOMERS = range(40).map((i) => `customer${i}`);
 const fill = (node: Node) => Promise.all(CUSTOMERS.map((key) => ask(node, "SET", key, 1)));
+
+/**
+ * Waits until a write in another cluster is newer than all writes of these members. Stamps are up to
+ * 250 ms ahead of the clock after the executor of a range has changed, as it does while a ring starts.
+ */
+async function pastStampsOf(nodes: readonly Node[]): Promise<void> {
+  const times = nodes.map(({ served }) => Number(nextStamp(served.node.store, 0) >> 16n));
+  await until(() => Date.now() > Math.max(...times));
+}
 
 /** Returns the snapshot of a ring that runs the commands now. */
 async function fileAfter(...commands: string[]): Promise<string> {
   const source = (await startRing(places(2))).node(0);
   await setTimeout(2);
   for (const command of commands) await ask(source, ...command.split(" "));
+  await pastStampsOf([source]);
   return exported(source);
 }
 
@@ -34,6 +46,7 @@ it.each(Object.entries(TARGETS))(
     const target = nodes[0]!;
     await fill(target);
     await ask(target, "SET", "catalogue", "old");
+    await pastStampsOf(nodes);
     const file = await fileAfter("FLUSHALL", "SET catalogue new");
     await ask(target, "SET", "later", 1);
     const importAll = async (flush: string) => {
@@ -70,6 +83,7 @@ it.each(Object.entries(TARGETS).slice(breadth(1, 0)))(
     const nodes = await start();
     const target = nodes[0]!;
     await ask(target, "MSET", "{a}gone", 1, "{a}expired", 1, "{a}kept", 1, "{a}replaced", 1);
+    await pastStampsOf(nodes);
     const ring = await startRing(places(2));
     await setTimeout(2);
     await ring.send(

@@ -42,7 +42,8 @@ it.each([
 
 it("writes a large hash for the disk in slices of the kernel's format", () => {
   const [from, to] = [new Harness(), new Harness()];
-  for (let i = 0; i < 3000; i++) from.run("hset", "hash", `field:${i}`, `${i}`.padEnd(100));
+  const fields = Array.from({ length: 3000 }, (_, i) => `field:${i}`);
+  for (const field of fields) from.run("hset", "hash", field, field.padEnd(100));
   from.run("pexpireat", "hash", 9_000_000_000_000);
   const pages = new TablePages(from.store, PAGE_BYTES);
   const options = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
@@ -52,7 +53,8 @@ it("writes a large hash for the disk in slices of the kernel's format", () => {
   expect(frames.every(hasElements)).toBe(true);
   expect(Math.max(...frames.map(({ length }) => length))).toBeLessThan(2 * PAGE_BYTES);
   for (const frame of frames) applyFrame(to.store, frame);
-  expect(to.run("hgetall", "hash")).toEqual(from.run("hgetall", "hash"));
+  expect(to.run("hlen", "hash")).toBe(fields.length);
+  expect(to.run("hmget", "hash", ...fields)).toEqual(fields.map((field) => field.padEnd(100)));
   expect(to.run("pexpiretime", "hash")).toBe(9_000_000_000_000);
 });
 
