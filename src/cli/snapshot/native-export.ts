@@ -85,7 +85,7 @@ export async function exportTo(
       const notes = [
         writer.verification.note,
         options.salvages ? INCOMPLETE_NOTE : "",
-        await indexesNote(options),
+        ...(await Promise.all(DEFINITIONS.map((kind) => omissionNote(options, kind)))),
         cluster ? "" : await shareNote(options),
         await capacityNote(options, parts),
       ];
@@ -167,13 +167,26 @@ async function shareNote(options: SnapshotOptions): Promise<string> {
   return "; the file has only the keys of this member: also export the other members of its rack, or export an RDB file";
 }
 
-/** Returns a warning if the node has search indexes, because a native snapshot has only keys. */
-async function indexesNote(options: SnapshotOptions): Promise<string> {
+/** What a node can have beside its keys, and the field of INFO that counts it. */
+const DEFINITIONS = [
+  {
+    name: "the definitions of search indexes",
+    section: "search",
+    field: /^search_number_of_indexes:[1-9]/m,
+  },
+  { name: "functions", section: "memory", field: /^number_of_libraries:[1-9]/m },
+];
+
+/** Returns a warning if the node has such definitions, because a native snapshot has only keys. */
+async function omissionNote(
+  options: SnapshotOptions,
+  { name, section, field }: (typeof DEFINITIONS)[number],
+): Promise<string> {
   // The file is complete by now, so the export succeeds even if the node does not answer.
-  const info = await askNode(options, ["INFO", "search"]).catch(() => undefined);
+  const info = await askNode(options, ["INFO", section]).catch(() => undefined);
   if (info === undefined || info instanceof RingletError) return "";
-  if (!/^search_number_of_indexes:[1-9]/m.test(replyText(info))) return "";
-  return "; a native snapshot does not include the definitions of search indexes: export an RDB file to save them";
+  if (!field.test(replyText(info))) return "";
+  return `; a native snapshot does not include ${name}: export an RDB file to save them`;
 }
 
 /** Converts a reply of alternating names and integers into an object. */

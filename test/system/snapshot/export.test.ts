@@ -64,6 +64,15 @@ function expectUntouched(path: string): void {
 
 afterEach(() => vi.restoreAllMocks());
 
+it("says that the file lacks the node's functions", async () => {
+  const node = await startNode();
+  const path = earlierBackup();
+  expect(await exportTo(path, node)).not.toContain("functions");
+  const library = "#!lua name=lib\nredis.register_function('f', function() end)";
+  await node.execute(["FUNCTION", "LOAD", library]);
+  expect(await exportTo(path, node)).toContain("does not include functions");
+});
+
 describe.each(["records", "commands"] as const)("a sender of %s", (entropyFormat) => {
   async function filledNode(): Promise<Node> {
     const node = await startNode({ entropyFormat });
