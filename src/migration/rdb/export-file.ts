@@ -10,6 +10,7 @@ export class ExportFile implements WritableFile {
   readonly path: string;
   readonly #part: string;
   readonly #file: number;
+  #reader: RdbFile | undefined;
   #size = 0;
   #isOpen = true;
 
@@ -28,6 +29,11 @@ export class ExportFile implements WritableFile {
   truncate(size: number): void {
     ftruncateSync(this.#file, size);
     this.#size = size;
+  }
+
+  read(at: number, length: number, buffer?: Uint8Array): Uint8Array {
+    this.#reader ??= new RdbFile(this.#file);
+    return this.#reader.read(at, length, buffer);
   }
 
   async readBack(head: Uint8Array): Promise<ReadableFile> {

@@ -20,10 +20,10 @@ import { readOwners } from "./owners.ts";
 import type { PartOfKey } from "./part-reader.ts";
 import { PartWriter } from "./part-writer.ts";
 import { RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
-import { checkWritten } from "./seal-check.ts";
 import { readIndexes } from "./search-indexes.ts";
 import { StrayKeys } from "./stray-keys.ts";
 import { type DumpedKey, partsOf, ValueReader } from "./value-reader.ts";
+import { WrittenCheck } from "./written-check.ts";
 
 /** Number of databases of a node. A backend may have more, which INFO reports. */
 const DATABASES = 16;
@@ -131,13 +131,14 @@ export async function saveKeys(
     await running.saveFunctions(first);
     await running.check(first);
     for (const node of first.shards?.nodes ?? [first]) await running.saveIndexes(node);
-    const keys = await running.run(nodes, step);
+    const check = new WrittenCheck(writer, file, options.module);
+    const keys = await running.run(nodes, step, check);
     if (shards > 0) await countShards(first, shards);
     await requireCompleteReplicas(first, startedAt);
     await running.check(first);
     writer.endDigests(keys);
     const verification = await writer.finishChecked((written) =>
-      writer.hasDigests ? requireIntact(written, first, options) : unverified(keys),
+      writer.hasDigests ? requireIntact(written, first, check) : unverified(keys),
     );
     return {
       verification,
@@ -157,9 +158,9 @@ export async function saveKeys(
 async function requireIntact(
   file: ReadableFile,
   { progress }: NodeConnection,
-  { module }: ExportOptions,
+  check: WrittenCheck,
 ): Promise<Verification> {
-  const verification = await checkWritten(file, module, (position) =>
+  const verification = await check.finish(file, (position) =>
     progress.count("checking the file", position, file.size, "bytes"),
   );
   if (!verification.hasFailed) return verification;
@@ -273,7 +274,7 @@ class Export {
     this.#omissions.add(`, without ${definitions}: ${command} is not permitted`);
   }
 
-  async run(nodes: readonly NodeConnection[], step: string): Promise<number> {
+  async run(nodes: readonly NodeConnection[], step: string, check: WrittenCheck): Promise<number> {
     const batches = this.#batches(nodes);
     for (let batch = await batches.next(); !batch.done; ) {
       // The next request is sent first, so that the node works while this batch is saved.
@@ -286,6 +287,7 @@ class Export {
         if (saving !== undefined) await saving;
       }
       nodes[0]!.progress.count(step, this.#keys, this.#expectedKeys, "keys");
+      await check.during(next);
       batch = await next;
     }
     return this.#keys + ((await this.#options.direct?.write(this.#writer)) ?? 0);

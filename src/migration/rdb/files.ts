@@ -17,6 +17,8 @@ export interface WritableFile {
   append(bytes: Uint8Array): void;
   /** Removes all but the first `size` bytes. */
   truncate(size: number): void;
+  /** Reads bytes that have been appended. Without it, the file is checked only at its end. */
+  readonly read?: ReadableFile["read"];
   /** Overwrites the first bytes with `head`, and resolves to what the file has. Valid until finish(). */
   readBack(head: Uint8Array): Promise<ReadableFile>;
   /** Overwrites the first bytes with `head`, and completes the file. */

@@ -60,6 +60,8 @@ export class RdbWriter {
   #version: number = OLDEST_VERSION;
   /** Bytes written so far. */
   size = 0;
+  /** The positions after the last two lists of digests. No key before them is removed again. */
+  listEnds = { previous: 0, last: 0 };
 
   /** `module` is rdb.wasm. Throws RingletError OUT_OF_MEMORY. */
   constructor(file: WritableFile, module: WebAssembly.Module) {
@@ -129,6 +131,8 @@ export class RdbWriter {
     const output = this.#tail().u8(RDB_PART.auxiliary).string(fromLatin1(DIGEST_FIELD.list));
     output.length(list.length).raw(list);
     seals.clear();
+    this.#write(0);
+    this.listEnds = { previous: this.listEnds.last, last: this.size };
   }
 
   /** Appends encoded data. `version` is the RDB version that the encoding needs. */

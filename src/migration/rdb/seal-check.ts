@@ -2,11 +2,11 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { READ_KEY_AT } from "../../base/layouts/rdb.ts";
-import { Verification } from "../../digest/verification.ts";
+import type { Verification } from "../../digest/verification.ts";
 import { digestOfEncoded } from "../../rdb/digest-value.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import type { FilePart } from "../../rdb/read-file.ts";
-import { TimeSlice } from "../time-slice.ts";
+import type { TimeSlice } from "../time-slice.ts";
 import { DIGEST_FIELD, DIGEST_FORMAT, NO_SEAL, SealList, sealOf } from "./digest-fields.ts";
 import type { ReadableFile } from "./files.ts";
 import { type KeyBoundary, KeyReader, type KeyRun } from "./key-reader.ts";
@@ -153,33 +153,4 @@ export async function inSlices<Result>(
     if (step.done) return step.value;
     if (slice.isOver) await slice.next();
   }
-}
-
-/** Reads a file that has just been written. Rejects with RdbError if it cannot be read. */
-export async function checkWritten(
-  file: ReadableFile,
-  module: WebAssembly.Module,
-  onProgress: (position: number) => void,
-): Promise<Verification> {
-  const slice = new TimeSlice();
-  const check = new SealCheck(file, module, 0, slice);
-  const { reader } = check;
-  const parts = reader.parts();
-  let next = parts.next();
-  for (; next.done !== true; next = parts.next()) {
-    const part = next.value;
-    if (slice.isOver) await slice.next();
-    onProgress(reader.input.position);
-    if (part.is === "keys") check.addRun(part);
-    else if ("key" in part) await check.addKey(part, reader.input);
-  }
-  await reader.verify(next.value, slice);
-  const digests = await check.finish();
-  const verification = new Verification();
-  for (const difference of digests?.differences ?? [[0, undefined, "missing"]]) {
-    verification.differs(...difference);
-  }
-  verification.verified = digests?.sealed ?? 0;
-  verification.skip("no digest", digests?.unsealed ?? 0);
-  return verification;
 }

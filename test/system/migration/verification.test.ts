@@ -6,6 +6,8 @@ import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { ExportFile } from "../../../src/migration/rdb/export-file.ts";
+import { KeyReader } from "../../../src/migration/rdb/key-reader.ts";
 import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
 import { allCommands, LATER } from "../../unit/digest/values.ts";
@@ -240,6 +242,42 @@ describe("a damaged export fails, and leaves the earlier file", () => {
   it("if the writer drops a key", async () => {
     vi.spyOn(RdbWriter.prototype, "dumped").mockReturnValueOnce(true);
     await failsWith("VERIFICATION_FAILED");
+  });
+});
+
+describe("an export that checks its file while it waits for the node", () => {
+  const KEYS = 20_000;
+
+  async function filledNode(): Promise<Endpoint> {
+    const node = await startStandalone();
+    await node.client.mset(Array.from({ length: KEYS }, (_, n) => [`n${n}`, `text-${n}`]).flat());
+    onTestFinished(() => void vi.restoreAllMocks());
+    return node;
+  }
+
+  it.for(["redis", "valkey"])("verifies all keys of a file for %s", async (target) => {
+    const node = await filledNode();
+    // The encoding of this last key decides the file's header.
+    await runLines(node, "SELECT 1", "HSET hash f v", "HEXPIRE hash 9999 FIELDS 1 f");
+    const read = vi.spyOn(ExportFile.prototype, "read");
+    const summary = await exportFrom(node, newPath(), "--target", target);
+    expect(summary).toContain(`verified ${KEYS + 1} keys`);
+    expect(read).toHaveBeenCalled();
+  });
+
+  it("names a damaged key at the start of the file", async () => {
+    const node = await filledNode();
+    const { append } = ExportFile.prototype;
+    let key: string | undefined;
+    vi.spyOn(ExportFile.prototype, "append").mockImplementationOnce(function (bytes) {
+      const text = Buffer.from(bytes).toString("latin1");
+      key = `n${/text-(\d+)/.exec(text)![1]}`;
+      append.call(this, Buffer.from(text.replace("text-", "test-"), "latin1"));
+    });
+    // The checksum would report the damage first.
+    vi.spyOn(KeyReader.prototype, "verify").mockResolvedValue();
+    const failure = await exportFrom(node, newPath()).catch(String);
+    expect(failure).toContain(`1 key differs: "${key}" (different)`);
   });
 });
 
