@@ -31,7 +31,11 @@ export function collectionPart(rank: u32, asState: bool, to: u32, room: u32): u3
   for (; rank + count < size(); count++) {
     openByAddress(walkOn());
     if (isState) takeLiveItem();
-    const bytes: u32 = isState ? itemBytes() : isRun ? nameLength + 4 : setBytes(kind, nameLength, valueLength, openedExpiry);
+    const bytes: u32 = isState
+      ? itemBytes()
+      : isRun
+        ? nameLength + 4
+        : setBytes(kind, nameLength, valueLength, openedExpiry);
     if (bytes > room - length) {
       if (count == 0) length += bytes;
       break;
