@@ -157,7 +157,10 @@ async function withCliErrors<T>({ file }: SnapshotOptions, work: () => Promise<T
   } catch (error) {
     if (error instanceof NoAnswerError) throw new CannotAskError(error.message, { cause: error });
     if (error instanceof RingletError) {
-      throw new CannotSnapshotError(`${error.code}: ${error.message}`, { cause: error });
+      // A node's error reply already begins with its code.
+      const { code, message } = error;
+      const reason = message.startsWith(`${code} `) ? message.slice(code.length + 1) : message;
+      throw new CannotSnapshotError(`${code}: ${reason}`, { cause: error });
     }
     if (!(error instanceof Error && "syscall" in error)) throw error;
     throw new UsageError(`--file cannot be used: ${whyNot(file, error)}`, { cause: error });

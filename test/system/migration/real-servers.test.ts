@@ -124,7 +124,7 @@ it("an export without --target says when only Valkey loads it", async () => {
   const node = await startStandalone();
   const path = join(temporaryFolder(), "dump.rdb");
   await runLines(node, EXPIRING_FIELDS[0]!);
-  expect(await exportFrom(node, path)).toMatch(/bytes\)$/);
+  expect(await exportFrom(node, path)).toMatch(/bytes\); verified 1 key$/);
   await runLines(node, ...EXPIRING_FIELDS);
   expect(await exportFrom(node, path)).toContain("export with --target redis");
 });

@@ -191,7 +191,7 @@ describe("a member that lacks acknowledged writes", () => {
     await until(async () => (await ring.send(2, ["GET", "a"]))[0]!.startsWith("-"));
     const path = earlierBackup();
     await expect(exportTo(path, ring.node(2))).rejects.toThrow(
-      /ENTROPY_INCOMPLETE.*cannot catch up.*--salvage/,
+      /^ENTROPY_INCOMPLETE: [a-z].*cannot catch up.*--salvage/,
     );
     // For strict databases, an RDB export first waits a minute for an election.
     if (options === QUORUM) {
