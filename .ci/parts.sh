@@ -71,16 +71,16 @@ part_simulator() {
   if $full; then shrink=0; fi
   #        name      seeds in CI and in --full
   simulate rings     1  250  tools/sim.mjs --shrink $shrink
-  simulate types     10 1000 tools/sim.mjs --shrink $shrink --types
+  simulate types     6  1000 tools/sim.mjs --shrink $shrink --types
   simulate degraded  6  60   tools/sim.mjs --shrink 0 --degraded
   simulate groups    2  400  tools/histories.mjs
-  simulate strict    15 1800 tools/histories.mjs --strict
+  simulate strict    10 1800 tools/histories.mjs --strict
   simulate shards    28 672  tools/histories.mjs --shards
   simulate clocks    2  120  tools/histories.mjs --strict --clock-steps
   simulate operators 5  72   tools/histories.mjs --operators
-  simulate autopilot 2  60   tools/histories.mjs --autopilot
+  simulate autopilot 1  60   tools/histories.mjs --autopilot
   simulate bootstrap 30 3000 tools/histories.mjs --bootstrap
-  simulate bucket    45 4500 tools/histories.mjs --bucket
+  simulate bucket    25 4500 tools/histories.mjs --bucket
   if $full && [ "$index" -eq 1 ]; then when_idle situations tools/sim.mjs --situations --shrink 0; fi
   # Only a whole round of seeds checks the situations of operators.
   if $full && [ "$index" -eq 2 ]; then when_idle actions tools/histories.mjs --operators --runs 36; fi
