@@ -81,6 +81,7 @@ const VALUES: Readonly<Record<string, string>> = {
   "unix-time-milliseconds": "4000000000000",
   start: "0",
   cursor: "0",
+  "DUMPPART index": "0",
   min: "0",
   max: "2",
   path: "$",
