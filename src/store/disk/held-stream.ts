@@ -70,7 +70,7 @@ export class HeldStream extends ForwardingStream {
     // The write that started the flush also sends the bytes of the listeners.
     if (this.#isFlushing) return;
     if (this.#isAtOnce) this.#flush();
-    if (this.#isAtOnce && isFirst && this.#settling.isSettled) {
+    if (this.#isAtOnce && isFirst && this.#isSettled) {
       this.#send(this.#held.splice(0));
       return;
     }
@@ -82,7 +82,11 @@ export class HeldStream extends ForwardingStream {
 
   /** True if output need not wait, neither for the disk nor for earlier output. */
   get #isClear(): boolean {
-    return this.#heldBytes === 0 && this.#settling.isSettled;
+    return this.#heldBytes === 0 && this.#isSettled;
+  }
+
+  get #isSettled(): boolean {
+    return this.#settling.isSettled;
   }
 
   #flush(): void {
