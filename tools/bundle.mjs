@@ -224,7 +224,11 @@ const PARTS_OF_NODE = {
 function filesOfNode() {
   const modules = { ...EXPORTS, ...APART };
   const rows = INSTEAD.map((row) => row.map((name) => importedBy(modules[name])));
-  const ofSearch = importedBy(EXPORTS["workers-search"]);
+  const ofSearch = new Set(
+    ["workers-search", "workers-search-languages"].flatMap((name) => [
+      ...importedBy(EXPORTS[name]),
+    ]),
+  );
   const ofTesting = importedBy(EXPORTS["testing-nodes"]);
   const files = new Map();
   const parts = Object.entries(PARTS_OF_NODE).map(([name, module]) => [name, importedBy(module)]);
