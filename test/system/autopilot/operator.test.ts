@@ -129,7 +129,8 @@ it("runs commands through a standby, with the secret from a file, and logs the a
 it("compares the data of an instance with a server", async () => {
   const { port: other } = await startStandalone();
   const { stdout } = await runHere("compare", "--b-instance", at(standby)[1]!, `${other}`);
-  expect(stdout).toContain('missing in A      db 0 key "saved"\ndifferent: ');
+  expect(stdout).toContain('missing in A      db 0 key "key"\n');
+  expect(stdout).toMatch(/^different: 0 keys are equal/m);
 });
 
 it("names owners by their addresses in `ring` and `group`", async () => {

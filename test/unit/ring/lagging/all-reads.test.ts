@@ -20,8 +20,8 @@ const MISSED = ["the creation", "the change", "both"] as const;
 
 /** The reads that the client's member answers from the replicas' frames, without the executor. */
 const COORDINATED = ["EXISTS", "GET", "MGET", "PTTL", "STRLEN", "TOUCH", "TTL"];
-/** The reads that reply with an error for every key. */
-const UNUSABLE = ["OBJECT FREQ"];
+/** The reads that reply with an error for every key. Only servers have DUMPPART. */
+const UNUSABLE = ["DUMPPART", "OBJECT FREQ"];
 /** How many of the coordinated reads each history gets, and how many histories each read gets. */
 const READS_PER_HISTORY = breadth(2, COORDINATED.length);
 /** Most settings get only one of this many combinations of a history and its missed writes. */

@@ -1,5 +1,8 @@
 /** Derives calls of every read from the command table, and makes their replies comparable. */
+import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import { commands } from "../../../../src/commands/commands.ts";
+import { DIGEST_BYTES } from "../../../../src/commands/generic/mexport.ts";
+import { decodeDigest } from "../../../../src/digest/key-digest.ts";
 import { isError, type Reply } from "../../../../src/sim/client/replies.ts";
 import { wordsOf } from "../../../../src/sim/races/arguments.ts";
 import { formsOf, keyCommands } from "../../../../src/sim/races/command-forms.ts";
@@ -105,6 +108,13 @@ export function comparable(name: string, reply: Reply): unknown {
   // The payload of a stream has the times of its deliveries.
   if (name.endsWith("DUMP") && typeof reply === "string" && reply.includes("g1"))
     return reply.length;
+  if (name === "MEXPORT" && typeof reply === "string" && reply.includes("g1"))
+    return [reply.length, reply.slice(-DIGEST_BYTES)];
+  // Each node has its own stamps.
+  if (name === "MDIGEST" && typeof reply === "string") {
+    const { digest, expiry, fieldExpiry } = decodeDigest(fromLatin1(reply));
+    return `${digest} ${expiry} ${fieldExpiry}`;
+  }
   if (!Array.isArray(reply)) return reply;
   const isTime = (i: number) =>
     TIME_FIELDS.includes(reply[i - 1]) || (name === "XPENDING" && typeof reply[i + 1] === "number");
