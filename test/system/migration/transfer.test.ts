@@ -84,7 +84,9 @@ describe("without key files", () => {
     expect(await target.client.get("a")).toBe("1");
 
     const named = join(cwd, "monday.snapshot");
-    expect(await runSnapshot("export", named, "--node", url)).toMatch(/it is an RDB file$/);
+    expect(await runSnapshot("export", named, "--node", url)).toMatch(
+      /it is an RDB file; verified 1 key$/,
+    );
     expect(readFileSync(named, "latin1")).toMatch(/^REDIS/);
     expect(() => runSnapshot("export", named, "--node", `${url}/2`)).toThrow(/all databases/);
   });
