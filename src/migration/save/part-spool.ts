@@ -16,7 +16,14 @@ interface SpooledValue extends LastMark {
   readonly version: number;
 }
 
-const AT = { start: 0, end: 8, digest: 16, version: 24, isMisread: 25, next: 26 } as const;
+const DESCRIPTION_AT = {
+  start: 0,
+  end: 8,
+  digest: 16,
+  version: 24,
+  isMisread: 25,
+  next: 26,
+} as const;
 
 export const isInParts = ({ version }: SpooledKey): boolean => version === IN_PARTS;
 
@@ -40,12 +47,12 @@ export class PartSpool {
 
   /** Returns the fields of a record for the value that has just been added. */
   describe(value: SpooledValue): Pick<SpooledKey, "body" | "version"> {
-    const view = new DataView(new ArrayBuffer(AT.next));
-    view.setFloat64(AT.start, value.start);
-    view.setFloat64(AT.end, this.size);
-    view.setBigUint64(AT.digest, value.digest);
-    view.setUint8(AT.version, value.version);
-    view.setUint8(AT.isMisread, Number(value.isMisread));
+    const view = new DataView(new ArrayBuffer(DESCRIPTION_AT.next));
+    view.setFloat64(DESCRIPTION_AT.start, value.start);
+    view.setFloat64(DESCRIPTION_AT.end, this.size);
+    view.setBigUint64(DESCRIPTION_AT.digest, value.digest);
+    view.setUint8(DESCRIPTION_AT.version, value.version);
+    view.setUint8(DESCRIPTION_AT.isMisread, Number(value.isMisread));
     return { body: new Uint8Array(view.buffer), version: IN_PARTS };
   }
 
@@ -61,12 +68,15 @@ export class PartSpool {
   /** Yields the value that a record describes. Each part is valid until the next is requested. */
   async *partsOf({ body }: SpooledKey, expiry: bigint): AsyncGenerator<ValuePart> {
     await this.flush();
-    const view = new DataView(body.buffer, body.byteOffset, AT.next);
-    const [start, end] = [view.getFloat64(AT.start), view.getFloat64(AT.end)];
-    const first = { expiry, version: view.getUint8(AT.version) };
+    const view = new DataView(body.buffer, body.byteOffset, DESCRIPTION_AT.next);
+    const [start, end] = [
+      view.getFloat64(DESCRIPTION_AT.start),
+      view.getFloat64(DESCRIPTION_AT.end),
+    ];
+    const first = { expiry, version: view.getUint8(DESCRIPTION_AT.version) };
     const last = {
-      digest: view.getBigUint64(AT.digest),
-      isMisread: view.getUint8(AT.isMisread) === 1,
+      digest: view.getBigUint64(DESCRIPTION_AT.digest),
+      isMisread: view.getUint8(DESCRIPTION_AT.isMisread) === 1,
     };
     const buffer = new Uint8Array(Math.min(WRITE_BYTES, end - start));
     for (let at = start; at < end; at += WRITE_BYTES) {
