@@ -11,7 +11,7 @@ import { digestNow, KeyDigester, STEP_WORK } from "./stored-digest.ts";
 
 /** The work that the kernel may do before the command continues in steps. */
 const FIRST_WORK = 8 * STEP_WORK;
-/** What a key and each of its bytes count as if the host digests it. */
+/** The units of work for a key that the host digests, and for each of its bytes. */
 const HOST_KEY_WORK = 4096;
 const HOST_BYTE_WORK = 8;
 /** The items of this many keys fit into the scratch area. */

@@ -31,7 +31,7 @@ export interface EvidenceParts {
   refresh(key: Uint8Array, database: number): Promise<void>;
 }
 
-/** What the stream has for a key. */
+/** A summary of the stream's records for one key. */
 interface Records {
   newest?: Stamp;
   isState?: boolean;

@@ -11,7 +11,7 @@ export interface StreamBytes {
   pieces(): AsyncIterable<Uint8Array>;
 }
 
-/** What the receiver of a snapshot has asked for. */
+/** The options that the receiver of a snapshot has requested. */
 export interface SnapshotRequest {
   /** True if the receiver reads marks (marks.ts). */
   readonly withMarks?: boolean;

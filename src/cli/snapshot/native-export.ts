@@ -167,7 +167,7 @@ async function shareNote(options: SnapshotOptions): Promise<string> {
   return "; the file has only the keys of this member: also export the other members of its rack, or export an RDB file";
 }
 
-/** What a node can have beside its keys, and the field of INFO that counts it. */
+/** The definitions that a native snapshot omits, and the fields of INFO that count them. */
 const DEFINITIONS = [
   {
     name: "the definitions of search indexes",

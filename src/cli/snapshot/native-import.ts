@@ -34,7 +34,7 @@ interface CheckedFile {
   readonly survey: FileSurvey;
 }
 
-/** What one channel has answered to all streams. */
+/** The combined results of all streams that were sent to one channel. */
 interface Sent {
   readonly streams: number;
   readonly taken: TakenStream;

@@ -6,7 +6,7 @@ import { type KeyState, MISSING } from "./key-state.ts";
 import { CompareError, type Server } from "./server.ts";
 import { type ReadOptions, StateReader } from "./state-reader.ts";
 
-/** How a side divides its keys. Any member of a Ringlet cluster serves all of them. */
+/** The distribution of a compared server's keys. Any member of a Ringlet cluster serves all keys. */
 export interface Division {
   readonly servers: readonly Server[];
   /** Resolves to the index in `servers` for each key. Undefined if there is only one server. */

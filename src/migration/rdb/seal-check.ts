@@ -11,7 +11,7 @@ import { DIGEST_FIELD, DIGEST_FORMAT, NO_SEAL, SealList, sealOf } from "./digest
 import type { ReadableFile } from "./files.ts";
 import { type KeyBoundary, KeyReader, type KeyRun } from "./key-reader.ts";
 
-/** What a file's digests say about its keys. */
+/** The result of comparing the keys of a file with its digests. */
 export interface FileDigests {
   /** The numbers of keys with and without a digest, including expired keys. */
   readonly sealed: number;

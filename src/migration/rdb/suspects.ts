@@ -45,7 +45,7 @@ const SKEW_MS = 2000;
 const STAMP_COUNTER_BITS = 16n;
 const ANY_ERROR = /^/;
 
-/** What INFO says about the activity of a node. The numbers are NaN if INFO is not permitted. */
+/** The activity counters of a node, from INFO. They are NaN if INFO is not permitted. */
 interface Activity {
   readonly commands: number;
   readonly changes: number;

@@ -10,7 +10,7 @@ export { TELL } from "../../base/layouts/collections.ts";
 const PAGE_BYTES = 65536;
 /** The number of pages that one step fills, unless an element is larger. */
 const STEP_PAGES = 1;
-/** What the kernel charges for an element of a deleted collection, which has up to three trees. */
+/** The bytes that the kernel counts for an element of a deleted collection, in up to three trees. */
 const DELETED_ELEMENT_BYTES = 96;
 
 /** A snapshot of the collection that was open in the kernel at creation. It must be released. */
