@@ -123,7 +123,7 @@ export { setSeparateExpiry } from "./kernel/table/counter-strings";
 export { setRingFormat } from "./kernel/ring-format";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";
-export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, startSmall, takePages } from "./kernel/memory/pages";
+export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, setMemoryBudget, startSmall, takePages } from "./kernel/memory/pages";
 export { ringSetCounters } from "./kernel/ring/coordinate/counters";
 export { slotsDoubt } from "./kernel/ring/waiting/ended-epochs";
 export { nextEvent } from "./kernel/ring/waiting/events";
@@ -159,10 +159,12 @@ export { dnodeClose, dnodeNextId, dnodeOpen } from "./kernel/ring/dynomite/dnode
 export { dnodeRequests } from "./kernel/ring/dynomite/dnode-requests";
 export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
 export {
+  compactedBytes,
   evictSome,
   heldBytes,
   wastedBytes,
   holdRoom,
+  isCeilingFull,
   isSharedFull,
   makeRoom,
   makeRoomInPlace,
@@ -171,6 +173,7 @@ export {
   shrinkTo,
 } from "./kernel/table/room";
 export { setMaxMemory } from "./kernel/table/max-memory";
+export { ceilingError } from "./kernel/reply";
 
 // @ts-ignore: decorator
 @global

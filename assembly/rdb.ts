@@ -4,7 +4,7 @@
 
 export { addToChecksum } from "./rdb/checksum";
 export { commandCount, outputLength } from "./rdb/commands";
-export { namesLength, readKeyCount, sealExported, useDigests } from "./rdb/digests";
+export { namesLength, readKeyCount, sealExported, sealSum, useDigests } from "./rdb/digests";
 export { appendDumped, encodeDumps, encodedIndex, encodeElements, encodeKeys } from "./rdb/encode";
 export {
   boundary,

@@ -28,6 +28,7 @@ import { siphashSeed } from "./kernel/records/key-hash";
 import { blockCompactionInit } from "./kernel/table/block-compaction";
 import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableVolatile } from "./kernel/table/table";
+import { accessesInit } from "./kernel/table/accesses";
 import { walkInit } from "./kernel/table/table-walk";
 import { listingInit } from "./kernel/table/listing";
 import { awaitedInit } from "./kernel/table/awaited";
@@ -45,13 +46,15 @@ export { collectionTakeOut } from "./kernel/types/ranges";
 export { collectionTake } from "./kernel/disk/restore-elements";
 
 export { contentDigest, contentPlan, contentWorkLeft, recordDigest } from "./kernel/types/content-digest";
+export { rangeDigest, rangeWork } from "./kernel/types/range-digest";
 export { leastLikedRecord } from "./kernel/table/policies";
+export { accessesList, accessesLoading, accessesMerge, accessesPause, accessesTake, accessesWalk } from "./kernel/table/accesses";
 export { holdExpiry, setEvicting } from "./kernel/table/entries";
 export { tableDeepen } from "./kernel/table/table-grow";
 export { refusedBy, trustRecords } from "./kernel/table/graves";
 export { connectionGive as connectionClose, connectionOpen } from "./kernel/connection";
 export { contextClose, contextOpen, inputReserve } from "./kernel/context";
-export { followStamp, holdStamp, observeStamp, setCountsFrequency, setLoading, setNodeIndex, setNow } from "./kernel/clock";
+export { followStamp, holdStamp, observeStamp, setAccessTime, setCountsFrequency, setLoading, setNodeIndex, setNow } from "./kernel/clock";
 export { callsBelow, callsOf, failedOf, rejectedOf } from "./kernel/calls";
 export { feed, resume, scan } from "./kernel/feed";
 export { rulesAddress } from "./kernel/rules";
@@ -64,17 +67,19 @@ export { hostExchange } from "./kernel/table/exchange";
 export { listingBegin, listingNext } from "./kernel/table/listing";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";
-export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, startSmall, takePages } from "./kernel/memory/pages";
+export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, setMemoryBudget, startSmall, takePages } from "./kernel/memory/pages";
 export { copiedBytes, copyCollections, copyChoose, copyNeeds, copyOnlyBy, copyWalk } from "./kernel/ring/replica/copy";
 export { digest } from "./kernel/ring/replica/digest";
 export { isTooFarAhead } from "./kernel/ring/limits";
 export { hostApply, hostMint, lastStampSeen } from "./kernel/ring/port";
 export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
 export {
+  compactedBytes,
   evictSome,
   heldBytes,
   wastedBytes,
   holdRoom,
+  isCeilingFull,
   isSharedFull,
   makeRoom,
   makeRoomInPlace,
@@ -83,6 +88,7 @@ export {
   shrinkTo,
 } from "./kernel/table/room";
 export { setMaxMemory } from "./kernel/table/max-memory";
+export { ceilingError } from "./kernel/reply";
 
 /**
  * Resets the kernel for first use or reuse, removing all entries, connections and contexts.
@@ -94,6 +100,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   arenaInit();
   tableInit();
   walkInit();
+  accessesInit();
   observersInit();
   watchedInit();
   awaitedInit();

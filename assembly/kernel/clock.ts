@@ -39,10 +39,18 @@ export function countsFrequency(): bool {
 
 /** Starts (1) or stops (0) counting accesses. Existing entries adjust when they are next used. */
 export function setCountsFrequency(counts: u32): void {
-  accessClock =
-    counts != 0
-      ? FREQUENCY_MARK | (<u32>((now / 60_000) & 0xffff) << 8) | INITIAL_FREQUENCY
-      : <u32>((now / 1000) & 0xffffff);
+  setAccessClock(counts != 0, now);
+}
+
+/** Sets the time of accesses until the next setNow(), in milliseconds since the Unix epoch. */
+export function setAccessTime(milliseconds: f64): void {
+  setAccessClock(countsFrequency(), <u64>milliseconds);
+}
+
+function setAccessClock(counts: bool, time: u64): void {
+  accessClock = counts
+    ? FREQUENCY_MARK | (<u32>((time / 60_000) & 0xffff) << 8) | INITIAL_FREQUENCY
+    : <u32>((time / 1000) & 0xffffff);
 }
 
 /** Sets the time, in milliseconds since the Unix epoch. */

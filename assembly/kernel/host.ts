@@ -23,10 +23,11 @@ import {
 import { entryRename } from "./table/rename";
 import { RING } from "./features";
 import { random } from "./random";
-import { FLAG_TOMBSTONE, recordExpiry, recordFlags, recordTouch } from "./records/record";
+import { FLAG_TOMBSTONE, recordExpiry, recordFlags } from "./records/record";
 import { keyHash } from "./records/key-hash";
 import { completeWrite } from "./table/states";
 import { MARK_TOMBSTONE, slotMarks, slotRecord, tableFind } from "./table/table";
+import { entryTouch } from "./table/accesses";
 import { noteAllReady } from "./table/awaited";
 import { observers, WAITS } from "./table/observers";
 import { expireSome } from "./table/sweep";
@@ -37,7 +38,7 @@ import { SWEEP_SLOTS, tableDraw, tableNext, tableSweep, tableSweepNext, tableWal
 /** Returns the live record of a key, or 0. With `touch`, the lookup counts as an access. */
 export function hostFind(database: u32, key: u32, length: u32, touch: u32): u32 {
   const record = entryFind(database, keyHash(key, length), key, length);
-  if (record != 0 && touch != 0) recordTouch(record);
+  if (record != 0 && touch != 0) entryTouch(record);
   return record;
 }
 

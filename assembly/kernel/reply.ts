@@ -5,7 +5,7 @@ import { writeDecimal } from "./decimal";
 import { RING } from "./features";
 import { copyBytes } from "./memory/bytes";
 import { putInteger, writeInteger } from "./number";
-import { isSharedFull } from "./table/room";
+import { isCeilingFull, isSharedFull } from "./table/room";
 
 /** The address of the next reply byte, and the end of the output region. */
 export let outNext: u32 = 0;
@@ -199,7 +199,16 @@ const SHARED_MEMORY_FULL: string =
   "OOM command not allowed when the nodes of this isolate use more memory than 'isolateMemoryBytes' together.";
 export const STRING_TOO_LONG: string = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
+/** A packed string of up to 256 characters after its u32 size, which the host writes. It may be empty. */
+const CEILING_FULL: usize = memory.data(4 + 256, 4) + 4;
+
+/** Returns the address of the error message for a write that does not fit below the ceiling. */
+export function ceilingError(): usize {
+  return CEILING_FULL;
+}
+
 /** Returns the error message for a write that is rejected for lack of memory. */
 export function noRoom(): string {
-  return isSharedFull() != 0 ? SHARED_MEMORY_FULL : OUT_OF_MEMORY;
+  if (isSharedFull() != 0) return SHARED_MEMORY_FULL;
+  return load<u32>(CEILING_FULL - 4) != 0 && isCeilingFull() != 0 ? changetype<string>(CEILING_FULL) : OUT_OF_MEMORY;
 }

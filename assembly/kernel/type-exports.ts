@@ -45,7 +45,7 @@ export { randomBelow, randomSeed, randomState, replicatedRandomBelow } from "./r
 export { xxh3 } from "./xxh3";
 export { awaitHash, readyKeys, takeReady } from "./table/awaited";
 export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";
-export { floorNodeOf, floorOf } from "./records/floors";
+export { floorNodeOf, floorOf, floorsInit as forgetFloors } from "./records/floors";
 export { collectionPart, collectionPartBytes } from "./merge/parts";
 export { setFloor } from "./merge/flush";
 export { tableFieldsOnly as fieldsOnlyCount, tableWithFields as withFieldsCount } from "./table/table";

@@ -1,5 +1,5 @@
 // Collects the logical digests of the keys that readKeys() reads, and seals the digests of the keys
-// that are written. See src/migration/rdb/file-digests.ts.
+// that are written. See src/migration/rdb/digest-fields.ts.
 
 import { DIGEST_TAG } from "../generated/digests";
 import { READ_KEY_AT } from "../generated/rdb";
@@ -30,6 +30,8 @@ let database: u32 = 0;
 /** The number of entries in `readKeyList`, and the length of `names`. */
 export let readKeyCount: u32 = 0;
 export let namesLength: u32 = 0;
+/** The sum of the seals of the keys that were passed to listNamed(). */
+export let sealSum: u64 = 0;
 
 /** Makes the reader compute digests, for keys of a database. */
 export function useDigests(ofDatabase: u32): void {
@@ -40,6 +42,7 @@ export function useDigests(ofDatabase: u32): void {
 export function clearDigests(): void {
   readKeyCount = 0;
   namesLength = 0;
+  sealSum = 0;
 }
 
 @inline
@@ -66,9 +69,12 @@ export function listSealed(keyLength: u32, expiry: u64): void {
   );
 }
 
-/** Lists the current key, and appends its name to `names` as an argument of a request. */
-export function listNamed(keyLength: u32, expiry: u64): void {
-  listKey(takeSum(), expiry);
+/** Lists the current key unless it has expired, with its name in `names` as an argument of a request. */
+export function listNamed(keyLength: u32, expiry: u64, isExpired: bool): void {
+  const digest = takeSum();
+  sealSum += sealOf(database, key, keyLength, expiry, digest);
+  if (isExpired) return;
+  listKey(digest, expiry);
   store<u8>(names + namesLength, BULK);
   const to = putNumber(names + namesLength + 1, keyLength) + 2;
   store<u16>(to - 2, CRLF);

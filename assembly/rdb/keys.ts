@@ -156,7 +156,7 @@ export function readKeys(from: u32, to: u32, knownTypes: u32, knownLongest: u32)
     countKey();
     if (digests) {
       if (!writesCommands) listSealed(keyLength, expiry);
-      else if (!isExpired) listNamed(keyLength, expiry);
+      else listNamed(keyLength, expiry, isExpired);
     }
     if (!isExpired && ((knownTypes & (1 << keyType)) == 0 || keyLongest > knownLongest))
       return NOTABLE_KEY;

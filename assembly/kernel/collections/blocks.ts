@@ -11,9 +11,10 @@
 // equal blocks as fit. A block that is larger than a page is a run of pages.
 
 import { FILTER } from "../../generated/filters";
-import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
+import { freePages, hasPagesBelow, PAGE_BYTES, takePages } from "../memory/pages";
 import { requestMaintenance } from "../records/arena";
 import { age, isRead, keepBlock } from "./readers";
+import { countStep } from "../progress";
 
 const PAGE_HEADER: u32 = 32;
 const PAGE_ROOM: u32 = PAGE_BYTES - PAGE_HEADER;
@@ -33,6 +34,11 @@ export let blockPages: u32 = 0;
 /** Counts the events that may move tree elements. While it is unchanged, no element has moved. */
 export let blockTurns: u32 = 0;
 
+/** The value of vacatedFrom while no pages are vacated. */
+export const NO_ADDRESS: u32 = 0xffffffff;
+/** Compaction is moving the blocks at this address and above to lower pages. */
+let vacatedFrom: u32 = NO_ADDRESS;
+
 let isFilterBlockFreed: bool = false;
 
 /** Returns true if a block that may have held a full block of a Bloom filter was freed since the last call. */
@@ -47,6 +53,7 @@ export function blocksInit(): void {
   memory.fill(pagesWithRoom, 0, CLASSES * 4);
   blockBytes = 0;
   blockPages = 0;
+  vacatedFrom = NO_ADDRESS;
 }
 
 /** Returns the size of the block that is allocated for `bytes` bytes. */
@@ -65,6 +72,7 @@ function classAt(size: u32): usize {
 
 /** Allocates a block of `bytes` bytes, including its header. Returns 0 at the memory ceiling. */
 export function takeBlock(bytes: u32): u32 {
+  countStep();
   blockTurns++;
   const size = blockSize(bytes);
   let block: u32;
@@ -72,15 +80,11 @@ export function takeBlock(bytes: u32): u32 {
     block = takePages(size >> 16, 1);
     if (block == 0) return 0;
     blockPages += size >> 16;
-    requestMaintenance();
+    requestMaintenance(size);
   } else {
     const first = classAt(size);
-    let page = load<u32>(first);
-    if (page == 0) {
-      page = openPage(size);
-      if (page == 0) return 0;
-      store<u32>(first, page);
-    }
+    if (load<u32>(first) == 0 && !openPage(first, size)) return 0;
+    const page = load<u32>(first);
     block = load<u32>(page, 8);
     if (block != 0) {
       store<u32>(page, load<u32>(block, 4), 8);
@@ -98,16 +102,27 @@ export function takeBlock(bytes: u32): u32 {
   return block;
 }
 
-function openPage(size: u32): u32 {
+/** Puts an empty page at the start of the list `first`. Returns false at the memory ceiling. */
+function openPage(first: usize, size: u32): bool {
   const page = takePages(1, 1);
-  if (page == 0) return 0;
+  if (page == 0) return false;
   blockPages++;
-  requestMaintenance();
-  store<u64>(page, 0);
+  requestMaintenance(PAGE_BYTES);
+  link(first, page);
   store<u32>(page, 0, 8);
   store<u32>(page, PAGE_ROOM / size, 12);
   store<u32>(page, PAGE_HEADER, 16);
-  return page;
+  return true;
+}
+
+/** Adds a page to the list of pages with a free block, after the page `previous` or at the start. */
+function link(first: usize, page: u32, previous: u32 = 0): void {
+  const reference = previous == 0 ? first : previous;
+  const next = load<u32>(reference);
+  store<u32>(page, next);
+  store<u32>(page, previous, 4);
+  if (next != 0) store<u32>(next, page, 4);
+  store<u32>(reference, page);
 }
 
 /** Removes a page from the list of pages with a free block. */
@@ -137,13 +152,8 @@ export function giveBlock(block: u32): void {
   const page = block & ~(PAGE_BYTES - 1);
   const first = classAt(size);
   const free = load<u32>(page, 12) + 1;
-  if (free == 1) {
-    const next = load<u32>(first);
-    store<u32>(page, next);
-    store<u32>(page, 0, 4);
-    if (next != 0) store<u32>(next, page, 4);
-    store<u32>(first, page);
-  }
+  // A page that is being vacated must not become the page that is filled next.
+  if (free == 1) link(first, page, page >= vacatedFrom ? load<u32>(first) : 0);
   if (free == PAGE_ROOM / size) {
     unlink(first, page);
     blockPages--;
@@ -172,6 +182,21 @@ export function isOnSparsePage(block: u32): bool {
   const size = load<u32>(block);
   const page = block & ~(PAGE_BYTES - 1);
   return size < PAGE_BYTES && load<u32>(page, 12) * size > SPARSE_BYTES && page != load<u32>(classAt(size));
+}
+
+/** Selects the blocks that prepareMoveDown() accepts. `address` is that of a page, or NO_ADDRESS. */
+export function vacateFrom(address: u32): void {
+  vacatedFrom = address;
+}
+
+/** Returns true if a block is to be vacated, and moveBlock() will put it on a page that is not. */
+export function prepareMoveDown(block: u32): bool {
+  if (block < vacatedFrom) return false;
+  const size = load<u32>(block);
+  if (size >= PAGE_BYTES) return hasPagesBelow(block, size >> 16, 1);
+  const first = classAt(size);
+  const page = load<u32>(first);
+  return (page != 0 && page < vacatedFrom) || (hasPagesBelow(vacatedFrom, 1, 1) && openPage(first, size));
 }
 
 /** Moves a block that no reader needs, and returns its address. It stays if there is no memory. */

@@ -14,6 +14,7 @@ import { loadBytes } from "../memory/bytes";
 import { leafCount, leafMove, WIDE } from "./leaf";
 import { giveBlock, takeBlock } from "./blocks";
 import { forgetReaders, isRead, mark } from "./readers";
+import { countStep } from "../progress";
 
 export const TREE_BYTES: u32 = 12;
 export const TREE_TOP: u32 = 0;
@@ -162,6 +163,7 @@ export function ownWay(tree: u32): void {
 
 /** Moves to the next leaf (`forward`) or the previous leaf. Returns false if there is none. */
 export function nextLeaf(forward: bool): bool {
+  countStep();
   let level = pathLength;
   while (level != 0) {
     level--;

@@ -4,8 +4,9 @@
 import { RAN } from "../../generated/calls";
 import { parseInteger } from "../number";
 import { keyHash } from "../records/key-hash";
-import { FLAG_OBJECT, recordFlags, recordTouch } from "../records/record";
+import { FLAG_OBJECT, recordFlags } from "../records/record";
 import { replyError, replyInteger } from "../reply";
+import { entryTouch } from "../table/accesses";
 import { entryFind } from "../table/entries";
 
 /** The command is done; its reply is in the output. */
@@ -78,7 +79,7 @@ export function findKey(argv: u32, index: u32, hash: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function touch(record: u32): void {
-  if (!noTouch) recordTouch(record);
+  if (!noTouch) entryTouch(record);
 }
 
 // @ts-ignore: decorator

@@ -1,8 +1,9 @@
 // GET, GETDEL, STRLEN, MGET: reading string values.
 
+import { entryTouch } from "../table/accesses";
 import { entryRemove, foundSlot } from "../table/entries";
 import { noteHit } from "../table/lookups";
-import { recordKey, recordTouch, recordValueLength } from "../records/record";
+import { recordKey, recordValueLength } from "../records/record";
 import {
   BULK_OVERHEAD,
   MIN_ROOM,
@@ -134,7 +135,7 @@ function countKeys(argv: u32, argc: u32, touching: bool): i32 {
     if (record == 0) continue;
     found++;
     // TOUCH updates the access clock even with CLIENT NO-TOUCH.
-    if (touching) recordTouch(record);
+    if (touching) entryTouch(record);
   }
   replyInteger(found);
   return DONE;

@@ -4,6 +4,7 @@
 //   descriptor   0 u32 address   4 u32 pages   8 u32 bytes in use
 
 import { freePages, liftCeiling, PAGE_BYTES, takePages } from "./pages";
+import { countStep } from "../progress";
 
 const PAGES: u32 = 4;
 const LENGTH: u32 = 8;
@@ -28,6 +29,7 @@ export function bufferTruncate(buffer: u32, length: u32): void {
 
 /** Appends `bytes` uninitialized bytes and returns their address, or 0 if there is no memory. */
 export function bufferTake(buffer: u32, bytes: u32): u32 {
+  countStep();
   const length = bufferLength(buffer);
   const end = <u64>length + bytes;
   if (end >= <u64>load<u32>(buffer, PAGES) << 16 && !enlarge(buffer, <u32>(end >> 16) + 1)) return 0;

@@ -11,8 +11,12 @@
 // Writes are refused at the ceiling (the memory limit). On a node with a disk, they are refused
 // earlier, which leaves a reserve for persistence. If the reserve is too small, persistence lifts
 // the ceiling (liftCeiling()), because the alternative is to lose acknowledged data.
+//
+// A page stays resident once it has been used. Beyond the budget (setMemoryBudget()), compaction
+// therefore works harder, and also packs the data at low addresses if the free runs are too short.
 
 import { RING } from "../features";
+import { beforeFilling } from "../progress";
 
 export const PAGE_BYTES: u32 = 65536;
 /** The number of pages that wasm32 can address, minus a margin so that addresses never overflow. */
@@ -34,6 +38,11 @@ const MAX_RESERVE_PAGES: u32 = 4096;
  */
 const WORKING_PAGES: u32 = 128;
 
+/** So few free pages are not worth packing. */
+const FEW_IDLE_PAGES: u32 = 16;
+
+const NO_BUDGET: u32 = 0xffffffff;
+
 const pageMap: usize = memory.data(65536, 16);
 
 let ceilingPages: u32 = MAX_PAGES;
@@ -54,6 +63,14 @@ let hint: u32 = 0;
 export let takenPages: u32 = 0;
 /** The number of allocated pages that hold long input. See countInputPages(). */
 let inputPages: u32 = 0;
+
+/** The page after the highest one that has ever been allocated. */
+let endPage: u32 = 0;
+let budgetPages: u32 = NO_BUDGET;
+/** The bytes that writes may still allocate before packing ends, or 0 while nothing is packed. */
+export let packingBytes: u32 = 0;
+/** Counts the allocations that found no run although enough pages were free, and so started packing. */
+export let misfits: u32 = 0;
 
 let hasStartedSmall: bool = false;
 
@@ -77,6 +94,9 @@ export function pagesInit(ceilingBytes: u32): void {
   firstPage = (<u32>__heap_base + PAGE_BYTES - 1) >> 16;
   hint = firstPage;
   takenPages = 0;
+  endPage = firstPage;
+  budgetPages = NO_BUDGET;
+  packingBytes = 0;
   inputPages = 0;
   loadedPages = 0;
   hasReserve = false;
@@ -90,6 +110,29 @@ export function setLimitBytes(bytes: u32): void {
   const pages = bytes >> 16;
   ceilingPages = pages < firstPage + 64 ? firstPage + 64 : pages > MAX_PAGES ? MAX_PAGES : pages;
   updateLimits();
+}
+
+/** Sets the size that the pages should not exceed. It affects only compaction. 0 means no budget. */
+export function setMemoryBudget(bytes: u32): void {
+  budgetPages = bytes == 0 ? NO_BUDGET : bytes >> 16;
+}
+
+/** Returns true if the allocated pages exceed the budget, or free pages that need packing may do so. */
+// @ts-ignore: decorator
+@inline
+export function isOverBudget(): bool {
+  return takenPages > budgetPages || packingBytes != 0;
+}
+
+/** Starts packing for as long as new data may displace data of other sizes: until all is replaced. */
+export function startPacking(): void {
+  packingBytes = endPage << 16;
+  misfits++;
+}
+
+/** Brings the end of packing nearer by the `bytes` that writes have allocated. */
+export function countPacked(bytes: u32): void {
+  packingBytes -= min(bytes, packingBytes);
 }
 
 /** Reserves part of the memory below the ceiling for persistence. */
@@ -162,6 +205,7 @@ export function pagesOverall(): u32 {
  * address, or 0 if out of memory. The pages are not zeroed.
  */
 export function takePages(count: u32, align: u32): u32 {
+  beforeFilling(count);
   const page = findPages(count, align);
   return page == 0 ? 0 : take(page, count);
 }
@@ -169,6 +213,11 @@ export function takePages(count: u32, align: u32): u32 {
 /** Returns true if takePages() would find a free run for the same arguments. */
 export function hasPages(count: u32, align: u32): bool {
   return findPages(count, align) != 0;
+}
+
+/** Returns true if takePages() would return an address below `address` for the same arguments. */
+export function hasPagesBelow(address: u32, count: u32, align: u32): bool {
+  return findPages(count, align) - 1 < (address >> 16) - 1;
 }
 
 /** Eight consecutive allocated pages in pageMap, read as one word. */
@@ -211,6 +260,13 @@ function take(page: u32, count: u32): u32 {
     const most = needed <= ceilingPages + 1 ? ceilingPages + 1 - have : min(have >> 5, MAX_PAGES + 1 - have);
     const step = max(min(isSmall() ? have >> 4 : max(have >> 3, least), most), grow);
     if (memory.grow(step) < 0 && memory.grow(grow) < 0) return 0;
+  }
+  if (page + count > endPage) {
+    // Packing takes time, so it starts an eighth before the budget.
+    const isNearBudget = page + count + (page >> 3) > budgetPages;
+    const idlePages = endPage - firstPage - takenPages;
+    if (isNearBudget && idlePages > max(count, endPage >> 6) + FEW_IDLE_PAGES) startPacking();
+    endPage = page + count;
   }
   memory.fill(pageMap + page, 1, count);
   takenPages += count;

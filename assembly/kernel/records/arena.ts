@@ -7,11 +7,11 @@
 //
 // The first segment of a small kernel (see startSmall()) is short: it has only SHORT_PAGES.
 //
-// Records move only in compact() (compaction.ts), which the kernel calls between commands.
+// Records move only during compaction (compaction.ts), which the kernel runs between commands.
 // Addresses are therefore stable within a command.
 
 import { MEMORY } from "../../generated/table";
-import { freePages, hasPages, isSmall, PAGE_BYTES, takePages } from "../memory/pages";
+import { freePages, hasPages, hasPagesBelow, isSmall, PAGE_BYTES, takePages } from "../memory/pages";
 import { RING } from "../features";
 import { loneTaken } from "./lone-record";
 import { forgetPlaces, leavePlace, placesInit, takePlace } from "./places";
@@ -45,11 +45,13 @@ let short: u32 = 0;
 let reserve: u32 = 0;
 /** The segment that is being compacted, or 0. */
 export let victim: u32 = 0;
-/** The bytes that have been appended since compaction last accounted for them. */
+/** The bytes of records and of pages for blocks that compaction has not yet accounted for. */
 export let appended: u32 = 0;
 
 /** The number of segments in use. */
 export let segments: u32 = 0;
+/** The bytes at the ends of sealed segments that the next record did not fit into. */
+export let tailBytes: u32 = 0;
 /** The bytes of all live records, including large ones. */
 export let liveBytes: u64 = 0;
 /** The pages of large records, and their size in bytes. */
@@ -74,6 +76,7 @@ export function arenaInit(): void {
   victim = 0;
   appended = 0;
   segments = 0;
+  tailBytes = 0;
   liveBytes = 0;
   largePages = 0;
   largeBytes = 0;
@@ -153,6 +156,7 @@ function openSegment(compacting: bool): bool {
 function sealHead(): void {
   const index = head >> 20 << 2;
   store<u32>(segmentUsed + index, headNext - head);
+  tailBytes += SEGMENT_BYTES - (headNext - head);
   if (load<u32>(segmentLive + index) == 0) closeSegment(head);
   head = 0;
 }
@@ -170,6 +174,7 @@ export function freeEmptyHead(): bool {
 function closeSegment(segment: u32): void {
   if (!RING) forgetPlaces(segment, SEGMENT_BYTES);
   const index = segment >> 20 << 2;
+  tailBytes -= SEGMENT_BYTES - load<u32>(segmentUsed + index);
   store<u32>(segmentUsed + index, 0);
   if (segment == short) {
     freePages(segment, SHORT_PAGES);
@@ -184,8 +189,8 @@ function takeLarge(size: u32): u32 {
   const record = takePages(pages, 1);
   if (record == 0) return 0;
   largePages += pages;
-  requestMaintenance();
   const whole = pages << 16;
+  requestMaintenance(whole);
   largeBytes += whole;
   liveBytes += whole;
   noteSize(record, whole);
@@ -214,16 +219,34 @@ export function arenaFree(record: u32): void {
 
 // ---- For compaction
 
-/** Makes compaction look for work after a write that has taken pages outside the segments. */
-export function requestMaintenance(): void {
-  appended |= 1;
+/** Makes compaction account for the pages that a write has taken outside the segments. */
+export function requestMaintenance(bytes: u32): void {
+  appended += bytes;
 }
 
-/** Reports that compaction has accounted for the appended bytes. */
+/** Reports that compaction has accounted for the appended bytes, except for `rest`. */
 // @ts-ignore: decorator
 @inline
-export function answerAppended(): void {
-  appended = 0;
+export function answerAppended(rest: u32): void {
+  appended = rest;
+}
+
+/** Returns the bytes of the dead records in all segments. */
+export function deadBytes(): u32 {
+  return (segments << 20) - tailBytes - headFreeBytes() - <u32>(liveBytes - largeBytes);
+}
+
+/**
+ * Moves a record that has its own pages to free pages at a lower address. Returns its new address,
+ * or 0 if it stays.
+ */
+export function moveLargeDown(record: u32, size: u32): u32 {
+  if (size <= MAX_SMALL_BYTES || !hasPagesBelow(record, size >> 16, 1)) return 0;
+  const moved = takePages(size >> 16, 1);
+  memory.copy(moved, record, size);
+  freePages(record, size >> 16);
+  movedRecords++;
+  return moved;
 }
 
 /** Starts to compact a segment. */

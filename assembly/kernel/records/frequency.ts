@@ -2,6 +2,7 @@
 // access bits of a record then hold the minute of the last access (16 bits) and a logarithmic
 // counter (8 bits), which decays by 1 for every minute without an access.
 
+import { ACCESSES } from "../../generated/table";
 import { accessClock, INITIAL_FREQUENCY } from "../clock";
 import { random } from "../random";
 
@@ -11,7 +12,8 @@ export const MAX_FREQUENCY: u32 = 255;
 
 /** Returns the minutes since the last access. */
 export function idleMinutes(access: u32): u32 {
-  return ((accessClock >> 8) - (access >> 8)) & 0xffff;
+  const minutes = ((accessClock >> 8) - (access >> 8)) & 0xffff;
+  return minutes > 0xffff - ACCESSES.aheadSeconds / 60 ? 0 : minutes;
 }
 
 /** Returns the counter after its decay. */

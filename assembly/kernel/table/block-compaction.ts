@@ -1,10 +1,11 @@
 // Decides when and how fast the blocks of collections are compacted. block-walk.ts moves them.
 
-import { blockBytes, blockPages, fillingPages } from "../collections/blocks";
+import { blockBytes, blockPages, fillingPages, NO_ADDRESS, vacateFrom } from "../collections/blocks";
 import { readingPeriods } from "../collections/readers";
 import { RING } from "../features";
-import { takenPages } from "../memory/pages";
-import { blockWalkInit, walkBlocks } from "./block-walk";
+import { isOverBudget, misfits, packingBytes, takenPages } from "../memory/pages";
+import { answerAppended, appended, largePages, segments } from "../records/arena";
+import { blockWalkInit, forgetWalked, walkBlocks, walkProfit } from "./block-walk";
 import { usedBytes } from "./max-memory";
 import { newestKey } from "./undo-log";
 
@@ -24,6 +25,10 @@ let passUnusedBytes: i64 = 0;
 let passPeriods: u32 = 0;
 /** The number of allocated pages for which the work has been done. */
 let paidPages: u32 = 0;
+/** The value of `misfits` when a pass last moved too little for packing to be worth another. */
+let packedMisfits: u32 = 0;
+/** The value of `misfits` when the current or last pass began. */
+let passMisfits: u32 = 0;
 
 export function blockCompactionInit(): void {
   blockWalkInit();
@@ -37,7 +42,7 @@ export function hasSparseBlocks(): bool {
   if (isPassing) return true;
   const unused = unusedBytes();
   // A pass visits every key, so it must also pay off in relation to the other data.
-  const allowed = <i64>(blockBytes / 8 + usedBytes() / 16) + SLACK_BYTES;
+  const allowed = <i64>((isOverBudget() ? 0 : blockBytes / 8) + usedBytes() / 16) + SLACK_BYTES;
   if (unused <= allowed || unused <= allowed + (<i64>fillingPages() << 16)) return false;
   return !isFutile || passPeriods != readingPeriods || abs(unused - passUnusedBytes) > SLACK_BYTES;
 }
@@ -47,14 +52,45 @@ export function hasSparseBlocks(): bool {
  * where records may move.
  */
 export function compactBlocks(bytes: u32): bool {
-  if (!hasSparseBlocks()) return false;
-  if (!isPassing) {
-    isFutile = true;
-    passUnusedBytes = unusedBytes();
-    passPeriods = readingPeriods;
-  }
+  return hasSparseBlocks() && walk(bytes);
+}
+
+/** Like compactBlocks(), but also works while blocks or large records need packing. */
+export function packBlocks(bytes: u32): void {
+  if (hasSparseBlocks() || (needsPacking() && blockPages + largePages != 0)) walk(bytes);
+}
+
+/** Finishes the current pass, or runs a new one, without a pause. */
+export function finishPass(): void {
+  do walk(MAX_STEP_BYTES);
+  while (isPassing);
+}
+
+function needsPacking(): bool {
+  return packingBytes != 0 && packedMisfits != misfits;
+}
+
+function beginPass(): void {
+  isFutile = true;
+  passUnusedBytes = unusedBytes();
+  passPeriods = readingPeriods;
+  passMisfits = misfits;
+  // The blocks would fit below this page, together with the pages that cannot move.
+  if (needsPacking()) vacateFrom((takenPages - largePages - (segments << 4)) << 16);
+  forgetWalked();
+}
+
+function walk(bytes: u32): bool {
+  if (!isPassing) beginPass();
   const before = blockPages;
+  const unpaid = appended;
   isPassing = !walkBlocks(bytes, false);
+  // The pages that the walk itself takes must not cause more work.
+  answerAppended(unpaid);
+  if (!isPassing) {
+    vacateFrom(NO_ADDRESS);
+    if (walkProfit <= 0) packedMisfits = passMisfits;
+  }
   // The keys that were skipped for a script can move in the next pass.
   if (blockPages < before || (RING && newestKey != 0)) isFutile = false;
   return blockPages < before;

@@ -1,21 +1,27 @@
 // Walks over the blocks of all collections, and moves those on sparse pages. Exactly one word refers
 // to each block, and the walk passes it: the top of a tree, the child of a node, or a long element.
 //
+// While data is packed (pages.ts), the walk also moves the highest blocks, and the records that have
+// their own pages, to lower addresses.
+//
 // Readers and the undo log have copies of such words, so their collections stay in place. So do the
 // values in STAGING, which the host is working on. Cached searches depend on blockTurns.
 //
 // The position consists of indexes, not addresses, so any write may happen between two steps. A
 // write can make the walk miss some blocks, which the next pass finds.
 
-import { isOnSparsePage, moveBlock } from "../collections/blocks";
+import { isOnSparsePage, moveBlock, prepareMoveDown } from "../collections/blocks";
 import { blockReference } from "../collections/element";
 import { elementAt, HAS_LONG, leafCount } from "../collections/leaf";
 import { childCount, childReference, LEAF_AT, TREE_BYTES, TREE_HEIGHT, TREE_TOP } from "../collections/nodes";
 import { hasReader, mark, openMark } from "../collections/readers";
 import { isLargeAt, MARK_AT, ROOT_BYTES, TREE_AT } from "../collections/shape";
 import { RING } from "../features";
-import { FLAG_OBJECT, recordFlags, recordValue, recordValueLength } from "../records/record";
+import { packingBytes } from "../memory/pages";
+import { moveLargeDown } from "../records/arena";
+import { FLAG_OBJECT, recordFlags, recordSize, recordValue, recordValueLength } from "../records/record";
 import { REMOVED_AT, stateOf } from "../records/state";
+import { recordMoved } from "./detached";
 import { DATABASES, slotRecord } from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 import { loggedKeyOf } from "./undo-log";
@@ -23,6 +29,8 @@ import { loggedKeyOf } from "./undo-log";
 /** The cost of looking at a slot, and at a record or block. Moving a block costs its size. */
 const SLOT_COST: i32 = 2;
 const VISIT_COST: i32 = 64;
+/** Larger records stay in place, because moving one cannot be interrupted. */
+const MAX_MOVED_BYTES: u32 = 16 << 20;
 const ROOT_TREES: u32 = (ROOT_BYTES - TREE_AT) / TREE_BYTES;
 const MAX_HEIGHT: u32 = 16;
 
@@ -35,6 +43,13 @@ const childIndexes: usize = memory.data(16, 8);
 
 let budget: i32 = 0;
 let movesAll: bool = false;
+
+/** The bytes that have moved since forgetWalked(), minus an eighth of all the work. */
+export let walkProfit: i64 = 0;
+
+export function forgetWalked(): void {
+  walkProfit = 0;
+}
 
 export function blockWalkInit(): void {
   database = 0;
@@ -56,6 +71,7 @@ export function walkBlocks(bytes: u32, all: bool): bool {
   openMark(0);
   while (database < DATABASES && walkDatabase()) database++;
   openMark(openedMark);
+  walkProfit -= (<i32>bytes - budget) >> 3;
   if (database < DATABASES) return false;
   blockWalkInit();
   return true;
@@ -69,6 +85,7 @@ function walkDatabase(): bool {
     for (; first != 0 && slotIndex < SWEEP_SLOTS; slotIndex++) {
       const record = slotRecord(first + (slotIndex << 3));
       if (budget <= 0 || (record != 0 && !walkRecord(record))) return false;
+      if (packingBytes != 0 && record != 0) packRecord(record);
       treeIndex = 0;
       budget -= record == 0 ? SLOT_COST : VISIT_COST;
     }
@@ -76,6 +93,19 @@ function walkDatabase(): bool {
     hash = first == 0 ? 0 : tableSweepNext(database, hash);
   } while (hash != 0);
   return true;
+}
+
+function packRecord(record: u32): void {
+  const size = recordSize(record);
+  const moved = size > MAX_MOVED_BYTES ? 0 : moveLargeDown(record, size);
+  if (moved == 0) return;
+  recordMoved(record, moved);
+  countMoved(size);
+}
+
+function countMoved(bytes: u32): void {
+  budget -= bytes;
+  walkProfit += bytes;
 }
 
 function walkRecord(record: u32): bool {
@@ -122,11 +152,11 @@ function visitLongElements(leaf: u32, end: u32): void {
   }
 }
 
-/** Moves the block whose address is stored at `reference`, if its page is sparse. */
+/** Moves the block whose address is stored at `reference`, if its page is sparse or being vacated. */
 function visit(reference: u32): void {
   const block = load<u32>(reference);
   budget -= VISIT_COST;
-  if (!movesAll && !isOnSparsePage(block)) return;
-  budget -= load<u32>(block);
+  if (!prepareMoveDown(block) && !movesAll && !isOnSparsePage(block)) return;
+  countMoved(load<u32>(block));
   store<u32>(reference, moveBlock(block));
 }

@@ -1,6 +1,6 @@
 // Eviction policies, which choose the entry to remove at the memory limit by sampling.
 
-import { POLICY } from "../../generated/table";
+import { ACCESSES, POLICY } from "../../generated/table";
 import { accessClock, countsFrequency } from "../clock";
 import { RING } from "../features";
 import { random } from "../random";
@@ -72,10 +72,13 @@ export function leastLikedRecord(policy: u32): u32 {
 
 /** Returns an eviction score, from the idle time, the frequency or the expiry. Highest goes first. */
 function scoreOf(record: u32, policy: u32): u64 {
-  if (policy == POLICY_VOLATILE_TTL) return ~recordExpiry(record);
-  const access = recordAccess(record);
-  if (countsFrequency()) return <u64>(((MAX_FREQUENCY - frequencyOf(access)) << 16) | idleMinutes(access));
-  return <u64>((accessClock - access) & 0xffffff);
+  return policy == POLICY_VOLATILE_TTL ? ~recordExpiry(record) : <u64>accessScore(recordAccess(record));
+}
+
+/** Returns the eviction score of access bits. */
+export function accessScore(access: u32): u32 {
+  if (countsFrequency()) return ((MAX_FREQUENCY - frequencyOf(access)) << 16) | idleMinutes(access);
+  return (accessClock + ACCESSES.aheadSeconds - access) & 0xffffff;
 }
 
 /**

@@ -3,15 +3,16 @@
 // entries are evicted by sampling, or the write is rejected.
 
 import { RING } from "../features";
-import { arenaHasRoom, freeEmptyHead, headFreeBytes, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
+import { arenaHasRoom, freeEmptyHead, headFreeBytes, largeBytes, largePages, liveBytes, SEGMENT_BYTES, segments, tailBytes } from "../records/arena";
 import { blockBytes, blockPages, fillingPages } from "../collections/blocks";
 import { freeKept } from "../collections/readers";
-import { compactNow } from "./compaction";
+import { finishPass } from "./block-compaction";
+import { compactNow, packSegment } from "./compaction";
 import { freeDetached, hasDetached } from "./detached";
 import { drop, expiryHeld, setEvicting } from "./entries";
 import { noteDropped } from "./evictions";
 import { isBelowLimit, maxMemory, policy, setMaxMemory, usedBytes } from "./max-memory";
-import { pagesLeft, pagesOverall, setLimitBytes, takenPages, takePages } from "../memory/pages";
+import { pagesLeft, pagesOverall, setLimitBytes, startPacking, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
 import { leastLiked, POLICY_REFUSE } from "./policies";
 import { evictableTombstone, spareTombstone, spareTombstonesInit } from "./spare-tombstones";
@@ -24,8 +25,14 @@ import { loggedKeyOf, undoOn } from "./undo-log";
  */
 const MARGIN_PAGES: u32 = 16 + 4 + 32;
 
+/** The most that a write adds if it checks `maxmemory` itself, with isLimitedAt(). */
+const SMALL_WRITE_BYTES: u32 = 256;
+
 /** Maximum bytes to evict for a run of free pages, per byte of the run. */
 const MAX_EVICTED_RATIO: u64 = 16;
+
+/** The rest of the current pass over the keys, and a whole one. */
+const MAX_PASSES: u32 = 2;
 
 /** The number of further samples in which evict() looks for a key that the script has not written. */
 const MAX_SAMPLES: u32 = 16;
@@ -67,6 +74,11 @@ export function isSharedFull(): u32 {
   return isShared && !isOfLimit ? 1 : 0;
 }
 
+/** Returns 1 if the last rejected write did not fit below the ceiling, and 0 if `maxmemory` was the cause. */
+export function isCeilingFull(): u32 {
+  return !isOfLimit && isBelowLimit(SMALL_WRITE_BYTES) ? 1 : 0;
+}
+
 /** Starts (1) or stops (0) rejecting all writes. */
 export function refuseWrites(refused: u32): void {
   isRefusing = refused != 0;
@@ -80,6 +92,13 @@ export function insistOnRemovals(on: u32): void {
 /** Returns the bytes of linear memory that hold data, including dead records. */
 export function heldBytes(): f64 {
   return <f64>(((<u64>segments) << 20) + ((<u64>(largePages + tablePages + blockPages)) << 16));
+}
+
+/** Returns about how many bytes of pages the data would take if it were fully compacted. */
+export function compactedBytes(): f64 {
+  const segmentBytes = <f64>(segments << 20);
+  const spread = segments == 0 ? 1 : segmentBytes / (segmentBytes - <f64>tailBytes);
+  return <f64>(liveBytes - largeBytes) * spread + <f64>(largeBytes + blockBytes + ((<u64>tablePages) << 16));
 }
 
 /** Returns about how many bytes of the pages of records and blocks neither hold data nor await any. */
@@ -154,10 +173,18 @@ function clear(bytes: u32): bool {
   const before = liveBytes;
   const most = <u64>max(bytes, SEGMENT_BYTES) * MAX_EVICTED_RATIO;
   while (!fits(bytes)) {
-    if (reclaim()) continue;
-    if (before - liveBytes > most || !evict()) return false;
+    if (reclaim() || (bytes > SEGMENT_BYTES && packSegment())) continue;
+    if (before - liveBytes > most) return packFor(bytes);
+    if (!evict()) return false;
   }
   return true;
+}
+
+/** Joins the pages that eviction has freed between large records. Returns true if `bytes` fit then. */
+function packFor(bytes: u32): bool {
+  startPacking();
+  for (let pass: u32 = 0; pass < MAX_PASSES && !fits(bytes); pass++) finishPass();
+  return fits(bytes);
 }
 
 /** Frees some memory that holds no live data; false if there is none. */

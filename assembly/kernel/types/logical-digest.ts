@@ -25,6 +25,7 @@ import {
   FLAG_OBJECT,
   recordExpiry,
   recordFlags,
+  recordNode,
   recordStamp,
   recordValue,
   recordValueLength,
@@ -34,8 +35,8 @@ import { noteHit } from "../table/lookups";
 import { kind, openRecord, size } from "./collection";
 import { walkFrom, walkOn } from "./walk";
 
-/** "$24\r\n", and the nulls "$-1\r\n" and "_\r\n". */
-const ITEM_HEAD: u64 = 0x0a_0d_34_32_24;
+/** "$26\r\n", and the nulls "$-1\r\n" and "_\r\n". */
+const ITEM_HEAD: u64 = 0x0a_0d_36_32_24;
 const RESP2_NULL: u64 = 0x0a_0d_31_2d_24;
 const RESP3_NULL: u64 = 0x0a_0d_5f;
 const HEAD_BYTES: u32 = 5;
@@ -139,6 +140,7 @@ export function digestKeys(
         break;
       store<u64>(item, recordExpiry(record), DIGEST_AT.expiry);
       store<u64>(item, recordStamp(record), DIGEST_AT.stamp);
+      store<u16>(item, recordNode(record), DIGEST_AT.node);
       store<u16>(item, CRLF, DIGEST_AT.fieldExpiry);
       to = item + DIGEST_AT.fieldExpiry + 2;
     }
