@@ -32,6 +32,8 @@ export interface Advice {
   readonly loadLimits?: string;
   /** The settings to raise if the search indexes do not fit into memory. */
   readonly indexLimits?: string;
+  /** How to store more data than the memory ceiling allows: a clause that follows "Delete keys, or". */
+  readonly divideData?: string;
 
   /** How to admit remote clients to a node without a password. */
   readonly setPassword?: string;

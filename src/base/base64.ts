@@ -35,3 +35,19 @@ export function encodeBase64(bytes: Uint8Array): string {
   }
   return btoa(parts.join(""));
 }
+
+const PADDING = 0x3d;
+
+/** Like encodeBase64(), but returns ASCII bytes, which is much faster for long input. */
+export function base64Digits(bytes: Uint8Array): Uint8Array {
+  const digits = new Uint8Array(4 * Math.ceil(bytes.length / 3));
+  const codes = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0));
+  for (let at = 0, to = 0; at < bytes.length; at += 3) {
+    const bits = (bytes[at]! << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
+    digits[to++] = codes[bits >>> 18]!;
+    digits[to++] = codes[(bits >>> 12) & 63]!;
+    digits[to++] = codes[(bits >>> 6) & 63]!;
+    digits[to++] = codes[bits & 63]!;
+  }
+  return digits.fill(PADDING, digits.length - ((3 - (bytes.length % 3)) % 3));
+}

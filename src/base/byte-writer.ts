@@ -50,4 +50,10 @@ export class ByteWriter {
     this.out.length = kept;
     return this;
   }
+
+  /** Like clear(), and gives up the memory of long contents. See GrowingBytes. */
+  release(): this {
+    this.out.release();
+    return this;
+  }
 }

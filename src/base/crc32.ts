@@ -28,6 +28,19 @@ export function crc32(bytes: Uint8Array, previous = 0): number {
   return ~crc >>> 0;
 }
 
+/** A function with the arguments and the result of crc32(). */
+export type Crc32 = (bytes: Uint8Array, previous?: number) => number;
+
+/** Returns a CRC-32 function that passes long input to `native`, such as Runtime.crc32. */
+export function crc32With(native: Crc32 | undefined): Crc32 {
+  if (native === undefined) return crc32;
+  return (bytes, previous = 0) =>
+    bytes.length < MIN_NATIVE_BYTES ? crc32(bytes, previous) : native(bytes, previous);
+}
+
+/** From this length on, zlib and WebAssembly make up for the cost of the call. */
+const MIN_NATIVE_BYTES = 512;
+
 const POLYNOMIAL = 0xedb88320;
 
 /** Lookup tables for a byte that comes last (LAST), or is followed by n more bytes (BEFORE_n). */

@@ -41,6 +41,16 @@ export const LOG_VERSION = {
   keyDigests: 9,
   /** The ACL rules of scripts give the BF.* commands the categories of Redis. */
   bloomCategories: 9,
+  /** EVAL does not displace scripts from SCRIPT LOAD, and each use of a script refreshes it. */
+  loadedScripts: 9,
+  /** Members report the keys that their clients read to each other. */
+  sharedAccesses: 9,
+  /** The header of a state is sent to another member in pieces. */
+  headerInPieces: 9,
+  /** The flush of an imported snapshot does not hide the records of later entries. */
+  forgetsFloors: 9,
+  /** The log on disk can be as large as the data. Earlier releases read all of it into memory. */
+  longLogs: 9,
 } as const;
 
 /** The newest log version that this release can apply. */

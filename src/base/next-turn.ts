@@ -2,7 +2,7 @@
 
 import type { Runtime } from "./runtime.ts";
 
-type Turns = Pick<Runtime, "after" | "nextTurn">;
+export type Turns = Pick<Runtime, "after" | "nextTurn">;
 
 /** Calls `task` after all input received so far has been handled. */
 export function inNextTurn(runtime: Turns, task: () => void): void {

@@ -1,6 +1,8 @@
 // The interface between runtime-neutral code and the platform.
 
 import type { Advice } from "./advice.ts";
+import type { BufferPool } from "./buffer-pool.ts";
+import type { Crc32 } from "./crc32.ts";
 import type { Invariant } from "./invariant.ts";
 
 /**
@@ -42,6 +44,10 @@ export interface Runtime {
   readonly application?: ApplicationTime | undefined;
   /** Returns the state of the JavaScript heap, if it is known. `usedBytes` includes garbage. */
   heap?(): { usedBytes: number; limitBytes: number } | undefined;
+  /** Computes the CRC-32 of long input faster than JavaScript can. Use it through crc32With(). */
+  readonly crc32?: Crc32 | undefined;
+  /** Lends buffers for long values. Without it, they are allocated and garbage collected. */
+  readonly buffers?: BufferPool | undefined;
   /** The wording of messages, if it differs from that of a server. */
   readonly advice?: Advice | undefined;
   /** Checks internal rules. Only tests and simulations set it. */

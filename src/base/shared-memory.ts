@@ -19,6 +19,8 @@ const FIRST_BYTES = 8 * 1024 * 1024;
 const SILENT_MS = 15_000;
 /** The size to which a node grows with its first keys. */
 const SMALL_BYTES = 3 * 1024 * 1024;
+/** Clients can always buffer this much, so that a full node still serves reads and deletions. */
+export const MIN_CLIENT_BYTES = 1024 * 1024;
 /** For this many ms after its start, a busy node is expected to grow to SMALL_BYTES. */
 const NEW_MS = 1000;
 /**
@@ -273,7 +275,12 @@ export class MemoryShare {
 
   /** The current limit for the total size of client buffers. */
   get clientBudget(): number {
-    return Math.max(0, this.#left + this.#clientBytes);
+    return Math.max(MIN_CLIENT_BYTES, this.#left + this.#clientBytes);
+  }
+
+  /** True if too little is left for a small request and its reply. */
+  get isExhausted(): boolean {
+    return this.#left < 2 * MIN_CLIENT_BYTES;
   }
 
   /** Counts the memory of the node's scripts from now on. */

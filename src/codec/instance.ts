@@ -72,11 +72,11 @@ export class CodecInstance<Exports extends CodecMemoryExports = CodecMemoryExpor
 export type ModuleSource = WebAssembly.Module | ArrayBuffer | ArrayBufferView<ArrayBuffer>;
 
 /** Instantiates a module and returns its exports. The codec's modules have no imports. */
-export function instantiate<Exports>(source: ModuleSource): Exports {
+export function instantiate<Exports>(source: ModuleSource, imports = {}): Exports {
   // instanceof would miss a module of another realm, which the edge runtime of Next.js provides.
   const isCompiled = Object.prototype.toString.call(source) === "[object WebAssembly.Module]";
   const module = isCompiled ? source : new WebAssembly.Module(source as BufferSource);
-  return new WebAssembly.Instance(module).exports as Exports;
+  return new WebAssembly.Instance(module, imports).exports as Exports;
 }
 
 /** The memory exports that all of the codec's modules have. */

@@ -4,6 +4,7 @@
 //   RESP3   adds   _ null   # boolean   , double   ( big number   = verbatim
 //                  % map   ~ set   > push
 
+import type { BufferPool } from "../base/buffer-pool.ts";
 import { RingletError } from "../base/errors.ts";
 
 const TEXT = new TextEncoder();
@@ -11,7 +12,7 @@ const CR = 13;
 const LF = 10;
 const ZERO = 48;
 
-/** Capacity that clear() shrinks a larger buffer to, in bytes. */
+/** The largest buffer that clear() retains, in bytes. */
 const RETAINED_BYTES = 64 * 1024;
 const SHORT_BYTES = 48;
 const ASCII = /^[\0-\x7f]*$/;
@@ -44,6 +45,14 @@ export class RespWriter {
   keepsAll = false;
   #bytes: Uint8Array<ArrayBuffer> = new Uint8Array(1024);
   #length = 0;
+  readonly #pool: BufferPool | undefined;
+  /** The buffer to which clear() returns. Undefined unless a longer one has replaced it. */
+  #own: Uint8Array<ArrayBuffer> | undefined;
+
+  /** With a `pool`, long output is in a borrowed buffer, which clear() gives back. */
+  constructor(pool?: BufferPool) {
+    this.#pool = pool;
+  }
 
   /** Number of bytes written since the last clear(). */
   get length(): number {
@@ -71,8 +80,23 @@ export class RespWriter {
 
   /** Discards the output. */
   clear(): void {
+    if (this.#own !== undefined) this.#pool?.give(this.#bytes);
+    this.#reset();
+  }
+
+  /** Removes the output and returns a view of it, which is valid until the next write or await. */
+  takeView(): Uint8Array<ArrayBuffer> {
+    const output = this.view();
+    if (this.#own !== undefined) this.#pool?.giveSoon(output);
+    this.#reset();
+    return output;
+  }
+
+  #reset(): void {
     this.#length = 0;
-    if (this.#bytes.length > RETAINED_BYTES) this.#bytes = new Uint8Array(RETAINED_BYTES);
+    if (this.#own === undefined) return;
+    this.#bytes = this.#own;
+    this.#own = undefined;
   }
 
   /**
@@ -288,8 +312,16 @@ export class RespWriter {
   #grow(needed: number): void {
     if (needed > this.limitBytes) throw tooLong(this.limitBytes);
     const doubled = Math.min(this.#bytes.length * 2, this.limitBytes);
-    const grown = new Uint8Array(Math.max(needed, doubled));
+    const size = Math.max(needed, doubled);
+    const isLong = size > RETAINED_BYTES;
+    // A borrowed buffer may be longer, but the limit is checked only when the buffer is full.
+    const grown =
+      isLong && this.#pool !== undefined
+        ? this.#pool.take(size).subarray(0, this.limitBytes)
+        : new Uint8Array(size);
     grown.set(this.#bytes.subarray(0, this.#length));
+    if (this.#own !== undefined) this.#pool?.give(this.#bytes);
+    else if (isLong) this.#own = this.#bytes;
     this.#bytes = grown;
   }
 }

@@ -12,7 +12,8 @@
  *                        the opening; only valid before HELLO
  *
  * A PONG whose opaque value is KEEP_ALIVE + n answers no PING. It means that the sender is alive but
- * may send nothing for n ms. Members of earlier releases treat it as any other received data.
+ * may send nothing for n ms. If its wall clock is 0, the cause is a long command. Members of earlier
+ * releases treat it as any other received data.
  */
 import { RingletError } from "../base/errors.ts";
 import { FRAME_BYTES, newFrame, view } from "./frame.ts";

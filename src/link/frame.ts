@@ -112,11 +112,18 @@ export function newFrame(length: number, type: number, flagsAndDatabase = 0): Ui
 }
 
 export function encodeWrite(write: WriteFrame): Uint8Array {
+  const frame = encodeWriteHead(write, write.value.length);
+  frame.set(write.value, FRAME_BYTES.key + write.key.length);
+  return frame;
+}
+
+/** Encodes the part of a WRITE frame that precedes the value, followed by `spareBytes` zeros. */
+export function encodeWriteHead(write: WriteFrame, spareBytes = 0): Uint8Array {
   const { database, flags, stamp, expiry, node, key, value } = write;
-  const length = FRAME_BYTES.key + key.length + value.length;
-  const frame = newFrame(length, FRAME.write, flags | database);
+  const headBytes = FRAME_BYTES.key + key.length;
+  const frame = newFrame(headBytes + spareBytes, FRAME.write, flags | database);
+  setU32(frame, 0, headBytes + value.length);
   setKey(frame, stamp, (expiry << 16n) | BigInt(node), key);
-  frame.set(value, FRAME_BYTES.key + key.length);
   return frame;
 }
 

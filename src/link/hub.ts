@@ -26,7 +26,7 @@ import {
   type PendingConnection,
 } from "./known-peers.ts";
 import { LINK_LIMITS, type LinkLimits } from "./limits.ts";
-import type { LinkPeer, LinkSession } from "./link.ts";
+import type { KeepAlive, LinkPeer, LinkSession } from "./link.ts";
 import { advertisementOf } from "./opening.ts";
 import { RecordOpener, RecordSealer } from "./records.ts";
 import { RepeatedLog } from "./repeated-log.ts";
@@ -49,8 +49,6 @@ export class LinkHub {
   readonly #listeners: Listener[] = [];
   readonly #dnode: HubConnections | undefined;
   readonly #ticks: Timer;
-  /** The earliest Runtime.monotonic() time of the next keep-alive frames. */
-  #keepAliveAt = 0;
   #isClosed = false;
 
   /**
@@ -165,15 +163,9 @@ export class LinkHub {
     Object.assign(this.limits, { maxLinkQueueBytes });
   }
 
-  /**
-   * Notifies all peers that this node is alive, although work may block its event loop for another
-   * `busyMs`. It can be called often: frames are sent at most twice per beat.
-   */
-  keepAlive(busyMs: number): void {
-    const now = this.#options.runtime.monotonic();
-    if (now < this.#keepAliveAt) return;
-    this.#keepAliveAt = now + beatOf(this.limits).ms / 2;
-    for (const session of this.#peers.sessions()) session.keepAlive(busyMs);
+  /** Notifies all peers that this node is alive, although work blocks its event loop. */
+  keepAlive(sign: KeepAlive): void {
+    for (const session of this.#peers.sessions()) session.keepAlive(sign);
   }
 
   /** Returns the open session with a peer, if there is one. */

@@ -55,6 +55,8 @@ export interface LinkSession {
   readonly isPeerBusy: boolean;
   /** The Runtime.monotonic() time at which the peer's latest keep-alive frame arrived. */
   readonly keptAliveAt: number;
+  /** The Runtime.monotonic() time at which the peer was last known to run a long command. */
+  readonly workedAt: number;
   /** Sends a ping, so that a live peer sends data within one round trip. */
   ping(): void;
   /**
@@ -117,6 +119,19 @@ export interface LinkSession {
    * is called before this method returns.
    */
   close(reason: string): void;
+}
+
+/** A sign of life from a node whose event loop is blocked. */
+export interface KeepAlive {
+  /**
+   * An "earlyCommand" has not run for long yet. It is reported as a long command only on links that
+   * cannot carry a second frame.
+   */
+  readonly cause: "longCommand" | "earlyCommand" | "script";
+  /** How long the node may be unable to send another frame, in ms. */
+  readonly silentMs: number;
+  /** How long the event loop may stay blocked, in ms. */
+  readonly turnMs: number;
 }
 
 /** The callbacks through which the hub reports to the layer above. */

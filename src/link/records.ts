@@ -8,6 +8,7 @@
  * HKDF-Expand(key, "ringlet link 2 next") and the counter restarts, so a nonce is never reused with
  * the same key.
  */
+import type { BufferPool } from "../base/buffer-pool.ts";
 import { RingletError } from "../base/errors.ts";
 import {
   type AeadCipher,
@@ -63,11 +64,14 @@ export class RecordSealer {
     this.#key = new RecordKey(crypto, key, rekeyAfter);
   }
 
-  /** Encrypts `plain` into one or more records. The result is valid until the next call. */
-  seal(plain: Uint8Array): Uint8Array {
+  /**
+   * Encrypts `plain` into one or more records. The result is valid until the next call, and
+   * with a `pool` also only until the next await.
+   */
+  seal(plain: Uint8Array, pool?: BufferPool): Uint8Array {
     const count = Math.ceil(plain.length / MAX_RECORD_BYTES);
     const total = plain.length + count * OVERHEAD_BYTES;
-    const out = this.#outputBuffer(total);
+    const out = this.#outputBuffer(total, pool);
     let at = 0;
     for (let from = 0; from < plain.length; from += MAX_RECORD_BYTES) {
       const part = plain.subarray(from, from + MAX_RECORD_BYTES);
@@ -81,8 +85,12 @@ export class RecordSealer {
     return out.subarray(0, total);
   }
 
-  #outputBuffer(length: number): Uint8Array {
-    if (length > RETAINED_BYTES) return new Uint8Array(length);
+  #outputBuffer(length: number, pool: BufferPool | undefined): Uint8Array {
+    if (length > RETAINED_BYTES) {
+      const long = pool?.take(length) ?? new Uint8Array(length);
+      pool?.giveSoon(long);
+      return long;
+    }
     if (this.#out.length < length) {
       this.#out = new Uint8Array(Math.min(RETAINED_BYTES, 2 * length));
     }

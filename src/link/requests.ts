@@ -39,7 +39,7 @@ export type RespondEarly = (body: Uint8Array, before: () => void) => void;
 interface Waiting {
   readonly resolve: (body: Uint8Array) => void;
   readonly reject: (error: Error) => void;
-  readonly timer: Timer;
+  timer: Timer;
 }
 
 /** The state of one session's requests, in both directions. */
@@ -62,13 +62,15 @@ interface HeldFrame {
  * Frames of at least this length are sent one at a time, so that short frames do not queue behind
  * many long ones.
  */
-const LONG_FRAME_BYTES = 1024 * 1024;
+export const LONG_FRAME_BYTES = 1024 * 1024;
 /** Maximum total size of the long frames waiting for one link. */
 const MAX_HELD_BYTES = 256 * 1024 * 1024;
 
 export class LinkRequests {
   /** The maximum size of a request or a response. The peer would close the link at a longer frame. */
   readonly maxBodyBytes: number;
+  /** Returns the time at which a request of a kind expires. It may be later than its deadline. */
+  expiryOf = (_kind: number, deadline: number): number => deadline;
   readonly #runtime: Runtime;
   readonly #maxPerLink: number;
   readonly #handlers = new Map<number, LinkRequestHandler>();
@@ -150,9 +152,17 @@ export class LinkRequests {
       );
     }
     const id = nextId(exchange);
+    const runtime = this.#runtime;
     const wait = Math.max(0, Math.ceil(timeoutMs));
+    const deadline = runtime.monotonic() + wait;
     return new Promise((resolve, reject) => {
-      const timer = this.#runtime.after(wait, () => {
+      const expire = (): void => {
+        const expiry = this.expiryOf(kind, deadline);
+        const leftMs = expiry - runtime.monotonic();
+        if (expiry > deadline && leftMs > 0) {
+          waiting.timer = runtime.after(Math.ceil(leftMs), expire);
+          return;
+        }
         exchange.waiting.delete(id);
         reject(
           new RingletError(
@@ -160,12 +170,13 @@ export class LinkRequests {
             `the node did not answer within ${wait} ms; whether it ran the request is unknown`,
           ),
         );
-      });
-      exchange.waiting.set(id, { resolve, reject, timer });
+      };
+      const waiting: Waiting = { resolve, reject, timer: runtime.after(wait, expire) };
+      exchange.waiting.set(id, waiting);
       const frame = encodeRequest({ id, timeoutMs: wait, kind, body });
       if (this.#send(session, exchange, { frame, isWanted: () => exchange.waiting.has(id) }))
         return;
-      timer.cancel();
+      waiting.timer.cancel();
       exchange.waiting.delete(id);
       reject(tooManyLong());
     });
@@ -249,7 +260,7 @@ export class LinkRequests {
         return;
       }
       const response = encodeResponse({ id, status, body: bytes });
-      const isWanted = () => this.#runtime.monotonic() < deadline;
+      const isWanted = () => this.#runtime.monotonic() < this.expiryOf(kind, deadline);
       if (!this.#send(session, exchange, { frame: response, isWanted })) fail(responseDropped());
     };
     const fail = (error: unknown): void => answer(RESPONSE_STATUS.error, errorBody(error));

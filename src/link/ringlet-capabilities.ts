@@ -77,6 +77,9 @@ export const MESSAGES_FOLLOW = 2;
  */
 export const MESSAGES = numbers("ringlet_messages", [0, 1, MESSAGES_FOLLOW]);
 
+/** Support for large Raft packets in parts (ring/peers/group-parts.ts). 0: no. 1: yes. */
+export const GROUP_PARTS = numbers("ringlet_group_parts", [0, 1]);
+
 /**
  * The newest ring format that both members can read and write (ring/peers/format-switch.ts). A node
  * supports every format up to its newest. It advertises only the floor and the newest, in one byte
@@ -123,6 +126,7 @@ export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] 
     PART_READS,
     MESSAGES,
     FORMAT,
+    GROUP_PARTS,
   ];
 }
 

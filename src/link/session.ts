@@ -12,7 +12,7 @@ import type { LinkCounters } from "./counters.ts";
 import { FRAME, FRAME_BYTES, frameHead, view } from "./frame.ts";
 import type { Hello } from "./hello.ts";
 import type { LinkLimits } from "./limits.ts";
-import type { HelloFacts, LinkSession } from "./link.ts";
+import type { HelloFacts, KeepAlive, LinkSession } from "./link.ts";
 import type { RecordOpener, RecordSealer } from "./records.ts";
 import { RoundTrip } from "./round-trip.ts";
 
@@ -72,6 +72,7 @@ export class OpenLinkSession implements LinkSession {
   /** The time until which the peer has announced to be silent. Any further data resets it. */
   #busyUntil = 0;
   #keptAliveAt = Number.NEGATIVE_INFINITY;
+  #workedAt = Number.NEGATIVE_INFINITY;
   #isOpen = true;
   #isPaused = false;
   /** Length of the longest write or change since the send queue was last empty. */
@@ -86,6 +87,8 @@ export class OpenLinkSession implements LinkSession {
   #isJoining = false;
   /** Frames that did not fit into `#joined`, while the joined frames are being written. */
   #next: Uint8Array | undefined;
+  /** The number of running writes. Their records may be encrypted but not yet queued. */
+  #writes = 0;
 
   constructor(options: SessionOptions) {
     const { link, hello, stream, dialledBy, attempt, runtime, limits } = options;
@@ -134,6 +137,11 @@ export class OpenLinkSession implements LinkSession {
   }
   get keptAliveAt(): number {
     return this.#keptAliveAt;
+  }
+  get workedAt(): number {
+    const isAnnounced =
+      this.#busyUntil !== 0 && this.#workedAt === this.#keptAliveAt && this.isPeerBusy;
+    return isAnnounced ? this.#options.runtime.monotonic() : this.#workedAt;
   }
   get reachedAt(): number {
     return this.#reachedAt;
@@ -197,7 +205,7 @@ export class OpenLinkSession implements LinkSession {
 
   #write(frames: Uint8Array): void {
     if (!this.#isOpen || frames.length === 0) return;
-    const { counters, sealer } = this.#options;
+    const { counters, runtime, sealer } = this.#options;
     const waiting = this.#stream.bufferedBytes;
     if (waiting === 0) this.#longestBytes = 0;
     // Check only the data already queued, so that an empty queue accepts a frame of any valid size.
@@ -207,7 +215,12 @@ export class OpenLinkSession implements LinkSession {
     }
     this.#longestBytes = Math.max(this.#longestBytes, this.#changeBytesWith(frames));
     counters.bytesOut += frames.length;
-    this.#stream.write(sealer === undefined ? frames : sealer.seal(frames));
+    this.#writes++;
+    try {
+      this.#stream.write(sealer === undefined ? frames : sealer.seal(frames, runtime.buffers));
+    } finally {
+      this.#writes--;
+    }
   }
 
   /**
@@ -267,6 +280,7 @@ export class OpenLinkSession implements LinkSession {
         if (opaque >= KEEP_ALIVE) {
           this.#busyUntil = monotonicMs + Number(opaque - KEEP_ALIVE);
           this.#keptAliveAt = monotonicMs;
+          if (wallMs === 0) this.#workedAt = monotonicMs;
           return;
         }
         const rttMs = monotonicMs - Number(opaque) / 1000;
@@ -354,13 +368,15 @@ export class OpenLinkSession implements LinkSession {
    * Sends a sign of life in the middle of a command, so it must not close the session or write to
    * the disk. Does nothing if other data is queued, because the frame would only wait after that data.
    */
-  keepAlive(busyMs: number): void {
+  keepAlive({ cause, silentMs, turnMs }: KeepAlive): void {
     const { runtime, counters, sealer } = this.#options;
     const stream = this.#stream;
-    if (!this.#isOpen || stream.bufferedBytes !== 0) return;
+    // A write can call into the kernel, whose reports of progress lead here.
+    if (!this.#isOpen || this.#writes !== 0 || stream.bufferedBytes !== 0) return;
     // TLS sends one write per turn of the event loop, so the first frame must cover the whole time.
-    const opaque = KEEP_ALIVE + BigInt(stream.isEncrypted ? Math.ceil(busyMs) : 0);
-    const frame = pingFrame(CONTROL.pong, { wallMs: runtime.now(), opaque });
+    const opaque = KEEP_ALIVE + BigInt(Math.ceil(stream.isEncrypted ? turnMs : silentMs));
+    const isCommand = cause === "longCommand" || (cause === "earlyCommand" && stream.isEncrypted);
+    const frame = pingFrame(CONTROL.pong, { wallMs: isCommand ? 0 : runtime.now(), opaque });
     const bytes = sealer === undefined ? frame : sealer.seal(frame);
     counters.bytesOut += frame.length;
     if (stream.writeUnheld === undefined) stream.write(bytes);

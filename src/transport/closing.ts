@@ -15,6 +15,7 @@ export const CLOSINGS = {
   tooLong: { code: 1009, text: "the message is longer than --web-message-bytes" },
   failed: { code: 1011, text: "the node has failed, and its log says why" },
   full: { code: 1013, text: "too many clients are connected" },
+  cutOff: { code: 1013, text: "this member has no majority; connect to another member" },
   ticket: { code: 3000, text: "the ticket is refused, or has expired" },
   password: { code: 3000, text: "the password has changed" },
   user: { code: 3000, text: "the user was deleted, or has lost a permission" },

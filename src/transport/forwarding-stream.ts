@@ -30,6 +30,10 @@ export class ForwardingStream implements ByteStream {
     return this.inner.bufferedBytes;
   }
 
+  get writeProgress(): number {
+    return this.inner.writeProgress ?? 0;
+  }
+
   get heldBytes(): number {
     return this.inner.heldBytes ?? 0;
   }

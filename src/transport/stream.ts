@@ -13,8 +13,15 @@ export interface ByteStream {
   readonly localAddress: string;
   /** True if the transport encrypts the traffic. Default: false. */
   readonly isEncrypted?: boolean;
+  /** True if another instance passes on the bytes of its client. Default: false. */
+  readonly isForwarded?: boolean;
   /** The number of written bytes that the transport has not yet passed to the network. */
   readonly bufferedBytes: number;
+  /**
+   * A number that changes when the network takes a part of a long write, which `bufferedBytes` may
+   * show only at its end. Default: 0.
+   */
+  readonly writeProgress?: number;
   /** The number of received bytes that cannot be delivered until more data arrives. Default: 0. */
   readonly heldBytes?: number;
   /**
@@ -42,6 +49,11 @@ export interface ByteStream {
    * output until changes are on disk have it. `bufferedBytes` must be 0.
    */
   writeUnheld?(bytes: Uint8Array): void;
+  /**
+   * Announces output that is written later, but describes the data as it is now. A stream that holds
+   * back its output closes if that data cannot be stored.
+   */
+  expectWrite?(): void;
   /** Stops reading until resume(). Data that has already arrived may still be delivered. */
   pause(): void;
   resume(): void;

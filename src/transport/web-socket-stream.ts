@@ -9,6 +9,8 @@ import type { ByteStream, StreamHandler } from "./stream.ts";
 export interface MessageSocket {
   /** The number of message bytes that have not yet been passed to the network. */
   readonly bufferedBytes: number;
+  /** See ByteStream.writeProgress. */
+  readonly writeProgress?: number;
   /** The size of a partially received message. Omitted if the runtime does not report it. */
   readonly heldBytes?: number;
   /**
@@ -65,6 +67,10 @@ export class WebSocketStream implements ByteStream {
 
   get bufferedBytes(): number {
     return this.#socket.bufferedBytes;
+  }
+
+  get writeProgress(): number {
+    return this.#socket.writeProgress ?? 0;
   }
 
   get heldBytes(): number {

@@ -39,15 +39,17 @@ export const DIGEST_STRING = {
   sketchMagic: 0x4c4c_5948,
 } as const;
 
-/** The byte offsets in an item of MDIGEST. All numbers are little-endian u64. */
+/** The byte offsets in an item of MDIGEST. The numbers are little-endian u64, except for `node`. */
 export const DIGEST_AT = {
   digest: 0,
   /** In ms since the epoch, or 0 for no expiry. */
   expiry: 8,
   stamp: 16,
+  /** u16: the index of the ring member that has issued the stamp. */
+  node: 24,
   /** The earliest expiry of a hash field. The item ends here if no field expires. */
-  fieldExpiry: 24,
-  end: 32,
+  fieldExpiry: 26,
+  end: 34,
 } as const;
 
 /** The cost of digesting is counted in bytes. A key or an element counts as this many more. */

@@ -58,6 +58,14 @@ export const POLICY = {
   volatileTtl: 5,
 } as const;
 
+/** The access bits of entries. See accesses.ts. */
+export const ACCESSES = {
+  /** The size of the list of recent accesses, which holds 65,536 keys. */
+  listPages: 8,
+  /** An access up to this far in the future counts as recent, because another clock has dated it. */
+  aheadSeconds: 3600,
+} as const;
+
 /** The results of listingNext(). See listing.ts. */
 export const LISTING = { more: 0, full: 1, end: 2, anew: 3 } as const;
 

@@ -270,7 +270,7 @@ export const CLIENT_SETTINGS = {
     flag: "in-flight-budget",
     atRunTime: false,
     description:
-      "Total memory for the incomplete commands and unsent replies of all clients. Above it, the node stops reading from the clients that use the most.",
+      "Total memory for the incomplete commands, unsent replies and unsent messages of all clients. Above it, the node pauses the clients that use the most, delays large replies and disconnects stalled subscribers.",
   },
   stalledRequestMs: {
     type: "integer",

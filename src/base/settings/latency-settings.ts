@@ -11,7 +11,7 @@ export const LATENCY_SETTINGS = {
     flag: "slowlog-log-slower-than",
     redisNames: ["slowlog-log-slower-than", "commandlog-execution-slower-than"],
     description:
-      "Commands that take at least this many microseconds are added to the slow log. -1 disables the log. 0 logs every command and turns the fast paths off.",
+      "Commands that take at least this many microseconds are added to the slow log. -1 disables the log. 0 logs every command, which lowers throughput.",
   },
   slowlogEntries: {
     ...LENGTH,

@@ -35,11 +35,11 @@ export function readLastPath(args: Arguments, index = 2): JsonPath {
 }
 
 export const readValue = ({ args, store }: Call, index: number): Uint8Array =>
-  compactJson(args.view(index), store.workBytes);
+  compactJson(args.view(index), store.workBytes, store.kernel.progress);
 
 /** Returns the budget of a command for documents of this total size. */
 export const budgetOf = ({ store }: Call, documentBytes: number): WorkBudget =>
-  new WorkBudget(documentBytes, store.workBytes);
+  new WorkBudget(documentBytes, store.workBytes, store.kernel.progress);
 
 /** Throws if there are more than `most` arguments, including the command name. */
 export function limitArguments(args: Arguments, most: number): void {

@@ -163,7 +163,10 @@ test("both sides prove that they know the secret, and derive matching record key
   const acceptor = proven(outcome.acceptor);
   expect(dialler.link).toBe(7);
   expect(dialler.hello.facts.rack).toBe("acceptor");
-  expect(acceptor.hello).toEqual(helloOf("dialler", true, 1));
+  expect(acceptor.hello).toEqual({
+    ...helloOf("dialler", true, 1),
+    capabilities: expect.any(Uint8Array),
+  });
   expect(dialler.records!.seal).toEqual(acceptor.records!.open);
   expect(dialler.records!.open).toEqual(acceptor.records!.seal);
   expect(dialler.records!.seal).not.toEqual(dialler.records!.open);

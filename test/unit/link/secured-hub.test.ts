@@ -39,6 +39,23 @@ async function secured(): Promise<{
   return { world, network, one: nodes[0]!, other: nodes[1]!, ...connection };
 }
 
+test("a keep-alive frame does not overtake a record that is being written", async () => {
+  const { world, one, other, dialler, acceptor } = await secured();
+  for (const stream of [dialler, acceptor]) {
+    const write = stream.write.bind(stream);
+    // A stream that waits for the disk calls the kernel first, which may report progress.
+    stream.write = (bytes) => {
+      stream.write = write;
+      one.hub.keepAlive({ cause: "longCommand", silentMs: 0, turnMs: 0 });
+      write(bytes);
+    };
+  }
+  one.hub.session(1)!.send(FRAME);
+  await world.advance(5);
+  expect(other.warnings).toEqual([]);
+  expect(other.frames.get(other.hub.session(0)!)).toContainEqual(FRAME);
+});
+
 test("frames after the handshake are encrypted, and decrypt however they are split", async () => {
   const { world, network, one, other, dialler, acceptor } = await secured();
   network.maxPiece = 7;

@@ -1,0 +1,39 @@
+// The findings of a node about slow writes, which status, INFO, the metrics and the log all report.
+
+/** The resources that can delay writes. */
+export const BOTTLENECKS = ["disk", "memory", "processor", "network"] as const;
+
+export type Bottleneck = (typeof BOTTLENECKS)[number];
+
+/** All fields are omitted if there is nothing to report, and up to release 0.7.0. */
+export interface WriteFindings {
+  /** Set while writes of this node's clients take a second or more, or time out. */
+  readonly slowWrites?: "slow" | "timing-out" | undefined;
+  /** The slow resources of this node. They may delay the clients of other members, or nobody. */
+  readonly bottlenecks?: readonly Bottleneck[] | undefined;
+}
+
+export interface Cause<Node> {
+  readonly bottleneck: Bottleneck;
+  readonly nodes: readonly Node[];
+}
+
+/**
+ * Returns the bottlenecks of a cluster, each with the nodes that report it. A slow disk or process
+ * also delays pings, so the network is named only if no node has another bottleneck.
+ */
+export function causesAmong<Node extends WriteFindings>(all: readonly Node[]): Cause<Node>[] {
+  const causes = BOTTLENECKS.map((bottleneck) => ({
+    bottleneck,
+    nodes: all.filter(
+      ({ bottlenecks }) => Array.isArray(bottlenecks) && bottlenecks.includes(bottleneck),
+    ),
+  })).filter(({ nodes }) => nodes.length > 0);
+  return causes.filter(({ bottleneck }, index) => bottleneck !== "network" || index === 0);
+}
+
+/** The requests that have entered a queue, and those that have left it in about the same order. */
+export interface QueueProgress {
+  readonly begun: number;
+  readonly ended: number;
+}
