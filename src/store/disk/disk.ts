@@ -1,5 +1,6 @@
 // The file system interface that table persistence uses. Each runtime provides an implementation.
 import type { Advice } from "../../base/advice.ts";
+import type { DiskMeter } from "./disk-meter.ts";
 
 /**
  * A directory of append-only files. Written bytes survive a process crash immediately, and survive
@@ -21,6 +22,8 @@ export interface Disk {
    * except the table. Undefined if there is no such database.
    */
   readonly recordsTransaction?: number | undefined;
+  /** True if that database is a records file instead of LMDB. */
+  readonly hasRecordsFile?: boolean | undefined;
   /**
    * Returns true if the directory has been deleted, moved or replaced. Its open files then still
    * accept writes, but a restart would not find them.
@@ -28,6 +31,8 @@ export interface Disk {
   checkLost?(): boolean;
   /** The result of the latest checkLost(). */
   readonly isLost?: boolean;
+  /** Measures the writes and syncs, if the runtime has a clock that advances during them. */
+  readonly meter?: DiskMeter | undefined;
   /** Returns the names of all files, in any order. */
   names(): readonly string[];
   /** Creates an empty file. Throws RingletError DISK_FULL or DISK_FAILED. */

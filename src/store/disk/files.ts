@@ -116,12 +116,15 @@ export function persistedFiles(names: readonly string[]): PersistedFile[] {
  * Files that were set aside earlier are not overwritten. Throws RingletError DISK_FAILED.
  */
 export function setAside(disk: Disk): void {
-  const names = new Set(disk.names());
-  for (const { name } of persistedFiles([...names])) {
-    let aside = `${name}${DAMAGED_END}`;
-    for (let time = 2; names.has(aside); time++) aside = `${name}${DAMAGED_END}-${time}`;
-    disk.rename(name, aside);
-  }
+  const names = disk.names();
+  for (const { name } of persistedFiles(names)) disk.rename(name, damagedName(name, names));
+}
+
+/** Returns a name for a damaged file that is not among `names`. */
+export function damagedName(name: string, names: readonly string[]): string {
+  let aside = `${name}${DAMAGED_END}`;
+  for (let time = 2; names.includes(aside); time++) aside = `${name}${DAMAGED_END}-${time}`;
+  return aside;
 }
 
 export function factsFrame(facts: Facts): Uint8Array {

@@ -1,4 +1,5 @@
 /** A stream that holds back its output until all earlier changes to the table are on disk. */
+import { type BufferPool, MIN_POOLED_BYTES } from "../../base/buffer-pool.ts";
 import { ForwardingStream } from "../../transport/forwarding-stream.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { WaitingTask } from "./waiting.ts";
@@ -6,6 +7,8 @@ import type { WaitingTask } from "./waiting.ts";
 /** Reports when changes are settled, which means as durable as the fsync mode requires. */
 export interface Settling {
   readonly isSettled: boolean;
+  /** Lends the buffers for long output that must wait. */
+  readonly buffers?: BufferPool | undefined;
   /** Writes the pending changes. Returns false if they could not be written. */
   flush(): boolean;
   /**
@@ -65,7 +68,8 @@ export class HeldStream extends ForwardingStream {
     const isFirst = this.#heldBytes === 0;
     // The bytes are queued before the flush, whose listeners may write to this stream or end it.
     // They are copied, because a view of the kernel's memory is empty after the flush has grown it.
-    this.#held.push({ round: Number.POSITIVE_INFINITY, bytes: bytes.slice() });
+    const copy = this.#poolFor(bytes)?.copy(bytes) ?? bytes.slice();
+    this.#held.push({ round: Number.POSITIVE_INFINITY, bytes: copy });
     this.#heldBytes += bytes.length;
     // The write that started the flush also sends the bytes of the listeners.
     if (this.#isFlushing) return;
@@ -78,6 +82,10 @@ export class HeldStream extends ForwardingStream {
     const held = this.#held;
     for (let at = held.length - 1; at >= 0 && held[at]!.round > round; at--)
       held[at]!.round = round;
+  }
+
+  #poolFor({ length }: Uint8Array): BufferPool | undefined {
+    return length < MIN_POOLED_BYTES ? undefined : this.#settling.buffers;
   }
 
   /** True if output need not wait, neither for the disk nor for earlier output. */
@@ -96,6 +104,10 @@ export class HeldStream extends ForwardingStream {
     } finally {
       this.#isFlushing = false;
     }
+  }
+
+  expectWrite(): void {
+    if (!this.#isSettled) this.#settling.whenSettled(this.#letGo);
   }
 
   writeUnheld(bytes: Uint8Array): void {
@@ -118,6 +130,7 @@ export class HeldStream extends ForwardingStream {
     for (const { bytes } of parts) {
       this.#heldBytes -= bytes.length;
       this.inner.write(bytes);
+      this.#poolFor(bytes)?.give(bytes);
     }
     if (this.#heldBytes === 0) this.#ending?.();
   }

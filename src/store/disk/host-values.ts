@@ -5,14 +5,14 @@
  */
 
 import { latin1 } from "../../base/latin1.ts";
-import { decodeWrite, frameHead, type WriteFrame } from "../../link/frame.ts";
+import { decodeWrite, encodeWriteHead, frameHead, type WriteFrame } from "../../link/frame.ts";
 import type { EarlierChanges } from "../changes/feed.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 import { isUnchangedSince } from "../records.ts";
 import { applyElements, changedHashFrame } from "../replication/element-frames.ts";
 import { decodeHashState } from "../replication/hash-state.ts";
-import { recordFrames } from "../replication/record-frames.ts";
+import { recordFrames, stringOrFrames } from "../replication/record-frames.ts";
 import { stampFrom } from "../replication/stamp.ts";
 
 /** Appends the frames of the values that the kernel has left out. */
@@ -22,7 +22,9 @@ export function putValuesIn(store: EmbeddedStore): void {
   const first = start + kernel.changesLeftOut();
   const frames = memory.bytes.slice(first, start + (kernel.changesGather() >>> 0));
   for (const { database, key } of leftOutKeys(frames)) {
-    for (const frame of recordFrames(store, database, key)) store.changes.put(frame);
+    const found = stringOrFrames(store, database, key);
+    if (Array.isArray(found)) for (const frame of found) store.changes.put(frame);
+    else store.changes.put(encodeWriteHead(found), found.value);
   }
   kernel.changesFilled();
 }

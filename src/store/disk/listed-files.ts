@@ -12,6 +12,7 @@ export class ListedFiles {
   /** The files that are no longer written to, with their durable lengths. */
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
+  #notedTransaction: number | undefined;
   #features: TableFeatures = {};
   /** The ring format for the next save(). If undefined, the manifest retains its value. */
   ringFormat: number | undefined;
@@ -48,6 +49,7 @@ export class ListedFiles {
       [...this.#done.values()].map(({ name, bytes }) => [name, bytes]),
     );
     this.#notedBytes = changes.synced;
+    this.#notedTransaction = this.#transaction;
     this.#features = featuresUsedBy(this.#store);
     const table = {
       files: { ...files, [changes.name]: changes.synced },
@@ -60,15 +62,22 @@ export class ListedFiles {
     await this.#manifest.save({ table, ...(ringFormat !== undefined && { ringFormat }) });
   }
 
-  /** Records the current length of the changes file. Must be called periodically. */
+  /** Records how far the changes file and the records have grown. Must be called periodically. */
   note(changes: ChangesFile): void {
     const { name, written, synced } = changes;
-    if (written === this.#notedBytes) return;
+    const transaction = this.#transaction;
+    if (written === this.#notedBytes && transaction === this.#notedTransaction) return;
     this.#notedBytes = written;
+    this.#notedTransaction = transaction;
     const hasNewVersion = versionFor(featuresUsedBy(this.#store)) !== versionFor(this.#features);
     // A failed save is harmless, because the previous manifest is still correct.
     if (this.#manifest.isLong || hasNewVersion) this.save(changes).catch(() => {});
-    else this.#manifest.note({ name, written, synced });
+    else this.#manifest.note({ name, written, synced, transaction });
+  }
+
+  /** The last transaction of a records file. LMDB's own header shows if its file is truncated. */
+  get #transaction(): number | undefined {
+    return this.#disk.hasRecordsFile === true ? this.#disk.recordsTransaction : undefined;
   }
 
   close(): void {

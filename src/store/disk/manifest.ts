@@ -21,10 +21,12 @@ import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * The newest directory version, which has Bloom filters. Version 1 has no manifest. A release
+ * The newest directory version, which has a records file. Version 1 has no manifest. A release
  * refuses to open a directory with a version that it does not know.
  */
-const FOLDER_VERSION = 7;
+const FOLDER_VERSION = 8;
+/** The version of a directory that has Bloom filters. */
+const FILTERS_VERSION = 7;
 /** The version of a directory that has other module types, or search indexes. */
 const MODULES_VERSION = 6;
 /** The version of a directory that has a single file or the records of offline devices. */
@@ -74,13 +76,8 @@ export function featuresUsedBy({ types, indexCatalog }: EmbeddedStore): TableFea
 
 /** Returns the lowest directory version that allows the features. */
 export function versionFor({ hasModules, hasFilters }: TableFeatures = {}): number {
-  if (hasFilters === true) return FOLDER_VERSION;
+  if (hasFilters === true) return FILTERS_VERSION;
   return hasModules === true ? MODULES_VERSION : PLAIN_VERSION;
-}
-
-export interface RecordsContents {
-  /** The ID of the last durable transaction. */
-  readonly transaction: number;
 }
 
 /** The length of a file that is still being appended to. */
@@ -90,6 +87,8 @@ interface Growth {
   readonly written: number;
   /** The length that survives a power failure. */
   readonly synced: number;
+  /** The value of RecordsContents.transaction at that time, if there is a records file. */
+  readonly transaction?: number | undefined;
 }
 
 /** The result of reading the manifest. "damaged" means that it exists but cannot be parsed. */
@@ -129,6 +128,20 @@ export function readManifest(disk: Disk): FoundManifest {
 export function storedRingFormat(disk: Disk): number {
   const found = readManifest(disk);
   return (found.state === "whole" ? found.contents.ringFormat : undefined) ?? RING_FORMAT.initial;
+}
+
+export interface RecordsContents {
+  /** The ID of a durable transaction. A database that ends before it is damaged. */
+  readonly transaction: number;
+  /** True if the database is a records file (records/file-persistence.ts) instead of LMDB. */
+  readonly isFile?: boolean | undefined;
+}
+
+/** Returns the last transaction of the records that the manifest knows of. */
+export function knownTransaction(found: FoundManifest): number | undefined {
+  if (found.state !== "whole" || found.contents.records === undefined) return undefined;
+  const later = found.growths.map(({ transaction = 0 }) => transaction);
+  return Math.max(found.contents.records.transaction, ...later);
 }
 
 /** Returns true if the manifest lists a file. Throws the same errors as readManifest(). */
@@ -197,13 +210,14 @@ export class Manifest {
     if (this.#contents === undefined) {
       const found = readManifest(this.#disk);
       const isWhole = found.state === "whole";
-      const { recordsTransaction: transaction } = this.#disk;
-      const records = transaction === undefined ? {} : { records: { transaction } };
-      this.#contents = { ...(isWhole ? found.contents : {}), ...records };
+      this.#contents = isWhole ? found.contents : {};
       this.#growths = isWhole ? [...found.growths] : [];
     }
     if (changes.table !== undefined) this.#growths = [];
-    this.#contents = { ...this.#contents, ...changes };
+    const { recordsTransaction: transaction, hasRecordsFile } = this.#disk;
+    const kind = hasRecordsFile === true ? { isFile: true } : {};
+    const records = transaction === undefined ? {} : { records: { transaction, ...kind } };
+    this.#contents = { ...this.#contents, ...records, ...changes };
     this.#saving = this.#saving.catch(() => {}).then(() => this.#replace());
     return this.#saving.finally(() => {
       this.#isReplacing = false;
@@ -250,7 +264,8 @@ export class Manifest {
 const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
-function versionOf({ ringFormat, table }: Contents): number {
+function versionOf({ ringFormat, table, records }: Contents): number {
+  if (records?.isFile === true) return FOLDER_VERSION;
   if (table?.hasModules === true) return versionFor(table);
   if (table?.isSingle === true || table?.hasDevices === true) return SINGLE_FILE_VERSION;
   if (ringFormat !== undefined) return RING_FORMAT_VERSION;

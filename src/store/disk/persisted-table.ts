@@ -9,7 +9,10 @@
  * If there was no memory to record a change, the log has a *gap*. Nothing more is appended then,
  * and replies wait until the whole table has been written in a single step.
  */
+
 import { flagName } from "../../base/advice.ts";
+import type { QueueProgress } from "../../base/bottlenecks.ts";
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { despiteTrap } from "../../base/despite-trap.ts";
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { DISK_ENTRY_AT } from "../../base/layouts/disk.ts";
@@ -19,6 +22,7 @@ import { sleep } from "../../base/sleep.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { KernelTrap } from "../kernel/trap-guard.ts";
 import { DIRECTORY_LOST, type Disk } from "./disk.ts";
+import { SLOW_SYNC_MS } from "./disk-meter.ts";
 import { EntryRoom } from "./entries.ts";
 import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
@@ -59,9 +63,7 @@ export interface PersistedTableParts {
 }
 
 /** The sync interval of the "everysec" mode, in ms. */
-const SYNC_MS = 1000;
-/** A sync that takes longer counts as delayed, as in Redis. In ms. */
-const SLOW_SYNC_MS = 2000;
+export const SYNC_MS = 1000;
 /** The delay before a failed rewrite of the table is retried, in ms. */
 const RETRY_MS = 10_000;
 /** The pause after each page of a table that is written in the background, in ms. */
@@ -70,6 +72,8 @@ const PAGE_PAUSE_MS = 1;
 type NewFormat = Pick<Contents, "ringFormat">;
 
 export class PersistedTable implements Settling {
+  /** Called every SYNC_MS. */
+  onTick: (() => void) | undefined;
   readonly #parts: PersistedTableParts;
   readonly #files: TableFiles | SingleFile;
   readonly #reserve: Reserve;
@@ -80,6 +84,9 @@ export class PersistedTable implements Settling {
   #tableBytes: number;
   #isScheduled = false;
   #isSyncing = false;
+  /** The time since which output has waited for the running sync to end, and then for its own. */
+  #queuedAt: number | undefined;
+  #longestWaitMs = 0;
   /** True if changes could not be written or synced. Output then no longer waits for them. */
   #isStuck = false;
   /** True after a failed sync. Later syncs of the same file prove nothing, even if they succeed. */
@@ -197,6 +204,10 @@ export class PersistedTable implements Settling {
 
   // ---- Holding back output ----
 
+  get buffers(): BufferPool | undefined {
+    return this.#parts.store.buffers;
+  }
+
   /** True if all changes are as durable as the fsync mode requires, so that output may leave. */
   get isSettled(): boolean {
     if (this.#isStuck) return true;
@@ -220,6 +231,7 @@ export class PersistedTable implements Settling {
         this.#settle();
       });
     }
+    if (this.#isSyncing) this.#queuedAt ??= this.#parts.runtime.monotonic();
     return this.#waiting.add(task);
   }
 
@@ -235,6 +247,7 @@ export class PersistedTable implements Settling {
    * one.
    */
   async #syncRounds(): Promise<void> {
+    const { runtime } = this.#parts;
     this.#isSyncing = true;
     try {
       while (!this.#waiting.isEmpty) {
@@ -243,13 +256,18 @@ export class PersistedTable implements Settling {
           return;
         }
         const letGo = this.#waiting.endRound();
-        letGo(await this.#sync());
+        const since = this.#queuedAt ?? runtime.monotonic();
+        this.#queuedAt = undefined;
+        const isKept = await this.#sync();
+        this.#longestWaitMs = Math.max(this.#longestWaitMs, runtime.monotonic() - since);
+        letGo(isKept);
       }
     } catch (error) {
       // The trap guard closes the node, including the waiting connections.
       if (!(error instanceof KernelTrap)) throw error;
     } finally {
       this.#isSyncing = false;
+      this.#queuedAt = undefined;
     }
   }
 
@@ -454,6 +472,7 @@ export class PersistedTable implements Settling {
   }
 
   #tick(): void {
+    this.onTick?.();
     if (this.#isClosed || this.#checkLost()) return;
     const { store, fsync } = this.#parts;
     const files = this.#files;
@@ -512,6 +531,22 @@ export class PersistedTable implements Settling {
     this.counters.tableWrittenAt = runtime.now();
     this.counters.tableIsWell = true;
     this.counters.failedRewrites = 0;
+  }
+
+  get disk(): Disk {
+    return this.#parts.disk;
+  }
+
+  /** The rounds of output that have waited for the disk. */
+  get progress(): QueueProgress {
+    return this.#waiting.progress;
+  }
+
+  /** Returns the longest time that output has waited for syncs since the last call, in ms. */
+  takeLongestWaitMs(): number {
+    const ms = this.#longestWaitMs;
+    this.#longestWaitMs = 0;
+    return ms;
   }
 
   get isWritingTable(): boolean {

@@ -82,24 +82,29 @@ async function writePages(
   return bytes + HEAD.length;
 }
 
-/** Like tablePages(), with the records of the long writes in progress, which only a disk logs. */
+/**
+ * Like tablePages(), with the records of the long writes in progress, which only a disk logs.
+ * The parts of a page with "whole" collections are valid only until the next page is read.
+ */
 export function* diskPages(
   store: EmbeddedStore,
   collections: "whole" | "in slices",
 ): Generator<readonly Uint8Array[]> {
   if (store.sliceLog !== undefined) yield* store.sliceLog.snapshot();
-  yield* tablePages(store, collections);
+  yield* tablePages(store, collections, undefined, collections === "whole");
 }
 
 /**
  * Reads the whole table, and yields the parts of one page at a time. Each part consists of complete
  * frames. If large `collections` are read "in slices", they take little memory, but with the default
- * `slicesOf` the table must not change between two pages. Throws OutOfMemory.
+ * `slicesOf` the table must not change between two pages. For `isBrief`, see PageOptions. Throws
+ * OutOfMemory.
  */
 export function* tablePages(
   store: EmbeddedStore,
   collections: "whole" | "in slices",
   slicesOf = (database: number, key: Uint8Array) => recordSlices(store, database, key, PAGE_BYTES),
+  isBrief = false,
 ): Generator<readonly Uint8Array[]> {
   // The records of offline devices are read in one step, and carry the revision that they include.
   if (store.devices !== undefined) yield store.devices.snapshot();
@@ -112,6 +117,7 @@ export function* tablePages(
     link: ANY_LINK,
     pageBytes: PAGE_BYTES,
     isForDisk: true,
+    isBrief,
     // TablePages itself slices the collections of a ring.
     ...(collections === "in slices" &&
       !store.hasRingKernel && { onLarge: (database, key) => void large.push({ database, key }) }),

@@ -24,7 +24,7 @@ import type { Scripts } from "../../../scripts/scripts.ts";
 import { DataDamage } from "../../../store/disk/damage.ts";
 import type { Disk } from "../../../store/disk/disk.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
-import { Manifest, readManifest } from "../../../store/disk/manifest.ts";
+import { knownTransaction, Manifest, readManifest } from "../../../store/disk/manifest.ts";
 import { AREA, type Persistence } from "../../../store/persistence.ts";
 import { refuseLeftOut } from "../../../strict/left-out.ts";
 import { isOutOfDescriptors, isPresent, tooManyOpenFiles } from "../files/file-errors.ts";
@@ -34,7 +34,8 @@ import { DiskFolder } from "./disk-folder.ts";
 import { ImportRecord } from "./import-record.ts";
 import { syncedTransaction } from "./lmdb-check.ts";
 import { LMDB_FILE } from "./lmdb-persistence.ts";
-import { openRecords } from "./records-file.ts";
+import { openRecords } from "./lmdb-records.ts";
+import { chooseRecordsFile, openRecordsFile } from "./records-file.ts";
 
 export interface DataFolder {
   /** The disk on which openTable() persists the keys. */
@@ -61,6 +62,8 @@ export interface DataFolder {
 
 export interface DataFolderOptions {
   readonly log: Logger;
+  /** True if the node is not a cluster member. A new directory then needs no LMDB. */
+  readonly isStandalone?: boolean;
   /** True if the cluster has other members, from which the metadata can be recovered. */
   readonly hasOthers: boolean;
   /** True if the node should start with whatever data is still readable. */
@@ -75,7 +78,7 @@ export const MEMBERS_FILE = "members.json";
 export const PENDING_SNAPSHOT = "redis-import.snapshot";
 /** Matches the files that a node creates. */
 export const OURS =
-  /^(table-|changes-|strict-|redis-import\.|manifest|reserve$|owner\.sock$|ringlet\.mdb)/;
+  /^(table-|changes-|strict-|redis-import\.|manifest|reserve$|owner\.sock$|ringlet\.(mdb|records))/;
 /** Matches entries that an otherwise empty directory may contain. */
 export const IGNORED_ENTRIES =
   /^(\.|(lost\+found|desktop\.ini|Thumbs\.db|System Volume Information|\$RECYCLE\.BIN)$)/i;
@@ -158,35 +161,49 @@ export function refuseUnfinishedImport(folder: string): void {
 async function openLocked(
   folder: string,
   lock: DirectoryLock,
-  { log, hasOthers, acceptsLoss, canImport }: DataFolderOptions,
+  { log, isStandalone = false, hasOthers, acceptsLoss, canImport }: DataFolderOptions,
 ): Promise<DataFolder> {
   if (!canImport) refuseUnfinishedImport(folder);
   const path = join(folder, LMDB_FILE);
-  const isFirst = !isPresent(path);
   const hasPendingSnapshot = isPresent(join(folder, PENDING_SNAPSHOT));
-  const found = readManifest(new DiskFolder(folder));
-  const known = found.state === "whole" ? found.contents.records?.transaction : undefined;
+  const disk = new DiskFolder(folder);
+  const found = readManifest(disk);
+  const hasRecordsFile = chooseRecordsFile(disk, found, isStandalone);
+  const isFirst = !isPresent(path);
   let hasBegun = false;
-  const persistence = await openRecords({
-    folder,
+  const noteLmdb = () => {
+    const transaction = syncedTransaction(path);
+    disk.records = () => ({ transaction });
+  };
+  const noteTransaction = async () => {
+    if (!hasRecordsFile) noteLmdb();
+    await new Manifest(disk).save({});
+  };
+  const parts = {
     log,
     acceptsLoss,
-    transaction: known,
-    isBackedUp: hasOthers,
+    transaction: knownTransaction(found),
     closed: async () => {
       // A failure is harmless: the manifest then keeps an older transaction ID.
-      if (hasBegun && !disk.checkLost()) await noteTransaction(folder).catch(() => {});
+      if (hasBegun && !disk.checkLost()) await noteTransaction().catch(() => {});
       await lock.release();
     },
-  });
-  let disk: DiskFolder;
+  };
+  const persistence = hasRecordsFile
+    ? await openRecordsFile(disk, parts)
+    : await openRecords({ ...parts, folder, isBackedUp: hasOthers });
   let wasMarked: Uint8Array | undefined;
   try {
-    disk = new DiskFolder(folder, syncedTransaction(path), LMDB_FILE);
-    await disk.sync(LMDB_FILE);
+    disk.anchorTo(LMDB_FILE);
+    if (!hasRecordsFile) {
+      noteLmdb();
+      await disk.sync(LMDB_FILE);
+      if (isFirst) await persistence.write([{ kind: "put", ...CREATED }], false);
+    }
     wasMarked = await persistence.get(MARK.key);
-    if (isFirst) await persistence.write([{ kind: "put", ...CREATED }], false);
-    const isUnused = wasMarked === undefined && (await persistence.get(CREATED.key)) !== undefined;
+    const isUnused =
+      wasMarked === undefined &&
+      (hasRecordsFile || (await persistence.get(CREATED.key)) !== undefined);
     // Without a manifest, only the marker record shows that table files are missing.
     if (!isUnused && found.state === "none" && persistedFiles(disk.names()).length === 0) {
       const mayContinue = wasMarked === undefined || hasOthers || acceptsLoss;
@@ -289,17 +306,12 @@ function reportMissingTable(folder: string, log: Logger, mayContinue: boolean): 
   );
 }
 
-/**
- * Records the last LMDB transaction in the manifest. Call it after the LMDB file has been closed.
- */
-async function noteTransaction(folder: string): Promise<void> {
-  const transaction = syncedTransaction(join(folder, LMDB_FILE));
-  return new Manifest(new DiskFolder(folder, transaction)).save({});
-}
-
-/** The LMDB record which indicates that the directory also has table files. */
+/** The record which indicates that the directory also has table files. */
 const MARK = { key: Uint8Array.of(AREA.identity), value: Uint8Array.of(2) };
-/** Without MARK, this record indicates that every start failed before it created table files. */
+/**
+ * Without MARK, this record indicates that every start failed before it created table files. Only
+ * LMDB needs it, because the first release wrote no MARK.
+ */
 const CREATED = { key: Uint8Array.of(AREA.identity, 0xff), value: Uint8Array.of(1) };
 
 /**

@@ -23,6 +23,7 @@ import { join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import { removeSync } from "../files/busy-files.ts";
 import { isOutOfDescriptors, isPresent } from "../files/file-errors.ts";
+import { processWide } from "../process-wide.ts";
 import { sleep } from "../real-time.ts";
 import { closeServer, listenAt, type Probe, probe } from "./lock-socket.ts";
 import { fitsSocket, withShortPath } from "./short-path.ts";
@@ -40,6 +41,8 @@ const newLockName = () => `.lock-${randomBytes(4).toString("hex").slice(1)}`;
 /** Competing candidates withdraw and retry after a random delay of up to this many ms. */
 const MAX_PAUSE_MS = 100;
 const MAX_ATTEMPTS = 100;
+/** The locks that this thread holds or is taking. Each thread has its own set. */
+const claims = () => processWide("directoryClaims", () => new Set<{ readonly real: string }>());
 
 /** Locks a directory. Throws RingletError DATA_IN_USE or a file system error. */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
@@ -48,6 +51,9 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const release = async () => {
     while (releases.length !== 0) await releases.pop()!();
   };
+  const claim = { real };
+  claims().add(claim);
+  releases.push(() => claims().delete(claim));
   try {
     if (process.platform === "darwin") releases.push(lockWithFlock(directory));
     // On Windows, the named pipe of lockForOlderReleases() is exclusive by itself.
@@ -220,12 +226,17 @@ function inUse(directory: string, owner?: Probe): RingletError {
     owner?.state === "silent"
       ? "a node that does not answer (it is stopped or busy)"
       : `a running node${isKnown ? ` (process ${owner.text})` : ""}`;
-  const hint =
-    isKnown && owner.text === String(process.pid)
-      ? ". The node runs in this process: if a development server reloads the module that creates it, use sharedNode() instead of createNode()"
-      : "";
+  const hint = isKnown && owner.text === String(process.pid) ? hintForOwnProcess(directory) : "";
   return new RingletError(
     "DATA_IN_USE",
     `${directory} is in use by ${who}; nothing was changed. Stop that node, or give each node its own directory${hint}`,
   );
+}
+
+function hintForOwnProcess(directory: string): string {
+  const real = realpathSync(directory);
+  // One claim is that of the failing call.
+  return [...claims()].filter((claim) => claim.real === real).length > 1
+    ? ". The node runs in this process: if a development server reloads the module that creates it, use sharedNode() instead of createNode()"
+    : ". The node runs in another thread of this process, or in a container with the same process ID. Threads cannot share a node object: start one node with the option listen, and connect the other threads to its URL";
 }

@@ -16,26 +16,40 @@ import {
 import { resolve as absolute, join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Disk, DiskFile } from "../../../store/disk/disk.ts";
+import { DiskMeter, type FileMeter } from "../../../store/disk/disk-meter.ts";
+import type { RecordsContents } from "../../../store/disk/manifest.ts";
 import { removeSync, renameSync, whileBusy } from "../files/busy-files.ts";
 import { isOutOfDescriptors, tooManyOpenFiles } from "../files/file-errors.ts";
+import { performance } from "../real-time.ts";
 import { bootId } from "./boot-id.ts";
 
 export class DiskFolder implements Disk {
   readonly place: string;
-  readonly recordsTransaction: number | undefined;
+  records: (() => RecordsContents) | undefined;
+  readonly meter = new DiskMeter({ monotonic: () => performance.now() });
   #boot: { readonly id: string | undefined } | undefined;
   isLost = false;
-  readonly #anchor: { readonly path: string; readonly id: string } | undefined;
+  #anchor: { readonly path: string; readonly id: string } | undefined;
+
+  get recordsTransaction(): number | undefined {
+    return this.records?.().transaction;
+  }
+
+  get hasRecordsFile(): boolean {
+    return this.records?.().isFile === true;
+  }
+
+  /** `folder` must already exist. */
+  constructor(folder: string) {
+    this.place = folder;
+  }
 
   /**
-   * `folder` must already exist. `anchor` names the file by which checkLost() recognizes the
-   * directory. That file must stay open, so that no other file gets its inode number.
+   * Names the file by which checkLost() recognizes the directory. That file must stay open, so that
+   * no other file gets its inode number.
    */
-  constructor(folder: string, recordsTransaction?: number, anchor?: string) {
-    this.place = folder;
-    this.recordsTransaction = recordsTransaction;
-    if (anchor === undefined) return;
-    const path = absolute(folder, anchor);
+  anchorTo(name: string): void {
+    const path = absolute(this.place, name);
     this.#anchor = { path, id: fileIdOf(path) };
   }
 
@@ -70,14 +84,14 @@ export class DiskFolder implements Disk {
   create(name: string): DiskFile {
     const path = this.#pathToChange(name);
     const file = trying(path, () => openFile(path, "wx"));
-    return new FolderFile(path, file, 0);
+    return new FolderFile(path, file, 0, this.meter.file(name));
   }
 
   open(name: string): DiskFile {
     const path = this.#pathToChange(name);
     const bytes = this.size(name);
     const file = trying(path, () => openFile(path, "r+"));
-    return new FolderFile(path, file, bytes);
+    return new FolderFile(path, file, bytes, this.meter.file(name));
   }
 
   size(name: string): number {
@@ -134,7 +148,7 @@ export class DiskFolder implements Disk {
     const path = join(this.place, name);
     const file = trying(path, () => openFile(path, "r+"));
     try {
-      await synced(fdatasync, file, path);
+      await synced(fdatasync, file, path, this.meter.file(name));
     } finally {
       closeSync(file);
     }
@@ -145,7 +159,7 @@ export class DiskFolder implements Disk {
     if (process.platform === "win32") return;
     const folder = trying(this.place, () => openSync(this.place, "r"));
     try {
-      await synced(fsync, folder, this.place);
+      await synced(fsync, folder, this.place, this.meter.file(""));
     } finally {
       closeSync(folder);
     }
@@ -160,19 +174,25 @@ export class DiskFolder implements Disk {
 class FolderFile implements DiskFile {
   readonly #path: string;
   readonly #file: number;
+  readonly #meter: FileMeter;
   #bytes: number;
   /** The number of syncs in progress. The file is closed only after they finish. */
   #syncing = 0;
   #isClosed = false;
 
   /** `bytes` is the current length of the file. */
-  constructor(path: string, file: number, bytes: number) {
+  constructor(path: string, file: number, bytes: number, meter: FileMeter) {
+    this.#meter = meter;
     this.#path = path;
     this.#file = file;
     this.#bytes = bytes;
   }
 
   append(bytes: Uint8Array): void {
+    this.#meter.append(bytes.length, () => this.#append(bytes));
+  }
+
+  #append(bytes: Uint8Array): void {
     let written = 0;
     try {
       while (written < bytes.length) {
@@ -192,7 +212,7 @@ class FolderFile implements DiskFile {
   async sync(): Promise<void> {
     this.#syncing++;
     try {
-      await synced(fdatasync, this.#file, this.#path);
+      await synced(fdatasync, this.#file, this.#path, this.#meter);
     } finally {
       this.#syncing--;
       if (this.#isClosed && this.#syncing === 0) closeSync(this.#file);
@@ -202,6 +222,7 @@ class FolderFile implements DiskFile {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#meter.close();
     if (this.#syncing === 0) closeSync(this.#file);
   }
 }
@@ -217,9 +238,14 @@ function fileIdOf(path: string): string {
   return `${dev}:${ino}`;
 }
 
-function synced(call: typeof fsync, file: number, path: string): Promise<void> {
+function synced(call: typeof fsync, file: number, path: string, meter: FileMeter): Promise<void> {
   return new Promise((resolve, reject) => {
-    call(file, (error) => (error === null ? resolve() : reject(reasonOf(path, error))));
+    const ended = meter.beginSync();
+    call(file, (error) => {
+      ended(error === null);
+      if (error === null) resolve();
+      else reject(reasonOf(path, error));
+    });
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * Implements Persistence with an LMDB file. The `lmdb` package is optional, and is loaded only when
- * a node persists data.
+ * Implements Persistence with an LMDB file. The `lmdb` package is optional, and is loaded only for
+ * cluster members and for the directories of releases up to 0.7.0.
  *
  * The writes of one event loop turn form one transaction on LMDB's writer thread. A committed
  * transaction is visible to readers and survives a process restart before it is synced. Pages that
@@ -94,11 +94,13 @@ async function loadLmdb(): Promise<Lmdb> {
     return await import("lmdb");
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
+    const need =
+      "the data directory of a cluster member, or one that Ringlet 0.7.0 or earlier has created, needs the native package lmdb";
     throw new RingletError(
       "LMDB_MISSING",
       /MODULE_NOT_FOUND$/.test(code ?? "")
-        ? 'the data folder needs the native package lmdb, which was not found. Run "npm install lmdb" where the application runs. A bundle cannot contain it: keep "lmdb" external, or mark "ringlet" as external in the bundler. An executable from "bun build --compile" also needs the flag --compile-autoload-package-json'
-        : `the data folder needs the native package lmdb, which cannot be loaded (in a bundled application, mark "ringlet" as external): ${message}`,
+        ? `${need}, which was not found. Run "npm install lmdb" where the application runs. A bundle cannot contain it: keep "lmdb" external, or mark "ringlet" as external in the bundler. An executable from "bun build --compile" also needs the flag --compile-autoload-package-json`
+        : `${need}, which cannot be loaded. Run "npm install lmdb" where the application runs. A traced build, as of Nuxt or Next.js, omits its binary in node_modules/@lmdb. The reason: ${message}`,
       { cause },
     );
   }

@@ -1,4 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { PushBacklog } from "../../../../src/doors/push-backlog.ts";
+import { SharedBlocks } from "../../../../src/doors/shared-blocks.ts";
 import { HeldStream } from "../../../../src/store/disk/held-stream.ts";
 import type { ByteStream } from "../../../../src/transport/stream.ts";
 
@@ -74,4 +76,22 @@ describe("a listener that uses the stream while a write stores the changes", () 
   it.each([true, false])("ends it after that write (settled at once: %s)", (settlesAtOnce) => {
     expect(writeWithListener(settlesAtOnce, (stream) => stream.end())).toEqual([1, "end"]);
   });
+});
+
+it("a stream closes if the changes that queued pushes describe are not stored", () => {
+  let isDestroyed = false;
+  const inner = { bufferedBytes: 1_000_000, destroy: () => (isDestroyed = true) };
+  let settle = (_round: number, _isKept: boolean) => {};
+  const settling = {
+    isSettled: false,
+    flush: () => true,
+    whenSettled(task: typeof settle) {
+      settle = task;
+      return 1;
+    },
+  };
+  const stream = new HeldStream(inner as unknown as ByteStream, settling, "with the turn");
+  new PushBacklog(stream, new SharedBlocks(undefined), () => 1).add(Uint8Array.of(1), true);
+  settle(1, false);
+  expect(isDestroyed).toBe(true);
 });

@@ -9,7 +9,7 @@ import { SILENT } from "../../../../../src/base/logger.ts";
 import { recordedBootId } from "../../../../../src/runtime/node/disk/boot-record.ts";
 import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
 import { DiskFolder } from "../../../../../src/runtime/node/disk/disk-folder.ts";
-import { openRecords } from "../../../../../src/runtime/node/disk/records-file.ts";
+import { openRecords } from "../../../../../src/runtime/node/disk/lmdb-records.ts";
 import { syncName } from "../../../../../src/runtime/node/files/sync-name.ts";
 
 let folder: string;

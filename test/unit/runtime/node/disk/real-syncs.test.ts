@@ -16,11 +16,12 @@ import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder
 import { ImportRecord } from "../../../../../src/runtime/node/disk/import-record.ts";
 import { LmdbPages } from "../../../../../src/runtime/node/disk/lmdb-pages.ts";
 import { LMDB_FILE, openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
-import { openRecords } from "../../../../../src/runtime/node/disk/records-file.ts";
+import { openRecords } from "../../../../../src/runtime/node/disk/lmdb-records.ts";
 import { replaceFile } from "../../../../../src/runtime/node/files/replace-file.ts";
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
 import { loadCodec } from "../../../../../src/runtime/node/wasm/whole-codec.ts";
 import { AREA } from "../../../../../src/store/persistence.ts";
+import { RECORDS_FILE } from "../../../../../src/store/records/record-entries.ts";
 import { directorySyncs, RECORDS_SYNC, traceSyncs, traceSyncsAndRecords } from "./sync-trace.ts";
 
 const BYTES = Buffer.from("new");
@@ -46,14 +47,15 @@ async function startNode(options: CreateNodeOptions) {
 
 describe("a node", () => {
   it.each([
-    ["standalone", {}, "changes-"],
-    ["strict", { strictDatabases: "all" }, "strict-log-"],
+    ["standalone", {}, "changes-", RECORDS_FILE],
+    ["strict", { strictDatabases: "all" }, "strict-log-", RECORDS_FILE],
+    ["ring", { cluster: { rack: "r", tokens: "0", listen: "127.0.0.1:0" } }, "changes-", LMDB_FILE],
   ])(
     "with --fsync always syncs a write to a %s database before it replies",
-    async (_, mode, log) => {
+    async (_, mode, log, records) => {
       const { folder, syncedBytes, take } = await traceSyncs();
       const node = await startNode({ data: folder, fsync: "always", ...mode });
-      expect(take()).toContain(`sync ${LMDB_FILE}`);
+      expect(take()).toContain(`sync ${records}`);
       for (const value of ["first value", "second value"]) {
         await node.execute(["SET", "key", value]);
         const synced = [...syncedBytes]
@@ -84,8 +86,15 @@ describe("a node", () => {
 it.each([
   [["ACL", "SETUSER", "reader"]],
   [["FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('f', function() end)"]],
-])("a standalone node replies to %j only after LMDB has synced", async (command) => {
-  const { folder } = await traceSyncs();
+])("a standalone node replies to %j only after its records are synced", async (command) => {
+  const { folder: root, take } = await traceSyncs();
+  const current = await startNode({ data: join(root, "new") });
+  take();
+  await current.execute(command);
+  expect(take()).toContain(`sync new/${RECORDS_FILE}`);
+
+  const folder = join(root, "old");
+  await (await openLmdb(folder)).close();
   const node = await startNode({ data: folder });
   let isSynced = false;
   vi.spyOn(databaseIn(folder), "sync").mockImplementation(async (done) => {
@@ -223,6 +232,18 @@ describe("a data directory", () => {
     expect(take()).toEqual([RECORDS_SYNC]);
   });
 
+  it("syncs a new records file and then the placeholder, and an existing records file", async () => {
+    const { folder, take } = await traceSyncs();
+    const open = async () =>
+      (await openDataFolder(folder, { ...OPTIONS, isStandalone: true })).close();
+    await open();
+    expect(take()).toEqual(
+      [RECORDS_FILE, LMDB_FILE].flatMap((name) => replacement(`${name}.new`, name)),
+    );
+    await open();
+    expect(take()).toEqual([`sync ${RECORDS_FILE}`, ...directorySyncs(".")]);
+  });
+
   it("syncs the files that it sets aside before it clears its records", async () => {
     const { folder, take } = await traceSyncsAndRecords();
     const data = await openDataFolder(folder, OPTIONS);
@@ -269,7 +290,9 @@ describe("a data directory", () => {
     const { folder, take } = await traceSyncsAndRecords();
     const bucket = `file://${join(folder, "bucket")}`;
     await (await startNode({ data: join(folder, "data"), bucket })).close();
-    const events = take().filter((event) => /^commit|records$|^publish bucket\/log/.test(event));
+    const events = take().filter((event) =>
+      /^commit|the records$|^publish bucket\/log/.test(event),
+    );
     const commit = events.indexOf(`commit ${AREA.bucket}`);
     expect(events.slice(commit, commit + 2)).toEqual([`commit ${AREA.bucket}`, RECORDS_SYNC]);
     expect(events.findIndex((event) => event.startsWith("publish"))).toBeGreaterThan(commit);

@@ -9,6 +9,7 @@ import { setTimeout } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
 import type { Persistence } from "../../../../../src/store/persistence.ts";
+import { FilePersistence } from "../../../../../src/store/records/file-persistence.ts";
 
 /** An asynchronous sync takes this much longer, so that a caller that does not wait overtakes it. */
 const SYNC_DELAY_MS = 10;
@@ -97,7 +98,7 @@ export async function traceSyncs() {
 }
 
 /**
- * Like traceSyncs(), and also traces LMDB. The event "commit <area>" marks the start of a write, by
+ * Like traceSyncs(), and also traces the records. The event "commit <area>" marks the start of a write, by
  * the area of its first key. RECORDS_SYNC marks the end of a sync or of a durable write.
  */
 export async function traceSyncsAndRecords() {
@@ -105,7 +106,13 @@ export async function traceSyncsAndRecords() {
   const sample = await openLmdb(join(trace.folder, "sample"));
   await sample.close();
   fs.rmSync(join(trace.folder, "sample"), { recursive: true });
-  const prototype: Persistence = Object.getPrototypeOf(sample);
+  for (const prototype of [Object.getPrototypeOf(sample), FilePersistence.prototype]) {
+    traceRecords(prototype, trace);
+  }
+  return trace;
+}
+
+function traceRecords(prototype: Persistence, trace: { note(event: string): void }): void {
   const { write, sync } = prototype;
   vi.spyOn(prototype, "sync").mockImplementation(async function (this: Persistence) {
     await sync.call(this);
@@ -122,5 +129,4 @@ export async function traceSyncsAndRecords() {
     await write.call(this, changes, false);
     if (isDurable) await this.sync();
   });
-  return trace;
 }
