@@ -66,6 +66,9 @@ export class BlockedWait {
       for (await this.#turn(); this.#end === undefined; await this.#turn()) {
         const prepared = prepare();
         if (prepared !== undefined) await prepared;
+        // After a stall, the client may have disconnected long ago.
+        const checked = clients.get(this.#id)?.origin?.untilChecked();
+        if (checked !== undefined) await checked;
         if (this.#end !== undefined) break;
         this.#isCalled = false;
         // A connection that is finishing must stay open for the reply of this attempt.

@@ -4,6 +4,7 @@ import type { RespWriter } from "../codec/resp-writer.ts";
 import type { IndexReader } from "../store/search/index-reader.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { FeedClient, FeedOutcome, KernelDriver, LaterReply } from "./kernel-driver.ts";
+import type { Origin } from "./origin.ts";
 import type { FastRules } from "./permissions/fast-rules.ts";
 import type { Transaction, WatchedKeys } from "./transaction.ts";
 
@@ -26,6 +27,8 @@ export interface Client extends IndexReader {
   readonly isPlainAndStrict: boolean;
   /** Set if only CLIENT TRACKING makes `isPlainAndStrict` false, and its commands need no dispatch. */
   readonly strictTracker?: KeyTracker | undefined;
+  /** Set while MONITOR or a command log must see the requests that skip the dispatcher. */
+  readonly observer?: RequestObserver | undefined;
   readonly transaction: Transaction | undefined;
   readonly watched: WatchedKeys;
   /** Set by a write command in a strict database, for WAIT. */
@@ -40,6 +43,13 @@ export interface Client extends IndexReader {
   readonly onBlocked?: ((request: WaitRequest) => void) | undefined;
   /** Called when a command gets an error reply because its shard's slots changed before it ran. */
   readonly onSlotsMoved?: (() => void) | undefined;
+  /** Set for a network client of a cluster member. */
+  readonly origin?: Origin | undefined;
+}
+
+export interface RequestObserver {
+  /** Call it before the requests run. Those that are not run must return to the client's input. */
+  starting(requests: Uint8Array): void;
 }
 
 /** Tracks the keys of commands that skip the dispatcher, for client-side caching. */
@@ -107,7 +117,11 @@ export interface BlockedClients {
     timeoutMs?: number,
   ): void;
   /** Returns undefined for a client that has disconnected. */
-  get(id: number): { readonly isFinishing: boolean } | undefined;
+  get(
+    id: number,
+  ):
+    | { readonly isFinishing: boolean; readonly origin?: Pick<Origin, "untilChecked"> | undefined }
+    | undefined;
 }
 
 /** The error reply after CLIENT UNBLOCK … ERROR. */

@@ -1,6 +1,7 @@
 // Passes a client's requests to the kernel, and runs the commands that the kernel hands back to the
 // host. This is the loop around the kernel's feed() and resume().
 
+import type { BufferPool } from "../base/buffer-pool.ts";
 import { CONNECTION_WORD, STATUS } from "../base/layouts/calls.ts";
 import { Views } from "../base/views.ts";
 import { ARRAY, BULK, endLine, headLength, writeHead } from "../codec/resp-lengths.ts";
@@ -10,6 +11,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION, CONTEXT, type KernelExports } from "../store/kernel/kernel.ts";
 import type { KernelMemory } from "../store/kernel/memory.ts";
 import { replyTooLong } from "../store/reply.ts";
+import type { Origin } from "./origin.ts";
 
 /** The word of a connection that has its consistency levels, and their value outside a ring. */
 const LEVELS_WORD = 4;
@@ -45,6 +47,8 @@ export interface ForwardedRun {
   readonly group: number;
   readonly level: number;
   readonly writes: boolean;
+  /** The client's Client.origin, which its connection fills in. */
+  origin?: Origin | undefined;
 }
 
 /** Host commands of one client that start without waiting for each other's replies. */
@@ -115,6 +119,10 @@ export interface FeedClient {
   readonly endsFeed?: boolean;
   /** Whether buffered replies must be flushed before this client may get a large reply. */
   readonly mustWait: boolean;
+  /** Returns true if a value of this size must wait for other clients to read their replies. */
+  defers?(bytes: number): boolean;
+  /** Like defers(), for the reply to a command that runs on the host. */
+  defersCommand?(args: Arguments): boolean;
   /** Returns true if a command that runs on the host may have a large reply. */
   mayReplyMuch(args: Arguments): boolean;
   /** Sends reply bytes. The bytes are valid only during the call. */
@@ -174,7 +182,7 @@ export class KernelDriver {
   #viewed: Uint8Array | undefined;
   readonly #args: Arguments;
   readonly #ring: RingTurn | undefined;
-  readonly #writer = new RespWriter();
+  readonly #writer: RespWriter;
   readonly #outcome: FeedOutcome = {
     consumed: 0,
     wanted: 0,
@@ -193,6 +201,7 @@ export class KernelDriver {
   constructor(store: EmbeddedStore, ring?: RingTurn) {
     this.#store = store;
     this.#ring = ring;
+    this.#writer = new RespWriter(store.buffers);
     this.#kernel = store.kernel;
     this.#memory = store.memory;
     this.#context = store.kernel.contextOpen() >>> 0;
@@ -240,7 +249,7 @@ export class KernelDriver {
     for (;;) {
       switch (status) {
         case STATUS.host:
-          if (client.mustWait && this.#holdsBack(client)) return this.#finish(client, input);
+          if (this.#holdsBack(client)) return this.#finish(client, input);
           if (client.giveBack?.(this) === true) {
             this.#store.afterCommand();
             if (client.closing) return this.#finish(client, input);
@@ -256,7 +265,8 @@ export class KernelDriver {
           if (client.mustWait) return this.#stop(client, input);
           break;
         case STATUS.large:
-          if (client.mustWait) return this.#stop(client, input);
+          if (client.mustWait || client.defers?.(this.#field(CONTEXT.largeLength)) === true)
+            return this.#stop(client, input);
           this.#sendLarge(client);
           break;
         case STATUS.forward:
@@ -459,12 +469,13 @@ export class KernelDriver {
   }
 
   /**
-   * Stops before the command that the kernel handed over, and returns true, if its reply may be
-   * large.
+   * Stops before the command that the kernel handed over, and returns true, if the client must
+   * wait for a reply that may be large.
    */
   #holdsBack(client: FeedClient): boolean {
     const args = this.#command();
-    if (!client.mayReplyMuch(args)) return false;
+    const waits = client.mustWait ? client.mayReplyMuch(args) : client.defersCommand?.(args);
+    if (waits !== true) return false;
     this.#outcome.again = requestOf(args);
     this.#outcome.stopped = true;
     return true;
@@ -486,6 +497,7 @@ export class KernelDriver {
       group: this.#field(CONTEXT.runGroup),
       level: this.#field(CONTEXT.runLevel),
       writes: this.#field(CONTEXT.runWrites) !== 0,
+      origin: undefined,
     });
     return outcome;
   }
@@ -654,24 +666,32 @@ export function encodeRequest(command: readonly Uint8Array[]): Uint8Array {
 
 /** Wraps the promise of an encoded reply as a LaterReply. A long reply is written in parts. */
 export function laterBytes(bytes: Promise<Uint8Array>): LaterReply {
-  return bytes.then(lateBytes);
+  return bytes.then((replies) => lateBytes(replies));
 }
 
-/** Returns a function that writes encoded replies. Long replies are written in parts. */
-export const lateBytes = (replies: Uint8Array): LateWrite => partFrom(replies, 0);
+/**
+ * Returns a function that writes encoded replies. Long replies are written in parts, and
+ * then their buffer returns to `pool` if it was passed on. See BufferPool.passOn().
+ */
+export const lateBytes = (replies: Uint8Array, pool?: BufferPool): LateWrite =>
+  partFrom(replies, 0, pool);
 
 /** The size of one part of a long reply. */
 const PART_BYTES = 192 * 1024;
+/** The size of a part if the writers borrow their buffers. Fewer writes cost less. */
+const POOLED_PART_BYTES = 1024 * 1024;
 
-function partFrom(reply: Uint8Array, start: number): LateWrite {
-  if (reply.length <= PART_BYTES) return (writer) => writer.raw(reply);
-  const end = start + PART_BYTES;
-  const write = (writer: RespWriter) => writer.raw(reply.subarray(start, end));
+function partFrom(reply: Uint8Array, start: number, pool: BufferPool | undefined): LateWrite {
+  const end = start + (pool === undefined ? PART_BYTES : POOLED_PART_BYTES);
+  const write = (writer: RespWriter) => {
+    writer.raw(start === 0 && end >= reply.length ? reply : reply.subarray(start, end));
+    if (end >= reply.length) pool?.finish(reply);
+  };
   if (end >= reply.length) return write;
   const rest: RestOfReply = {
     heldBytes: reply.length - end,
     isPressed: false,
-    next: () => Promise.resolve(partFrom(reply, end)),
+    next: () => Promise.resolve(partFrom(reply, end, pool)),
     abandon: () => {},
   };
   return Object.assign(write, { rest });

@@ -155,7 +155,7 @@ class CommandCall implements Call {
 
   /** Completes the command without yielding to other clients. */
   finish(): void {
-    if (this.work !== undefined) runNow(this.work.steps(this.reply));
+    if (this.work !== undefined) runNow(this.work.steps(this.reply), this.store.kernel.progress);
     if (this.waitRequest !== undefined) replyNothing(this.reply, this.waitRequest);
   }
 }

@@ -1,6 +1,7 @@
 // Applies the node's settings to a store, and updates the store when they change.
 
 import type { Settings } from "../base/settings/settings.ts";
+import { ceilingError } from "../store/capacity.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { MAX_REPLY_BYTES } from "../store/reply.ts";
@@ -12,6 +13,7 @@ export function followStoreSettings(settings: Settings, store: EmbeddedStore): v
   setMaxMemory();
   settings.onChange("maxMemoryBytes", setMaxMemory);
   settings.onChange("maxMemoryPolicy", setMaxMemory);
+  store.setCeilingError(ceilingError(settings, store.advice));
   store.setMaxBulk(settings.get("maxBulkBytes"));
   settings.onChange("maxBulkBytes", (bytes) => store.setMaxBulk(bytes));
   const setSketch = (bytes: number) => {

@@ -268,7 +268,7 @@ export class NestedCommands {
     const { rights } = this;
     if (rights.onlyReads && (command.write || known.reachesOthers)) return ONLY_READS;
     if (command.write && this.#store.refusal !== undefined) return this.#store.refusal;
-    if (command.denyOom && !this.#mayGrow()) return OOM;
+    if (command.denyOom && !this.#mayGrow()) return this.#store.memoryError;
     return this.#host.refusal(rights.client, command, args, rights.database);
   }
 
@@ -459,7 +459,6 @@ const UNKNOWN = "ERR Unknown Redis command called from script";
 const WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
 const NOT_ALLOWED = "ERR This Redis command is not allowed from script";
 const ONLY_READS = "ERR Write commands are not allowed from read-only scripts.";
-const OOM = "OOM command not allowed when used memory > 'maxmemory'.";
 
 function isSameName(
   letters: Uint8Array,

@@ -30,11 +30,19 @@ export interface CacheObserver {
 
 /** The maximum number of cached scripts that came from EVAL. The oldest are evicted first. */
 const MAX_EVALUATED = 500;
-const USUAL_LIMITS: CacheLimits = { scripts: Number.POSITIVE_INFINITY, bytes: 64 * 1024 * 1024 };
+export const MAX_CACHED_BYTES = 64 * 1024 * 1024;
+const USUAL_LIMITS: CacheLimits = { scripts: Number.POSITIVE_INFINITY, bytes: MAX_CACHED_BYTES };
 
 const DIGEST_LETTERS = 40;
 const HASHED_LETTERS = 8;
 const LOWER_CASE = 0x20;
+
+/** The operations that the scripting engine needs from its cache. */
+export type CachedScripts = Pick<
+  ScriptCache,
+  "size" | "bytes" | "evicted" | "observer" | "get" | "find" | "add" | "refresh" | "keep" | "clear"
+> &
+  Iterable<KnownScript>;
 
 export class ScriptCache {
   readonly #scripts = new Map<string, KnownScript>();
@@ -47,6 +55,9 @@ export class ScriptCache {
   >();
   readonly #forget: (script: KnownScript) => void;
   readonly #limits: CacheLimits;
+  readonly #maxEvaluated: number;
+  /** The last script of #scripts, if it is known. */
+  #newest: KnownScript | undefined;
   #evaluated = 0;
   #bytes = 0;
   observer: CacheObserver | undefined;
@@ -54,7 +65,12 @@ export class ScriptCache {
   evicted = 0;
 
   /** `forget` releases a script's compiled function in Lua. */
-  constructor(forget: (script: KnownScript) => void, limits = USUAL_LIMITS) {
+  constructor(
+    forget: (script: KnownScript) => void,
+    limits = USUAL_LIMITS,
+    maxEvaluated = MAX_EVALUATED,
+  ) {
+    this.#maxEvaluated = maxEvaluated;
     this.#forget = forget;
     this.#limits = limits;
   }
@@ -68,6 +84,10 @@ export class ScriptCache {
     return this.#bytes;
   }
 
+  get isHalfFull(): boolean {
+    return this.#evaluated >= this.#maxEvaluated / 2 || this.#bytes >= this.#limits.bytes / 2;
+  }
+
   [Symbol.iterator](): IterableIterator<KnownScript> {
     return this.#scripts.values();
   }
@@ -79,17 +99,19 @@ export class ScriptCache {
   /** Looks up the script whose digest is in `bytes` at `start`. The digest is case-insensitive. */
   find(bytes: Uint8Array, start: number, length: number): KnownScript | undefined {
     if (length !== DIGEST_LETTERS) return undefined;
-    let hash = 0;
-    for (let i = 0; i < HASHED_LETTERS; i++) {
-      hash = (Math.imul(hash, 31) + (bytes[start + i]! | LOWER_CASE)) | 0;
-    }
-    const found = this.#found.get(hash);
-    if (found !== undefined && isSame(found.letters, bytes, start)) return found.script;
+    const found = this.findAgain(bytes, start, length);
+    if (found !== undefined) return found;
     const script = this.#scripts.get(latin1(bytes, start, length).toLowerCase());
     if (script !== undefined) {
-      this.#found.set(hash, { letters: fromLatin1(script.digest), script });
+      this.#found.set(hashAt(bytes, start), { letters: fromLatin1(script.digest), script });
     }
     return script;
+  }
+
+  /** The fast path of find(). It may miss a cached script. */
+  findAgain(bytes: Uint8Array, start: number, length: number): KnownScript | undefined {
+    const found = length === DIGEST_LETTERS ? this.#found.get(hashAt(bytes, start)) : undefined;
+    return found !== undefined && isSame(found.letters, bytes, start) ? found.script : undefined;
   }
 
   /** Adds a script, evicting older ones if necessary. Throws CommandError if it does not fit. */
@@ -98,27 +120,46 @@ export class ScriptCache {
     const { scripts, bytes } = this.#limits;
     const isFull = () => this.#bytes + length > bytes || this.size >= scripts;
     while (isFull() && this.#evaluated > 0) this.#dropOldest();
-    if (isFull()) {
-      this.#forget(script);
-      const limit =
-        this.#bytes + length > bytes ? `scripts of ${bytes} bytes` : `${scripts} scripts`;
-      throw new CommandError(
-        `ERR the node remembers ${limit} at most, and this one does not fit; it was not run. SCRIPT FLUSH forgets all`,
-      );
-    }
+    if (isFull()) this.refuse(script);
     this.#scripts.set(script.digest, script);
+    this.#newest = script;
     this.#bytes += length;
     this.observer?.added(script);
     if (script.isLoaded) return;
     this.#evaluated++;
-    if (this.#evaluated > MAX_EVALUATED) this.#dropOldest();
+    if (this.#evaluated > this.#maxEvaluated) this.#dropOldest();
+  }
+
+  /** Releases a script that does not fit, and throws CommandError. */
+  refuse(script: KnownScript): never {
+    const { scripts, bytes } = this.#limits;
+    this.#forget(script);
+    const isTooLong = this.#bytes + script.code.length > bytes;
+    throw new CommandError(
+      `ERR the node remembers ${isTooLong ? `scripts of ${bytes} bytes` : `${scripts} scripts`} at most, and this one does not fit; it was not run. SCRIPT FLUSH forgets all`,
+    );
   }
 
   /** Marks a script as recently used by EVAL. */
   refresh(script: KnownScript): void {
-    if (script.isLoaded || this.#evaluated < MAX_EVALUATED / 2) return;
+    if (!script.isLoaded && this.#evaluated >= this.#maxEvaluated / 2) this.moveToEnd(script);
+  }
+
+  /** Makes a cached script the last one to be evicted. */
+  moveToEnd(script: KnownScript): void {
+    if (script === this.#newest) return;
     this.#scripts.delete(script.digest);
     this.#scripts.set(script.digest, script);
+    this.#newest = script;
+  }
+
+  /** Removes a script that is not exempt from eviction, and keeps its compiled function. */
+  remove(script: KnownScript): void {
+    this.#scripts.delete(script.digest);
+    this.#found.clear();
+    this.#newest = undefined;
+    this.#bytes -= script.code.length;
+    this.#evaluated--;
   }
 
   /** Exempts a cached script from eviction, for SCRIPT LOAD. */
@@ -133,6 +174,7 @@ export class ScriptCache {
     for (const script of this.#scripts.values()) this.#forget(script);
     this.#scripts.clear();
     this.#found.clear();
+    this.#newest = undefined;
     this.#evaluated = 0;
     this.#bytes = 0;
     this.observer?.cleared();
@@ -141,16 +183,21 @@ export class ScriptCache {
   #dropOldest(): void {
     for (const script of this.#scripts.values()) {
       if (script.isLoaded) continue;
-      this.#scripts.delete(script.digest);
-      this.#found.clear();
-      this.#bytes -= script.code.length;
-      this.#evaluated--;
+      this.remove(script);
       this.#forget(script);
       this.evicted++;
       this.observer?.evicted(script);
       return;
     }
   }
+}
+
+function hashAt(bytes: Uint8Array, start: number): number {
+  let hash = 0;
+  for (let i = 0; i < HASHED_LETTERS; i++) {
+    hash = (Math.imul(hash, 31) + (bytes[start + i]! | LOWER_CASE)) | 0;
+  }
+  return hash;
 }
 
 function isSame(letters: Uint8Array, bytes: Uint8Array, start: number): boolean {

@@ -4,7 +4,6 @@
  * can get a BUSY error or kill the script.
  */
 import { areEqualBytes } from "../base/compare-bytes.ts";
-import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { WAY } from "../base/layouts/scripts.ts";
 import { ReplyTooLong } from "../codec/resp-writer.ts";
 import { readInteger } from "../commands/parse.ts";
@@ -16,12 +15,19 @@ import { Libraries } from "./libraries.ts";
 import { LuaRunner, type LuaRunnerParts, STATUS } from "./lua-runner.ts";
 import { notBusy } from "./not-busy.ts";
 import type { RingLibraries } from "./ring-libraries.ts";
-import { type CacheObserver, type KnownScript, ScriptCache } from "./script-cache.ts";
+import {
+  type CachedScripts,
+  type CacheObserver,
+  type KnownScript,
+  ScriptCache,
+} from "./script-cache.ts";
 import { NO_FLAGS, readScriptHead, type ScriptFlags } from "./script-code.ts";
 
 export interface ScriptsParts extends Omit<LuaRunnerParts, "register"> {
   /** Resolves in the next turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
+  /** Replaces the usual cache. */
+  readonly cache?: CachedScripts;
 }
 
 /** A slow script that is still running. */
@@ -51,7 +57,7 @@ export class Scripts implements ScriptRunner {
   /** Replicates the libraries. Undefined unless these are the scripts of a ring member. */
   ringLibraries: RingLibraries | undefined;
   readonly #parts: ScriptsParts;
-  readonly #cache: ScriptCache;
+  readonly #cache: CachedScripts;
   readonly #onBusy: ((isBusy: boolean) => void)[] = [];
   #running: Running | undefined;
   /**
@@ -71,8 +77,8 @@ export class Scripts implements ScriptRunner {
       ...parts,
       register: (name, reference, facts) => this.libraries.register(name, reference, facts),
     });
-    const forget = (script: KnownScript) => this.#forget(script);
-    this.#cache = new ScriptCache(forget, parts.ofIsolate?.cache);
+    const forget = (script: KnownScript) => this.forget(script);
+    this.#cache = parts.cache ?? new ScriptCache(forget, parts.ofIsolate?.cache);
     this.#read = parts.ofLog && new ScriptCache(forget);
     this.libraries = new Libraries(this.lua, parts.ofIsolate?.libraryBytes);
   }
@@ -90,15 +96,9 @@ export class Scripts implements ScriptRunner {
     return this.#cache.bytes + this.libraries.bytes;
   }
 
-  /**
-   * Caches a script and returns its digest. Throws CommandError if it does not compile.
-   *
-   * In strict databases the script can be evicted like one from EVAL. A member that joined later
-   * may have other scripts cached, so a full cache would otherwise make the members diverge.
-   */
+  /** Caches a script and returns its digest. Throws CommandError if it does not compile. */
   load(args: Arguments, index: number): string {
-    const script = this.#byText(args, index, this.#parts.ofLog === undefined);
-    return script.digest;
+    return this.byText(args, index, true).digest;
   }
 
   /** Caches a script that another member has loaded. Throws CommandError if the cache is full. */
@@ -108,7 +108,7 @@ export class Scripts implements ScriptRunner {
       this.#cache.keep(known);
       return;
     }
-    this.#addUncompiled({ digest, code, isLoaded: true });
+    this.addUncompiled({ digest, code, isLoaded: true });
   }
 
   cacheForwarded(code: Uint8Array): void {
@@ -139,18 +139,6 @@ export class Scripts implements ScriptRunner {
     return this.#cache.get(digest)?.code;
   }
 
-  /** All cached scripts as alternating digests and code, for remember() on another node. */
-  get remembered(): readonly Uint8Array[] {
-    return [...this.#cache].flatMap(({ digest, code }) => [fromLatin1(digest), code]);
-  }
-
-  /** Restores cached scripts. They are compiled on first use. */
-  remember(all: readonly Uint8Array[]): void {
-    for (let at = 0; at + 1 < all.length; at += 2) {
-      this.#addUncompiled({ digest: latin1(all[at]!), code: all[at + 1]!, isLoaded: false });
-    }
-  }
-
   /** Restores stored scripts, oldest first, and reports later changes of the cache to `observer`. */
   persistCache(stored: readonly StoredScript[], observer: CacheObserver): void {
     // Storage can hold more than the cache if it has failed to delete a script.
@@ -168,17 +156,19 @@ export class Scripts implements ScriptRunner {
     for (const script of scripts) {
       try {
         if (script.isLoaded) this.pin(script.digest, script.code);
-        else if (!this.has(script.digest)) this.#addUncompiled(script);
+        else if (!this.has(script.digest)) this.addUncompiled(script);
       } catch (error) {
         if (!(error instanceof CommandError)) throw error;
       }
     }
   }
 
-  #addUncompiled({ digest, code, isLoaded }: StoredScript): void {
+  protected addUncompiled({ digest, code, isLoaded }: StoredScript): KnownScript {
     const { flags } = readScriptHead(code);
     const copy = new Uint8Array(code);
-    this.#cache.add({ digest, code: copy, flags, reference: -1, instance: 0, isLoaded });
+    const script = { digest, code: copy, flags, reference: -1, instance: 0, isLoaded };
+    this.#cache.add(script);
+    return script;
   }
 
   flush(): void {
@@ -254,15 +244,14 @@ export class Scripts implements ScriptRunner {
   evaluate(call: Call, by: "text" | "digest", onlyReads: boolean): void {
     const { args } = call;
     this.#loadFor(call);
-    const keys = keyCount(args, () => new CommandError(NOT_AN_INTEGER));
+    const keys = keyCount(args);
     const cache = onlyReads ? this.#read : undefined;
-    const script =
-      by === "text" ? this.#byText(args, 1, false, cache) : this.#byDigest(call, cache);
+    const script = by === "text" ? this.byText(args, 1, false, cache) : this.#byDigest(call, cache);
     const { digest, flags } = script;
     if (onlyReads && flags?.noWrites === false) throw new CommandError(MAY_WRITE);
     this.#run(call, {
       name: digest,
-      reference: this.#referenceOf(script),
+      reference: this.referenceOf(script),
       way: WAY.script,
       keys,
       flags: flags ?? NO_FLAGS,
@@ -318,7 +307,7 @@ export class Scripts implements ScriptRunner {
   #requireFreeMemory({ store }: Call, { flags, onlyReads }: Job): void {
     if (flags.allowsOom || onlyReads) return;
     if (!this.lua.rights.isFull && (store.maxMemoryBytes === 0 || store.makeRoom(0))) return;
-    throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
+    throw new CommandError(store.memoryError);
   }
 
   /** Writes a script's result, or throws its error. */
@@ -398,22 +387,40 @@ export class Scripts implements ScriptRunner {
   #byDigest({ args, store }: Call, beside: ScriptCache | undefined): KnownScript {
     const { bytes } = store.memory;
     const [start, length] = [args.pointer(1), args.size(1)];
-    const script = this.#cache.find(bytes, start, length) ?? beside?.find(bytes, start, length);
+    const isRead = beside !== undefined;
+    const script =
+      this.findUsable(bytes, start, length, isRead) ?? beside?.find(bytes, start, length);
     if (script === undefined) {
       throw new CommandError("NOSCRIPT No matching script. Please use EVAL.");
     }
     return script;
   }
 
-  #byText(
+  /** Looks up the script of an EVALSHA. `_isRead` is true if only this member of a group runs it. */
+  protected findUsable(
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+    _isRead: boolean,
+  ): KnownScript | undefined {
+    return this.#cache.find(bytes, start, length);
+  }
+
+  protected digestOf(args: Arguments, index: number): string {
+    const last = this.#lastByText;
+    const isLast = last !== undefined && args.is(index, last.code);
+    return isLast ? last.digest : this.lua.digestOf(args, index);
+  }
+
+  /** Caches or refreshes the script in an argument. A new script is compiled first if `compiles`. */
+  protected byText(
     args: Arguments,
     index: number,
     isLoaded: boolean,
-    cache: ScriptCache = this.#cache,
+    cache = this.#cache,
+    compiles = true,
   ): KnownScript {
-    const last = this.#lastByText;
-    const isLast = last !== undefined && args.is(index, last.code);
-    const digest = isLast ? last.digest : this.lua.digestOf(args, index);
+    const digest = this.digestOf(args, index);
     const known = cache.get(digest);
     if (known !== undefined) {
       this.#lastByText = known;
@@ -421,24 +428,27 @@ export class Scripts implements ScriptRunner {
       else cache.refresh(known);
       return known;
     }
-    return this.#addCompiled(cache, digest, args.bytes(index), isLoaded);
+    if (compiles) return this.#addCompiled(cache, digest, args.bytes(index), isLoaded);
+    const added = this.addUncompiled({ digest, code: args.view(index), isLoaded });
+    this.#lastByText = added;
+    return added;
   }
 
   #addCompiled(
-    cache: ScriptCache,
+    cache: CachedScripts,
     digest: string,
     code: Uint8Array,
     isLoaded: boolean,
   ): KnownScript {
     const { flags } = readScriptHead(code);
     const script = { digest, code, flags, reference: -1, instance: 0, isLoaded };
-    this.#referenceOf(script);
+    this.referenceOf(script);
     cache.add(script);
     return script;
   }
 
   /** Returns a script's reference in the current Lua instance, compiling it if necessary. */
-  #referenceOf(script: KnownScript): number {
+  protected referenceOf(script: KnownScript): number {
     const { instance } = this.lua;
     if (script.instance === instance) return script.reference;
     const { codeAt } = readScriptHead(script.code);
@@ -451,7 +461,7 @@ export class Scripts implements ScriptRunner {
     return compiled;
   }
 
-  #forget(script: KnownScript): void {
+  protected forget(script: KnownScript): void {
     this.lua.forget(script);
     script.instance = 0;
   }
@@ -459,14 +469,14 @@ export class Scripts implements ScriptRunner {
 
 const ZERO = 48;
 const DIGEST_BYTES = 40;
-const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
+const notAnInteger = () => new CommandError("ERR value is not an integer or out of range");
 const MAY_WRITE = "ERR Can not execute a script with write flag using *_ro command.";
 const NOT_IN_CLUSTER = "ERR Can not run script on cluster, 'no-cluster' flag is set.";
 const killedText = (isFunction: boolean): string =>
   `ERR Script killed by user with ${isFunction ? "FUNCTION" : "SCRIPT"} KILL...`;
 
-/** Parses the numkeys argument. */
-function keyCount(args: Arguments, error: () => CommandError): number {
+/** Parses the numkeys argument. Throws CommandError. */
+export function keyCount(args: Arguments, error = notAnInteger): number {
   // Fast path for a single digit.
   if (args.size(2) === 1) {
     const digit = args.firstByte(2) - ZERO;

@@ -1,5 +1,6 @@
 // Access to the arguments of a command.
 
+import { type BufferPool, MIN_POOLED_BYTES } from "../base/buffer-pool.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { KernelMemory } from "./kernel/memory.ts";
 
@@ -105,10 +106,13 @@ export class Arguments {
     return this.#memory.bytes.slice(pointer, pointer + this.size(index));
   }
 
-  /** Returns copies of all arguments. */
-  copy(): Uint8Array<ArrayBuffer>[] {
+  /** Returns copies of all arguments. Long ones are borrowed from `pool`, and passed on. */
+  copy(pool?: BufferPool): Uint8Array<ArrayBuffer>[] {
     const copies = [];
-    for (let index = 0; index < this.length; index++) copies.push(this.bytes(index));
+    for (let index = 0; index < this.length; index++) {
+      const isBorrowed = pool !== undefined && this.size(index) >= MIN_POOLED_BYTES;
+      copies.push(isBorrowed ? pool.passOn(pool.copy(this.view(index))) : this.bytes(index));
+    }
     return copies;
   }
 

@@ -1,7 +1,9 @@
 // The store that keeps a node's data in the kernel's memory.
 
 import type { Advice } from "../base/advice.ts";
+import type { BufferPool } from "../base/buffer-pool.ts";
 import { RingletError } from "../base/errors.ts";
+import { fromLatin1 } from "../base/latin1.ts";
 import { HYPERLOGLOG } from "../base/layouts/limits.ts";
 import { COUNTER, DATABASE_NUMBER } from "../base/layouts/table.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
@@ -36,6 +38,8 @@ import { WatchedStreams } from "./watched-streams.ts";
 
 /** The limits of the embedded store. All are optional. */
 export interface EmbeddedStoreOptions {
+  /** See Runtime.buffers. */
+  readonly buffers?: BufferPool | undefined;
   /** The memory limit for data, in bytes. With 0, only the ceiling applies. */
   readonly maxMemoryBytes?: number;
   /** The eviction policy at maxMemoryBytes. "noeviction" refuses writes. */
@@ -63,6 +67,11 @@ export interface PackedLimits {
 export const DEFAULT_CEILING_BYTES = 4_293_918_720;
 /** The default maximum length of an argument and of a string value, in bytes. */
 export const DEFAULT_MAX_BULK_BYTES = 64 * 1024 * 1024;
+
+/** Redis's reply to a write that does not fit. Clients recognize it, so longer errors start with it. */
+export const OOM_ERROR = "OOM command not allowed when used memory > 'maxmemory'.";
+const SHARED_MEMORY_ERROR =
+  "OOM command not allowed when the nodes of this isolate use more memory than 'isolateMemoryBytes' together.";
 
 /** A write was refused for lack of memory. Nothing was changed. */
 export class OutOfMemory extends RingletError {}
@@ -121,6 +130,7 @@ export class EmbeddedStore implements Table {
   loadedRules: object | undefined;
   /** True if Database.find() counts as an access. False with CLIENT NO-TOUCH. */
   countsAccesses = true;
+  accessTime = 0;
   /**
    * True if lookups count as keyspace hits and misses, which is while the host runs a read command.
    */
@@ -153,6 +163,7 @@ export class EmbeddedStore implements Table {
   #walker: Walker | undefined;
   /** The address of a page for short-lived data, such as the results of Database.walk(). */
   readonly walkArea: number;
+  readonly buffers: BufferPool | undefined;
   #scratch = 0;
   #scratchPages = 0;
   #now = 0;
@@ -165,12 +176,15 @@ export class EmbeddedStore implements Table {
   #maxMemoryBytes = 0;
   #excessBytes = 0;
   #searchBytes = 0;
+  /** The limit for linear memory at the last takeShare(). */
+  #sharedRoom = 0;
   /** The table's fraction of the memory that the table and the search indexes use together. */
   #tableFraction = 1;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
   #hasLfuPolicy = false;
   #maxBulkBytes = 0;
   #refusal: string | undefined;
+  #ceilingError: string | undefined;
   readonly #ceilingBytes: number;
   readonly #share: MemoryShare | undefined;
   readonly #onRefusal: (() => void)[] = [];
@@ -185,6 +199,7 @@ export class EmbeddedStore implements Table {
     this.#ceilingBytes = options.ceilingBytes ?? DEFAULT_CEILING_BYTES;
     this.#share = options.share;
     this.advice = options.advice;
+    this.buffers = options.buffers;
     this.replicated = options.tombstones === true;
     const seed = new DataView(secret.buffer, secret.byteOffset, 16);
     this.isSmall = this.#share !== undefined;
@@ -307,8 +322,15 @@ export class EmbeddedStore implements Table {
     if (milliseconds === this.#now) return;
     this.changes.timeAdvanced();
     this.#now = milliseconds;
+    this.accessTime = milliseconds;
     this.kernel.setNow(milliseconds);
     if (this.search !== undefined && this.types.dirtyLength() !== 0) this.search.wake();
+  }
+
+  /** Dates accesses later than `now`, until setNow() changes the time. For a strict database. */
+  setAccessTime(milliseconds: number): void {
+    this.accessTime = milliseconds;
+    this.types.setAccessTime(milliseconds);
   }
 
   #noteUse(): void {
@@ -369,6 +391,10 @@ export class EmbeddedStore implements Table {
       Math.max(0, Math.min(room, this.#ceilingBytes)),
       room < this.#ceilingBytes ? 1 : 0,
     );
+    // Search indexes grow after a write was accepted, and can take the memory for buffers.
+    const hasShrunk = room < this.#sharedRoom;
+    this.#sharedRoom = room;
+    if (hasShrunk && share.isExhausted) this.kernel.keepWorkingRoom();
   }
 
   /** The newest stamp that this node has issued or received. */
@@ -390,6 +416,7 @@ export class EmbeddedStore implements Table {
     this.#maxMemoryPolicy = policy;
     const limit = bytes === 0 ? 0 : this.tableLimit(bytes) + this.#excessBytes;
     this.kernel.setMaxMemory(limit, POLICIES[policy]);
+    if (!this.#followsLog) this.compactWithin(limit);
     if (limit !== 0 && this.counter("usedBytes") > limit) this.#noteUse();
   }
 
@@ -510,17 +537,35 @@ export class EmbeddedStore implements Table {
     return this.kernel.randomBelow(bound) >>> 0;
   }
 
+  /**
+   * Sets the error reply for a write that does not fit below the ceiling, of at most 256 ASCII
+   * characters. A strict table has none, because its scripts must get the same replies on all members.
+   */
+  setCeilingError(text: string): void {
+    this.#ceilingError = text;
+    const at = this.kernel.ceilingError() >>> 0;
+    // The kernel's strings have an even size, and are padded with 0.
+    const bytes = fromLatin1(text.length % 2 === 0 ? text : `${text}\0`);
+    this.memory.bytes.set(bytes, at);
+    new DataView(this.kernel.memory.buffer).setUint32(at - 4, bytes.length, true);
+  }
+
   /** Returns the error for a write that does not fit. */
   outOfMemory(): OutOfMemory {
-    if (this.#refusal !== undefined) {
-      const [code = "", ...words] = this.#refusal.split(" ");
-      return new OutOfMemory(code, words.join(" "));
-    }
-    const what =
-      this.kernel.isSharedFull() === 0
-        ? "used memory > 'maxmemory'"
-        : "the nodes of this isolate use more memory than 'isolateMemoryBytes' together";
-    return new OutOfMemory("OOM", `command not allowed when ${what}.`);
+    const [code = "", ...words] = (this.#refusal ?? this.memoryError).split(" ");
+    return new OutOfMemory(code, words.join(" "));
+  }
+
+  /** The error reply that names the limit at which the last write was refused. */
+  get memoryError(): string {
+    if (this.kernel.isSharedFull() !== 0) return SHARED_MEMORY_ERROR;
+    return (this.kernel.isCeilingFull() !== 0 && this.#ceilingError) || OOM_ERROR;
+  }
+
+  /** Makes compaction keep the pages within about a tenth above `dataBytes`. 0 means no limit. */
+  compactWithin(dataBytes: number): void {
+    const bytes = dataBytes === 0 ? 0 : dataBytes * BUDGET_FACTOR + BUDGET_EXTRA_BYTES;
+    this.kernel.setMemoryBudget(Math.min(bytes, DEFAULT_CEILING_BYTES));
   }
 
   /**
@@ -654,6 +699,9 @@ export class EmbeddedStore implements Table {
 }
 
 const PAGE_BYTES = 65536;
+/** The pages may exceed the limit of the data by this factor, and by the kernel's buffers. */
+const BUDGET_FACTOR = 1.07;
+const BUDGET_EXTRA_BYTES = 4 * 1024 * 1024;
 /** More runs than a cursor can distinguish. */
 const RUNS = 2 ** 31;
 /**

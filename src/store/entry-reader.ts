@@ -2,6 +2,7 @@
 
 import { latin1 } from "../base/latin1.ts";
 import { RECORD_AT, RECORD_STATE } from "../base/layouts/records.ts";
+import { ACCESSES } from "../base/layouts/table.ts";
 import type { Glob } from "./glob.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { COLLECTION, KIND, listEncoding } from "./kernel/kernel-types.ts";
@@ -154,10 +155,14 @@ export class EntryReader {
 
   /** Returns the seconds since the last access. With an LFU policy, only minutes are recorded. */
   idleSeconds(entry: Entry): number {
-    const { countsFrequency, now } = this.store;
+    const { countsFrequency, accessTime } = this.store;
     const access = this.#accessBits(entry);
-    if (countsFrequency) return 60 * ((Math.floor(now / 60_000) - (access >>> 8)) & 0xffff);
-    return (Math.floor(now / 1000) - access) & 0xffffff;
+    const ahead = ACCESSES.aheadSeconds;
+    const seconds = Math.floor(accessTime / 1000) + ahead;
+    const idle = countsFrequency
+      ? 60 * ((Math.floor(seconds / 60) - (access >>> 8)) & 0xffff)
+      : (seconds - access) & 0xffffff;
+    return Math.max(0, idle - ahead);
   }
 
   /** Returns the access counter of an LFU policy (assembly/kernel/records/frequency.ts). */

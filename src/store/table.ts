@@ -52,6 +52,8 @@ export interface Table {
   readonly walkArea: number;
   /** True if find() counts as an access (see CLIENT NO-TOUCH). */
   readonly countsAccesses: boolean;
+  /** The time with which accesses are dated, in ms since the epoch. */
+  readonly accessTime: number;
   /** True if entries record their access frequency instead of their idle time. */
   readonly countsFrequency: boolean;
   /** True if lookups count as keyspace hits and misses. */

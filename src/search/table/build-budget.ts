@@ -4,7 +4,7 @@
 import type { Advice } from "../../base/advice.ts";
 import { CommandError } from "../../store/command.ts";
 import type { IndexHeap } from "./heap.ts";
-import type { SearchParts } from "./indexer.ts";
+import type { SearchParts } from "./parts.ts";
 
 /** Writes are indexed after they were accepted, and a restart must be able to rebuild that excess. */
 const TOLERATED_BYTES = 4 * 1024 * 1024;
@@ -13,8 +13,8 @@ const TOLERATED_BYTES = 4 * 1024 * 1024;
  * Returns false if a Durable Object has outgrown its isolate, or if the indexes alone exceed
  * maxmemory and eviction may not shrink them.
  */
-export function hasMemoryToBuild({ store, settings }: SearchParts): boolean {
-  const bytes = store.searchBytes - TOLERATED_BYTES;
+export function hasMemoryToBuild({ store, settings }: SearchParts, indexBytes: number): boolean {
+  const bytes = indexBytes - TOLERATED_BYTES;
   const { sharedLimitBytes = Number.POSITIVE_INFINITY } = store;
   if (bytes + store.counter("usedBytes") > sharedLimitBytes) return false;
   const limitBytes = settings.get("maxMemoryBytes");

@@ -2,23 +2,14 @@
 // writes in bulk waits for the indexes. Other writers share the thread, so longer slices slow them
 // down when the indexes fall behind.
 
-import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { hasMemoryToBuild } from "./build-budget.ts";
+import { DeferredBuilds } from "./deferred-builds.ts";
 import { DirtyKeys } from "./dirty-keys.ts";
 import { IndexHeap } from "./heap.ts";
 import type { LiveIndex } from "./live-index.ts";
-
-export type SearchRuntime = Pick<
-  Runtime,
-  "monotonic" | "after" | "nextTurn" | "randomBytes" | "heap"
->;
-
-export interface SearchParts {
-  readonly store: EmbeddedStore;
-  readonly runtime: SearchRuntime;
-  readonly settings: Settings;
-}
+import type { SearchParts, SearchRuntime } from "./parts.ts";
 
 const SLICE_MS = 2;
 /** The length of a slice once the work has lasted for LAG_SLICES slices while keys were written. */
@@ -33,6 +24,9 @@ const SCARCE_MEMORY_SHARE = 1 / 8;
 
 export class Indexer {
   readonly heap: IndexHeap;
+  /** Undefined if restored indexes are built at once. */
+  readonly deferred: DeferredBuilds | undefined;
+  readonly #parts: SearchParts;
   readonly #store: EmbeddedStore;
   readonly #runtime: SearchRuntime;
   readonly #settings: Settings;
@@ -47,10 +41,16 @@ export class Indexer {
   /** The number of dirty keys after the last slice for which bulk writers waited. */
   #backlog = 0;
   #wordBytes = 0;
+  /** The memory of the indexes and words at the last measure(), and that of their deferred parts. */
+  #builtBytes = 0;
+  #reservedBytes = 0;
   #isScheduled = false;
   #isClosed = false;
 
-  constructor({ store, runtime, settings }: SearchParts) {
+  constructor(parts: SearchParts) {
+    const { store, runtime, settings, storedSizes } = parts;
+    this.#parts = parts;
+    this.deferred = storedSizes && new DeferredBuilds(parts, storedSizes);
     this.#settings = settings;
     this.#store = store;
     this.#runtime = runtime;
@@ -78,6 +78,8 @@ export class Indexer {
   follow(indexes: readonly LiveIndex[]): void {
     this.#indexes = indexes;
     this.#dirtyKeys.follow(indexes);
+    // The first write after a restart must not take the memory of a deferred index.
+    if (indexes.some(({ isDeferred }) => isDeferred)) this.#chargeMemory();
     this.schedule();
   }
 
@@ -101,8 +103,20 @@ export class Indexer {
     this.#dirtyKeys.deliver();
   }
 
-  measureHeap(): void {
-    this.heap.usedBytes = this.#indexes.reduce((sum, { index }) => sum + index.heapBytes, 0);
+  /** Updates the sizes by which mayBuild() decides. */
+  measure(): void {
+    const sum = (of: (live: LiveIndex) => number) => this.#indexes.reduce((n, i) => n + of(i), 0);
+    this.heap.usedBytes = sum(({ index }) => index.heapBytes);
+    this.#builtBytes = sum(({ index }) => index.bytes) + this.#wordBytes;
+    this.#reservedBytes = sum((live) => this.deferred?.reservedBytes(live) ?? 0);
+  }
+
+  mayBuild(live: LiveIndex): boolean {
+    if (!this.heap.hasSpace) return false;
+    if (this.deferred === undefined) return hasMemoryToBuild(this.#parts, this.#store.searchBytes);
+    return live.expectedBytes === undefined
+      ? hasMemoryToBuild(this.#parts, this.#builtBytes + this.#reservedBytes)
+      : this.deferred.mayRestore(this.#builtBytes);
   }
 
   /** Runs a slice in the next turn. */
@@ -130,7 +144,7 @@ export class Indexer {
     }
     if (this.#hasWaitingWriters) this.#checkProgress();
     if (!this.#hasWaitingWriters) this.#limitBacklog();
-    this.#chargeMemory();
+    if (this.#chargeMemory()) hasMore = true;
     this.#busySlices = hasMore ? this.#busySlices + 1 : 0;
     if (hasMore) this.schedule();
   };
@@ -171,10 +185,10 @@ export class Indexer {
     for (const live of this.#indexes) live.reduceBacklog(maxKeys);
   }
 
-  #chargeMemory(): void {
-    this.measureHeap();
-    this.#store.setSearchBytes(
-      this.#indexes.reduce((sum, { index }) => sum + index.bytes, this.#wordBytes),
-    );
+  /** Returns true if the memory that is left has made a deferred build start. */
+  #chargeMemory(): boolean {
+    this.measure();
+    this.#store.setSearchBytes(this.#builtBytes + this.#reservedBytes);
+    return this.deferred?.review(this.#indexes) ?? false;
   }
 }

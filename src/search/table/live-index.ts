@@ -21,8 +21,8 @@ export interface IndexedTable {
   readonly queryMemory: QueryMemoryPool;
   /** Returns the ring token of a key. */
   tokenOf(key: ByteString): number;
-  /** Returns false while the scans of the existing keys must wait for free memory. */
-  mayBuild(): boolean;
+  /** Returns false while an index's scan of the existing keys must wait for free memory. */
+  mayBuild(live: LiveIndex): boolean;
 }
 
 /** The bytes of documents that one step indexes. Each key adds KEY_BYTES. */
@@ -42,6 +42,10 @@ export class LiveIndex implements KeyFollower {
    * count, because some applications derive new keys from the number of documents.
    */
   isFirstBuild = false;
+  /** True while the scan of the existing keys waits for the first use of the index. */
+  isDeferred = false;
+  /** True if a key of the index may have changed since the index was created or restored. */
+  wasWritten = false;
   readonly #table: IndexedTable;
   /** The index with its number of references: one from this object, and one from each query. */
   #current: { readonly index: SearchIndex; references: number };
@@ -57,6 +61,10 @@ export class LiveIndex implements KeyFollower {
   #usedAt: number;
   /** True while an idle TEMPORARY index is empty and ignores writes. */
   #isSuspended = false;
+  /** The size of the complete index before a restart or rebuild, in bytes, if it is known. */
+  #formerBytes: number | undefined;
+  /** The size of the documents that were indexed while the scan was deferred, in bytes. */
+  #addedBytes = 0;
 
   constructor(table: IndexedTable, database: number, definition: IndexDefinition) {
     this.#table = table;
@@ -89,17 +97,34 @@ export class LiveIndex implements KeyFollower {
     return size < MIN_SAMPLE_DOCUMENTS ? 0 : size / this.progress - size;
   }
 
+  /** Estimates the size of the complete index. Undefined if its size has never been measured. */
+  get expectedBytes(): number | undefined {
+    if (this.#isSuspended) return undefined;
+    if (!this.isBuilding) return this.index.bytes;
+    return this.#formerBytes === undefined ? undefined : this.#formerBytes + this.#addedBytes;
+  }
+
+  /** Defers the scan until markUsed(). `bytes` is the size of the index before the restart. */
+  defer(bytes: number | undefined): void {
+    this.isDeferred = this.isBuilding;
+    if (this.isDeferred) this.#formerBytes = bytes;
+  }
+
   markDirty(key: ByteString): void {
     this.#recentWrites++;
+    this.wasWritten = true;
     if (!this.#isSuspended) this.#dirty.add(key);
   }
 
-  /** Restarts the idle time, and rebuilds the index if it is suspended. */
+  /** Restarts the idle time, and builds the index if it is deferred or suspended. */
   markUsed(): void {
+    this.isDeferred = false;
     this.#usedAt = this.#table.store.now;
     if (!this.#isSuspended) return;
     this.#isSuspended = false;
     this.rebuild();
+    // No memory was reserved for the documents that were written meanwhile.
+    this.#formerBytes = undefined;
   }
 
   /**
@@ -107,7 +132,7 @@ export class LiveIndex implements KeyFollower {
    * members may still receive queries for it.
    */
   suspendIfIdle(): void {
-    if (this.isBuilding || this.msUntilIdle >= 0) return;
+    if ((this.isBuilding && !this.isDeferred) || this.msUntilIdle >= 0) return;
     this.#isSuspended = true;
     this.rebuild();
   }
@@ -126,8 +151,12 @@ export class LiveIndex implements KeyFollower {
 
   rebuild(): void {
     this.isFirstBuild = false;
+    this.wasWritten = true;
+    this.#formerBytes = this.expectedBytes;
+    this.#addedBytes = 0;
     this.drop();
     this.#current = this.#begin();
+    this.isDeferred &&= this.isBuilding;
   }
 
   /** Frees the index as soon as no query reads it. */
@@ -146,6 +175,7 @@ export class LiveIndex implements KeyFollower {
       this.#dirty.delete(key);
       bytes += this.#indexKey(key);
     }
+    if (this.isDeferred) this.#addedBytes = this.index.bytes;
     return before - this.#dirty.size;
   }
 
@@ -159,9 +189,9 @@ export class LiveIndex implements KeyFollower {
     while (this.pendingKeys > target) this.update();
   }
 
-  /** Does one step of the initial scan. Returns false if the scan is complete or paused. */
+  /** Does one step of the initial scan. Returns false if the scan is complete, deferred or paused. */
   build(): boolean {
-    if (this.#scan === undefined || !this.#table.mayBuild()) return false;
+    if (this.#scan === undefined || this.isDeferred || !this.#table.mayBuild(this)) return false;
     if (this.#scanned.length === 0) this.#scanned = this.#scan.next();
     for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#scanned.length !== 0; ) {
       bytes += this.#indexKey(this.#scanned.pop()!);

@@ -17,7 +17,7 @@ import type {
 import { synonymList } from "../words/lists.ts";
 import { Deadline } from "./deadline.ts";
 import { coveredKeys } from "./documents.ts";
-import type { SearchRuntime } from "./indexer.ts";
+import type { SearchRuntime } from "./parts.ts";
 import type { TableIndexes } from "./table-indexes.ts";
 
 export class LocalSource implements SearchSource {

@@ -10,11 +10,12 @@ import type { Clock, Operation, Work } from "../source.ts";
 import { needsStemmers } from "../text/analyzer.ts";
 import type { Stemmers } from "../text/stems.ts";
 import type { VectorMemory } from "../vector/vector-memory.ts";
-import { buildPaused, hasMemoryToBuild } from "./build-budget.ts";
+import { buildPaused } from "./build-budget.ts";
 import type { Deadline } from "./deadline.ts";
 import type { IndexHeap } from "./heap.ts";
-import { Indexer, type SearchParts } from "./indexer.ts";
+import { Indexer } from "./indexer.ts";
 import { type IndexedTable, LiveIndex } from "./live-index.ts";
+import type { SearchParts } from "./parts.ts";
 
 export interface RunOptions {
   readonly scope?: Scope | undefined;
@@ -36,7 +37,6 @@ export class TableIndexes implements IndexedTable {
   readonly queryMemory: QueryMemoryPool;
   /** A ring or a shard replaces this function before it defines an index. */
   tokenOf: (key: ByteString) => number = () => 0;
-  readonly mayBuild: () => boolean;
   readonly #indexer: Indexer;
   readonly #clock: Clock;
   /** The indexes by database and name. */
@@ -47,7 +47,6 @@ export class TableIndexes implements IndexedTable {
     this.store = parts.store;
     this.vectors = vectors;
     this.queryMemory = new QueryMemoryPool(parts.store.workBytes);
-    this.mayBuild = () => this.heap.hasSpace && hasMemoryToBuild(parts);
     this.#clock = parts.runtime;
     this.#indexer = new Indexer(parts);
     this.heap = this.#indexer.heap;
@@ -64,11 +63,16 @@ export class TableIndexes implements IndexedTable {
     const after = new Map<ByteString, LiveIndex>();
     for (const definition of definitions) {
       const live = this.#find(database, definition) ?? new LiveIndex(this, database, definition);
-      if (!areRestored && before?.has(definition.name) !== true) live.isFirstBuild = true;
+      if (before?.has(definition.name) !== true) {
+        if (areRestored) this.#indexer.deferred?.defer(live);
+        else live.isFirstBuild = true;
+      }
       after.set(definition.name, live);
     }
     for (const [name, live] of before ?? []) {
-      if (after.get(name) !== live) live.drop();
+      if (after.get(name) === live) continue;
+      live.drop();
+      this.#indexer.deferred?.forget(live);
     }
     this.#databases.set(database, after);
     this.#indexer.follow([...this.#databases.values()].flatMap((named) => [...named.values()]));
@@ -79,6 +83,10 @@ export class TableIndexes implements IndexedTable {
     this.#indexer.collect();
     for (const live of this.#indexer.indexes) live.rebuild();
     this.#indexer.schedule();
+  }
+
+  mayBuild(live: LiveIndex): boolean {
+    return this.#indexer.mayBuild(live);
   }
 
   definitionOf(database: number, name: ByteString): IndexDefinition | undefined {
@@ -106,6 +114,9 @@ export class TableIndexes implements IndexedTable {
     const catchingUp = this.#catchUp(live, buildSteps);
     yield* deadline?.exempt(catchingUp) ?? catchingUp;
     if (live.isBuilding && buildSteps !== PARTIAL_BUILD_STEPS) {
+      // The other indexes may need less memory than is reserved for them.
+      for (const other of this.#indexer.indexes) other.isDeferred = false;
+      this.#indexer.schedule();
       throw buildPaused(this.heap, this.store.advice);
     }
     const shown = scope ?? this.store.hidden?.ownsSlot;
@@ -133,15 +144,18 @@ export class TableIndexes implements IndexedTable {
   }
 
   counters(): SearchCounters {
-    const { indexes } = this.#indexer;
+    const { indexes, deferred } = this.#indexer;
     const sum = (of: (live: LiveIndex) => number) => indexes.reduce((n, live) => n + of(live), 0);
     return {
       indexes: indexes.length,
       documents: sum(({ index }) => index.size),
       pendingKeys: sum(({ pendingKeys }) => pendingKeys),
-      buildingIndexes: sum(({ isBuilding }) => Number(isBuilding)),
+      buildingIndexes: sum(({ isBuilding, isDeferred }) => Number(isBuilding && !isDeferred)),
+      deferredIndexes: sum(({ isDeferred }) => Number(isDeferred)),
       unlinkedVectors: sum(({ index }) => index.unlinkedVectors),
-      bytes: sum(({ index }) => index.bytes) + this.#indexer.wordBytes,
+      bytes:
+        sum((live) => live.index.bytes + (deferred?.reservedBytes(live) ?? 0)) +
+        this.#indexer.wordBytes,
     };
   }
 
@@ -156,20 +170,21 @@ export class TableIndexes implements IndexedTable {
    */
   *#catchUp(live: LiveIndex, buildSteps: number): Work<void> {
     let buildStepsLeft = buildSteps;
-    let mayWait = buildSteps === PARTIAL_BUILD_STEPS;
+    // A deferred build has had no chance to run in the background, and its size is limited.
+    let mayWait = buildSteps === PARTIAL_BUILD_STEPS || live.isDeferred;
     for (let stride = 1; ; stride *= 2) {
       if (this.#find(live.database, live.definition) !== live) throw indexChanged();
       this.#indexer.collect();
       live.markUsed();
       live.markExpired();
       // The previous round may have removed documents, so that a paused build can continue.
-      if (live.isBuilding) this.#indexer.measureHeap();
+      if (live.isBuilding) this.#indexer.measure();
       let steps = 0;
       for (; buildStepsLeft > 0 && live.build(); buildStepsLeft--) {
         if (++steps % stride === 0) yield;
         if (steps % STEPS_PER_MEASUREMENT !== 0) continue;
         // No slice of the indexer runs during a transaction or a script.
-        this.#indexer.measureHeap();
+        this.#indexer.measure();
         if (mayWait || live.unscannedDocuments <= MAX_BLOCKING_DOCUMENTS) continue;
         this.#indexer.schedule();
         if (yield* blocksOthers()) throw stillBuilding(live);

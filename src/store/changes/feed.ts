@@ -209,11 +209,16 @@ export class ChangeFeed {
     for (const listener of this.#listeners) listener.missed();
   }
 
-  /** Appends a frame that only the disk receives. */
-  put(frame: Uint8Array): void {
+  /**
+   * Appends a frame that only the disk receives. `end` is the rest of the frame, as a view of the
+   * kernel's memory.
+   */
+  put(frame: Uint8Array, end?: Uint8Array): void {
     const { kernel, memory } = this.#store;
+    // The view is empty once the memory has grown.
+    const [from, length] = [end?.byteOffset ?? 0, end?.length ?? 0];
     this.gather();
-    const room = kernel.changesRoom(frame.length) >>> 0;
+    const room = kernel.changesRoom(frame.length + length) >>> 0;
     if (room === 0) {
       // The listeners have missed nothing.
       kernel.changesLost();
@@ -221,7 +226,8 @@ export class ChangeFeed {
       return;
     }
     memory.bytes.set(frame, room);
-    this.#told += frame.length;
+    memory.bytes.copyWithin(room + frame.length, from, from + length);
+    this.#told += frame.length + length;
   }
 
   /**

@@ -7,6 +7,7 @@
 // - Numbers and the order of names are unchanged.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { Progress } from "../../base/progress.ts";
 import { CommandError } from "../command.ts";
 import {
   documentTooDeep,
@@ -37,9 +38,11 @@ import {
 export function compactJson(
   input: Uint8Array,
   workBytes = Number.POSITIVE_INFINITY,
+  progress?: Progress,
 ): Uint8Array<ArrayBuffer> {
   if (input.length > MAX_DOCUMENT_BYTES) throw documentTooLarge();
-  return new Compactor(input, maxMembers(workBytes)).document();
+  if (input.length > REPORT_BYTES) progress?.report(input.length);
+  return new Compactor(input, maxMembers(workBytes), progress).document();
 }
 
 const BYTE_ORDER_MARK = "\xef\xbb\xbf";
@@ -62,6 +65,7 @@ const END = -1;
 /** A number of this length without a positive exponent is within the range of a double. */
 const ALWAYS_FINITE_BYTES = 308;
 const UNICODE_ESCAPE_BYTES = 6;
+const REPORT_BYTES = 64 * 1024;
 
 /**
  * The output starts as a copy of the input and only ever shrinks. Bytes are moved only after
@@ -71,12 +75,16 @@ class Compactor {
   readonly #input: Uint8Array;
   readonly #output: Uint8Array<ArrayBuffer>;
   readonly #maxMembers: number;
+  readonly #progress: Progress | undefined;
+  /** The offset from which on the next report of progress is due. */
+  #reportAt = REPORT_BYTES;
   #at = 0;
   /** The input before `#flushed` has become the first `#written` bytes of the output. */
   #flushed = 0;
   #written = 0;
 
-  constructor(input: Uint8Array, maxMembers: number) {
+  constructor(input: Uint8Array, maxMembers: number, progress: Progress | undefined) {
+    this.#progress = progress;
     this.#maxMembers = maxMembers;
     this.#input = input;
     this.#output = new Uint8Array(input);
@@ -90,7 +98,13 @@ class Compactor {
     return length === this.#output.length ? this.#output : this.#output.subarray(0, length);
   }
 
+  #report(): void {
+    this.#reportAt = this.#at + REPORT_BYTES;
+    this.#progress?.report();
+  }
+
   #value(depth: number): void {
+    if (this.#at >= this.#reportAt) this.#report();
     const first = this.#nextToken();
     if (first === MINUS || isDigit(first)) this.#number();
     else if (first === QUOTE) this.#string();
@@ -125,9 +139,9 @@ class Compactor {
     } while (this.#accept(COMMA));
     if (!this.#accept(CLOSE_OBJECT)) throw this.#invalid("expected ',' or '}'");
     const end = this.#flush();
-    if (!hasRepeatedName(this.#output, names)) return;
+    if (!hasRepeatedName(this.#output, names, this.#progress)) return;
     this.#written = start;
-    this.#write(withoutRepeatedNames(this.#output, names, end));
+    this.#write(withoutRepeatedNames(this.#output, names, end, this.#progress));
   }
 
   #word(word: string): void {
@@ -171,8 +185,13 @@ class Compactor {
     this.#at++;
     for (;;) {
       let at = this.#at;
-      while (at < input.length && isPlain(input[at]!)) at++;
+      const end = Math.min(input.length, this.#reportAt);
+      while (at < end && isPlain(input[at]!)) at++;
       this.#at = at;
+      if (at >= this.#reportAt) {
+        this.#report();
+        continue;
+      }
       const byte = this.#peek();
       if (byte === QUOTE) break;
       if (byte === BACKSLASH) this.#escape();

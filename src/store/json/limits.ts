@@ -2,6 +2,7 @@
 // of a strict database refuse the same commands. A Durable Object has no strict databases, and lowers
 // some limits to fit its memory (WorkBudget).
 
+import type { Progress } from "../../base/progress.ts";
 import { CommandError } from "../command.ts";
 
 /** The maximum size of a document, and of a JSON argument. */
@@ -40,6 +41,7 @@ export const tooManyChanges = (): CommandError =>
 const BASE_WORK_UNITS = 2 ** 28;
 const WORK_UNITS_PER_DOCUMENT_BYTE = 16;
 const WORK_UNITS_PER_STEP = 24;
+const REPORT_WORK_UNITS = 2 ** 20;
 
 /** The approximate memory of a match, and of a member name in a map. */
 const MATCH_BYTES = 64;
@@ -57,14 +59,21 @@ export class WorkBudget {
   readonly maxMatches: number;
   /** The maximum size of a changed document or a reply. A stored document may keep its size. */
   readonly maxBytes: number;
+  readonly #progress: Progress | undefined;
+  readonly #documentBytes: number;
   #units: number;
+  /** The remaining units at which the next report of progress is due. */
+  #reportAt: number;
 
   /** `workBytes` is EmbeddedStore.workBytes. */
-  constructor(documentBytes: number, workBytes = Number.POSITIVE_INFINITY) {
+  constructor(documentBytes: number, workBytes = Number.POSITIVE_INFINITY, progress?: Progress) {
+    this.#progress = progress;
+    this.#documentBytes = documentBytes;
     this.maxMatches = Math.min(MAX_MATCHES, maxMembers(workBytes));
     // A JSONPath encloses its matches in brackets.
     this.maxBytes = Math.max(workBytes, documentBytes + "[]".length);
     this.#units = BASE_WORK_UNITS + documentBytes * WORK_UNITS_PER_DOCUMENT_BYTE;
+    this.#reportAt = this.#units - REPORT_WORK_UNITS;
   }
 
   /** Throws if a changed document or a reply of this size needs too much memory. */
@@ -78,6 +87,11 @@ export class WorkBudget {
   /** Accounts for steps that scanned `bytes` bytes in total. Throws if the budget is used up. */
   spend(steps: number, bytes = 0): void {
     this.#units -= steps * WORK_UNITS_PER_STEP + bytes;
+    if (this.#units < this.#reportAt) {
+      this.#reportAt = this.#units - REPORT_WORK_UNITS;
+      // Assembling the changed document takes about as long as copying it.
+      this.#progress?.report(this.#documentBytes);
+    }
     if (this.#units >= 0) return;
     throw new CommandError(
       "ERR the JSONPath needs too much work on this document. Nothing was changed: use fewer recursive descents and filters",

@@ -3,6 +3,7 @@
 import { crc32 } from "../../base/crc32.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { latin1 } from "../../base/latin1.ts";
+import type { Progress } from "../../base/progress.ts";
 import {
   BACKSLASH,
   Children,
@@ -16,6 +17,7 @@ import {
 
 /** Up to this number of names, comparing all pairs is faster than building a map. */
 const FEW_NAMES = 48;
+const REPORT_NAMES = 1024;
 
 /** V8 hashes a longer string by its length alone. */
 const MAX_HASHED_BYTES = 16_383;
@@ -37,8 +39,13 @@ export function membersOf(text: Uint8Array, start: number): Map<string, Span> {
 }
 
 /** Returns true if two of the names that begin at the offsets `names` are equal. */
-export function hasRepeatedName(text: Uint8Array, names: readonly number[]): boolean {
-  if (names.length > FEW_NAMES) return effectiveMembers(text, names).length < names.length;
+export function hasRepeatedName(
+  text: Uint8Array,
+  names: readonly number[],
+  progress?: Progress,
+): boolean {
+  if (names.length > FEW_NAMES)
+    return effectiveMembers(text, names, progress).length < names.length;
   for (let i = 1; i < names.length; i++) {
     for (let j = 0; j < i; j++) if (isSameName(text, names[i]!, names[j]!)) return true;
   }
@@ -50,9 +57,10 @@ export function withoutRepeatedNames(
   text: Uint8Array,
   names: readonly number[],
   end: number,
+  progress?: Progress,
 ): Uint8Array {
   const object = new GrowingBytes(end - names[0]! + 1);
-  for (const index of effectiveMembers(text, names)) {
+  for (const index of effectiveMembers(text, names, progress)) {
     object.addByte(object.length === 0 ? OPEN_OBJECT : COMMA);
     object.add(text.subarray(names[index], (names[index + 1] ?? end) - 1));
   }
@@ -61,10 +69,15 @@ export function withoutRepeatedNames(
 }
 
 /** Returns the index of the last occurrence of each name, in the order of the first occurrences. */
-function effectiveMembers(text: Uint8Array, names: readonly number[]): number[] {
+function effectiveMembers(
+  text: Uint8Array,
+  names: readonly number[],
+  progress?: Progress,
+): number[] {
   const positions = new Map<string, number>();
   const members: number[] = [];
   for (const [index, start] of names.entries()) {
+    if ((index + 1) % REPORT_NAMES === 0) progress?.report();
     const name = nameAt(text, start);
     const position = positions.get(name) ?? members.length;
     positions.set(name, position);

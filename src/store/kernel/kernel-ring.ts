@@ -211,6 +211,8 @@ export interface RingKernelExports {
   observeStamp(stamp: bigint): void;
   /** Raises the floor of a database, and immediately removes everything at or below it. */
   setFloor(database: number, stamp: bigint, node: number): void;
+  /** Sets the floors of all databases to 0. A ring must never do this. */
+  forgetFloors(): void;
   isTooFarAhead(stamp: bigint): number;
   /** Return the stamp and the node of a database's floor. Both are 0 if there is none. */
   floorOf(database: number): bigint;

@@ -31,6 +31,15 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
    * may evict none.
    */
   leastLikedRecord(policy: number): number;
+  /** See EmbeddedStore.setAccessTime(). */
+  setAccessTime(milliseconds: number): void;
+  /** The lists of accesses that strict members exchange. See assembly/kernel/table/accesses.ts. */
+  accessesList(isOn: number): number;
+  accessesPause(pauses: number): void;
+  accessesTake(): number;
+  accessesLoading(): void;
+  accessesWalk(database: number, cursor: number, out: number): number;
+  accessesMerge(start: number, length: number): void;
   /**
    * Makes the next stamp follow this one, as it would on the node that the table was copied from.
    */
@@ -296,6 +305,10 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   contentWorkLeft(): number;
   /** Returns the digest of the key, value and expiry of an entry, without its stamp. */
   recordDigest(entry: number): bigint;
+  /** Returns the digest of the keys in a range of hashes: see assembly/kernel/types/range-digest.ts. */
+  rangeDigest(database: number, first: number, last: number, time: number, area: number): bigint;
+  /** Returns the work that the last rangeDigest() has taken, in bytes. */
+  rangeWork(): number;
   /** Returns the digest of the keys and values in a slice. */
   contentDigest(database: number, first: bigint, last: bigint, since: bigint, area: number): bigint;
   /** Returns the 64-bit XXH3 hash of a string, as a signed number. */

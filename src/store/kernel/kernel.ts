@@ -2,6 +2,7 @@
 // assembly/kernel/ defines.
 
 import { DATABASE_NUMBER, POLICY } from "../../base/layouts/table.ts";
+import type { Progress } from "../../base/progress.ts";
 import type { DiskKernelExports } from "./kernel-disk.ts";
 import type { MergeKernelExports } from "./kernel-merge.ts";
 import type { RingKernelExports } from "./kernel-ring.ts";
@@ -15,6 +16,11 @@ export { RECORD } from "../../base/layouts/records.ts";
  */
 export interface KernelExports extends RingKernelExports, MergeKernelExports, DiskKernelExports {
   readonly memory: WebAssembly.Memory;
+  /**
+   * Receives the reports of the kernel, and of the host's long loops that do not call the kernel. It
+   * is not an export of the module: see kernel-instance.ts.
+   */
+  readonly progress: Progress;
   reset(ceilingBytes: number, seedLow: bigint, seedHigh: bigint, tombstones: number): void;
   /** Throws if the kernel has trapped, also in a command that a script called without the host. */
   assertIntact(): void;
@@ -27,6 +33,12 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   setCountsFrequency(counts: number): void;
   setCeiling(bytes: number, shared: number): void;
   isSharedFull(): number;
+  /** Returns 1 if the last refused write did not fit below the ceiling, and 0 for `maxmemory`. */
+  isCeilingFull(): number;
+  /** Returns the address of the error for such a write: up to 256 characters, after their u32 count. */
+  ceilingError(): number;
+  /** Sets the bytes of pages above which compaction works harder, or 0 for none. */
+  setMemoryBudget(bytes: number): void;
   makeRoom(bytes: number): number;
   /**
    * Evicts up to `most` keys while the data is over the limit. Returns 1 if more may have to be
@@ -42,6 +54,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
    */
   holdRoom(bytes: number): void;
   heldBytes(): number;
+  /** Estimates the bytes of pages that the data would take if it were fully compacted. */
+  compactedBytes(): number;
   /** Estimates the bytes of those pages that new data cannot use. The result can be slightly negative. */
   wastedBytes(): number;
   counter(index: number): number;

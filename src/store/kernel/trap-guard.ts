@@ -9,6 +9,7 @@
  */
 import { messageOf, RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { Progress } from "../../base/progress.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { KernelExports } from "./kernel.ts";
 
@@ -37,7 +38,13 @@ const RELEASING: ReadonlySet<string> = new Set([
   "dnodeClose",
 ]);
 
+/** This many calls into the kernels count as one report of progress. */
+const PROGRESS_CALLS = 128;
+
 export class TrapGuard {
+  /** Receives the reports of progress of all guarded kernels. It must not call a kernel. */
+  onProgress: Progress["report"] = () => {};
+  #callsLeft = PROGRESS_CALLS;
   readonly #log: Logger;
   readonly #listeners: ((failure: RingletError) => void)[] = [];
   #isArmed = false;
@@ -90,6 +97,7 @@ export class TrapGuard {
 
   /** Returns the exports of `kernel`, guarded. */
   watch(kernel: KernelExports): KernelExports {
+    kernel.progress.report = (copyBytes) => this.onProgress(copyBytes);
     // Properties that are defined, unlike assigned ones, keep a large object fast in V8.
     const guarded = {};
     for (const [name, member] of Object.entries(kernel)) {
@@ -105,6 +113,10 @@ export class TrapGuard {
       if (this.#trap !== undefined) {
         if (isReleasing) return undefined;
         throw this.#trap;
+      }
+      if (--this.#callsLeft === 0) {
+        this.#callsLeft = PROGRESS_CALLS;
+        this.onProgress();
       }
       try {
         return call(...args);
@@ -158,6 +170,8 @@ export class TrapGuard {
         every: (periodMs, task) => application.every(periodMs, contained(task)),
       },
       heap: () => runtime.heap?.(),
+      crc32: runtime.crc32,
+      buffers: runtime.buffers,
       advice: runtime.advice,
       invariant: runtime.invariant,
       ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(contained(task)) }),

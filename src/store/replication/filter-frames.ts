@@ -1,4 +1,6 @@
-// Encodes a large Bloom filter as several plain frames with one stamp, while clients change it.
+// Encodes a large Bloom filter for table files, strict state copies and buckets, while clients change it.
+// These recur under load and are followed by a log of the changes, so they read the filter in place.
+// A frozen state (frozen-parts.ts) would keep a second copy of a busy filter each time.
 //
 // A receiver must never answer from a part of the blocks. The header is therefore in the last frame.
 // Only the first frame creates the key, so the others are ignored if it is deleted or evicted in between.
@@ -7,7 +9,7 @@ import { ByteWriter } from "../../base/byte-writer.ts";
 import { ELEMENT, ELEMENT_BYTES, ELEMENTS_AT } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
-import { encodeWrite, FRAME, FRAME_FLAG } from "../../link/frame.ts";
+import { encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import { blockName, WORD_BYTES } from "../bloom/elements.ts";
 import { BATCH_BLOCKS, FilterReader, openFilter } from "../bloom/filter-reader.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -19,10 +21,6 @@ import { nodeOf, timeOf } from "./stamp.ts";
 /** How often a key is read in steps, before one that keeps being replaced is read in a single step. */
 const MAX_ATTEMPTS = 2;
 const EXPIRED = 1n;
-
-/** Returns true if a frame of a snapshot adds to the filter of the previous frame. */
-export const continuesFilter = (frame: Uint8Array): boolean =>
-  frame[FRAME_AT.type] === FRAME.write && frame[FRAME_AT.aux] === AUX.changed;
 
 export const isLargeFilter = (store: EmbeddedStore, database: number, key: Uint8Array): boolean =>
   (openFilter(store.databases[database]!, key)?.size ?? 0) > BATCH_BLOCKS;

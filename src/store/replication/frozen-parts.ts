@@ -17,15 +17,23 @@ import { headerIn } from "../bloom/filter-reader.ts";
 import { Elements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { KIND } from "../kernel/kernel-types.ts";
-import { stampOfRecord } from "../records.ts";
+import { peekRecord, stampOfRecord } from "../records.ts";
 import { HeldElements } from "../slices/held-elements.ts";
-import { encodeElements } from "./filter-frames.ts";
+import { encodeElements, isLargeFilter } from "./filter-frames.ts";
 import { nodeOf, timeOf } from "./stamp.ts";
 import { stateFrames } from "./state-frames.ts";
 
 /** The size of a part, unless a single element is larger. */
 export const PART_BYTES = 256 * 1024;
 const PAGE_BYTES = 65536;
+
+/** Returns true if the live elements of a key are too large for one frame. */
+export function needsParts(store: EmbeddedStore, database: number, key: Uint8Array): boolean {
+  const table = store.databases[database]!;
+  const entry = peekRecord(store, database, store.place(key));
+  const bytes = entry !== 0 && table.isObject(entry) ? table.objectBytes(entry) : 0;
+  return bytes > PART_BYTES || (bytes > 0 && isLargeFilter(store, database, key));
+}
 
 /**
  * The live elements of a collection at the moment of freeze(). It must be released.

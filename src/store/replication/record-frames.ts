@@ -1,6 +1,6 @@
 // Encodes everything that a table holds for one key, for other replicas, disks and snapshots.
 
-import { encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
+import { encodeWrite, FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { RECORD } from "../kernel/kernel.ts";
 import { bodyAt, expiryOf, flagsOf, isTagged, peekRecord, stampOfRecord } from "../records.ts";
@@ -46,6 +46,20 @@ export function recordFrames(
   key: Uint8Array,
   maxBytes?: number,
 ): Uint8Array[] {
+  const found = stringOrFrames(store, database, key, maxBytes);
+  return Array.isArray(found) ? found : [encodeWrite(found)];
+}
+
+/**
+ * Like recordFrames(), but leaves a plain string or a tombstone unencoded, so that the caller can
+ * copy a long value to its destination. The value is a view of the kernel's memory.
+ */
+export function stringOrFrames(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+  maxBytes?: number,
+): WriteFrame | Uint8Array[] {
   const states = stateFrames(store, database, key, { maxBytes });
   if (states !== undefined) return states;
   const entry = peekRecord(store, database, store.place(key));
@@ -58,7 +72,7 @@ export function recordFrames(
     const tagged = isTagged(store, entry) ? FRAME_FLAG.tagged : 0;
     const flags = isTombstone ? FRAME_FLAG.tombstone : tagged;
     const expiry = BigInt(expiryOf(store, entry));
-    return [encodeWrite({ ...head, flags, expiry, value: bodyAt(store, entry) })];
+    return { ...head, flags, expiry, value: bodyAt(store, entry) };
   }
   if (!isPlainHash(store, database, entry)) return [elementFrame(store, entry)];
   // Every release can read a plain hash in this form, in every mode.

@@ -3,12 +3,13 @@
 // and so does a large Bloom filter of any node. The frames of a key are always consecutive.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
-import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
+import { decodeWrite, encodeFloor, encodeWriteHead, frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_NODE, AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
+import { peekRecord } from "../records.ts";
 import { filterFrames, isLargeFilter } from "./filter-frames.ts";
-import { diskFrames, recordFrames } from "./record-frames.ts";
+import { diskFrames, recordFrames, stringOrFrames } from "./record-frames.ts";
 import { FIRST_SLICE, scanState } from "./state-scan.ts";
 
 /**
@@ -223,6 +224,7 @@ export class TablePages {
       const name = key.slice();
       return [{ key: name, slice, frames: filterFrames(store, database, name) }];
     }
+    if (options.isBrief && read === undefined && this.#addString(database, key, page)) return [];
     if (!store.hasRingKernel && options.isForDisk) {
       for (const part of diskFrames(store, database, key, pageBytes)) add(page, part);
       return [];
@@ -233,6 +235,21 @@ export class TablePages {
     }
     page.steps += SLICE_STEPS;
     return [{ key: key.slice(), slice: read.next, pending: read.bytes }];
+  }
+
+  /** Adds a long string to a brief page. Returns false for any other record. */
+  #addString(database: number, key: Uint8Array, page: Filling): boolean {
+    const store = this.#store;
+    const entry = peekRecord(store, database, store.place(key));
+    if (entry === 0 || store.databases[database]!.isObject(entry)) return false;
+    const found = stringOrFrames(store, database, key);
+    if (Array.isArray(found)) return false;
+    const brief = this.#brief;
+    const at = brief.length;
+    brief.add(encodeWriteHead(found));
+    brief.add(found.value);
+    add(page, brief.bytes.subarray(at, brief.length));
+    return true;
   }
 
   #readFilter(key: Uint8Array, frames: Frames, page: Filling): Scan[] {

@@ -27,6 +27,8 @@ export interface SearchCounters {
   readonly pendingKeys: number;
   /** The indexes that are still scanning the existing keys. */
   readonly buildingIndexes: number;
+  /** The indexes of a Durable Object that have not been built since it woke. */
+  readonly deferredIndexes: number;
   /** The vectors that are not in their HNSW graph yet. */
   readonly unlinkedVectors: number;
   readonly bytes: number;

@@ -1,5 +1,6 @@
 // Types for commands that run in steps.
 
+import type { Progress } from "../../base/progress.ts";
 import type { Reply } from "../reply.ts";
 
 /**
@@ -51,6 +52,9 @@ export interface LongReply extends Reply {
 }
 
 /** Runs all steps without interruption. */
-export function runNow(steps: Steps): void {
-  for (const first of steps) first?.finish();
+export function runNow(steps: Steps, progress?: Progress): void {
+  for (const first of steps) {
+    first?.finish();
+    progress?.report();
+  }
 }

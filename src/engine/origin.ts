@@ -1,0 +1,7 @@
+/** Reports whether a client still wants commands that have not been sent to other members yet. */
+export interface Origin {
+  /** True if the commands were delayed and the client has closed its connection. It stays true. */
+  readonly isGone: boolean;
+  /** Returns a promise while `isGone` may be out of date, as it is directly after a stall. */
+  untilChecked(): Promise<void> | undefined;
+}
