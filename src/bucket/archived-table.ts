@@ -6,6 +6,8 @@ export interface Cut {
   readonly frames: readonly Uint8Array[];
   /** The index of the last Raft entry that the frames include, in a strict database. */
   readonly raftIndex?: number | undefined;
+  /** The digest of the whole table after the frames, if it was available. */
+  readonly digest?: string | undefined;
 }
 
 /** A table whose changes and pages are copied to a bucket. */
@@ -22,6 +24,8 @@ export interface ArchivedTable {
   readonly hasGap: boolean;
   /** The bucket format that the changes and pages so far need, unless that is the initial format. */
   readonly format?: number | undefined;
+  /** True if the last cut lacks a digest, and another cut may have one, even without changes. */
+  readonly wantsCut?: boolean;
   /** Calls `listener` when the first change after a cut is pending, and when a gap opens. */
   onChange(listener: () => void): void;
   /**
@@ -32,9 +36,10 @@ export interface ArchivedTable {
   /**
    * Returns the pending changes and forgets them. The changes of a transaction or script that is
    * still running stay pending, and the listener is called when it has ended. In a strict database,
-   * so may the changes just before it. After a gap, it returns no frames.
+   * so may the changes just before it. After a gap, it returns no frames. With
+   * `isLast`, it tries to include a digest even if it has just computed one.
    */
-  cut(): Cut;
+  cut(isLast?: boolean): Cut;
   /** Like cut(), from within a transaction or script: returns the changes before its start. */
   cutSealed?(): Cut;
   /** Discards the pending changes, and collects changes from now on. */
@@ -60,4 +65,6 @@ export interface LoadedTable {
    * OutOfMemory, or RingletError BUCKET_DAMAGED.
    */
   take(frames: Uint8Array): void | Promise<void>;
+  /** Compares the table with the digest of a cut. Resolves to undefined if it cannot. */
+  matches?(digest: string): Promise<boolean | undefined>;
 }

@@ -78,6 +78,16 @@ export const openGap = (url: string, time: number, { writer }: RecordHeader): Ri
   );
 
 /** `problem` is a sentence that names what the result would lack, and `remedy` how to get it. */
+/** Says that loading a bucket does not give the data that its writer had at a time. */
+export const mismatchText = (url: string, time: number): string =>
+  `The data in ${url} does not match the digest that its writer computed at ${timeText(time)}, so keys are missing or wrong`;
+
+export const MISMATCH_ADVICE =
+  "If the writer is still running, it has the correct data: back it up with `ringlet snapshot export`. Otherwise restore an earlier time with --at. Report the fault.";
+
+export const mismatch = (url: string, time: number): RingletError =>
+  new RingletError("VERIFICATION_FAILED", `${mismatchText(url, time)}. ${MISMATCH_ADVICE}`);
+
 export const partialRestore = (problem: string, remedy: string): RingletError =>
   new RingletError(
     "BUCKET_PARTIAL",

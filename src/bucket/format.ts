@@ -86,6 +86,8 @@ export const isImport = ({ dataset }: RecordHeader): boolean => dataset.startsWi
 export interface TimedChanges {
   readonly time: number;
   readonly frames: readonly Uint8Array[];
+  /** The digest of that state (src/digest/table-digest.ts). Readers up to release 0.7.0 ignore it. */
+  readonly digest?: string | undefined;
 }
 
 export interface LogRecord {
@@ -166,7 +168,11 @@ export const frameBytes = (frames: readonly Uint8Array[]): number =>
 
 /** Returns the pieces of a record. A reader ignores any bytes after them. */
 export function encodeRecord({ header, changes, manifest }: LogRecord): Uint8Array[] {
-  const sizes = changes.map(({ time, frames }) => [time, frameBytes(frames)]);
+  const sizes = changes.map(({ time, frames, digest }) => [
+    time,
+    frameBytes(frames),
+    ...(digest === undefined ? [] : [digest]),
+  ]);
   return [
     encodeFields({ header, sizes, manifest }, header.format),
     ...changes.flatMap(({ frames }) => frames),
@@ -189,13 +195,13 @@ export function encodeStart(header: RecordHeader): Uint8Array {
 export function decodeRecord(contents: Uint8Array): LogRecord {
   const { header, sizes, manifest } = decodeFields<{
     header: RecordHeader;
-    sizes: [time: number, bytes: number][];
+    sizes: [time: number, bytes: number, digest?: string][];
     manifest?: Manifest;
   }>(contents);
   let at = endOfFields(contents);
-  const changes = sizes.map(([time, bytes]) => {
+  const changes = sizes.map(([time, bytes, digest]) => {
     at += bytes;
-    return { time, frames: bytes === 0 ? [] : [contents.subarray(at - bytes, at)] };
+    return { time, frames: bytes === 0 ? [] : [contents.subarray(at - bytes, at)], digest };
   });
   if (at > contents.length) throw unreadable();
   return { header, changes, manifest };

@@ -8,7 +8,7 @@ import type { WaitingTask } from "../store/disk/waiting.ts";
 import type { ArchivedTable, LoadedTable } from "./archived-table.ts";
 import { withRepair } from "./ask-for-repair.ts";
 import type { Bucket } from "./bucket.ts";
-import { damaged, notAHome, unfinishedRestore } from "./errors.ts";
+import { damaged, mismatchText, notAHome, unfinishedRestore } from "./errors.ts";
 import { manifestName, type RecordHeader, type WriterInfo } from "./format.ts";
 import { findHead, findLikelyHead } from "./head.ts";
 import type { Loss } from "./log-guard.ts";
@@ -108,6 +108,11 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
     };
     await takeover.askEarly(await withRepair(session, () => findLikelyHead(session)));
     const term = await takeover.run(follower);
+    if (reader.check?.matches === false) {
+      bucket.log.error(
+        `${mismatchText(url, reader.check.time)}. The node serves this data. To get the keys back, restore an earlier time into a new prefix. Report the fault.`,
+      );
+    }
     const table = await options.archive();
     return new Home(bucket, term, { ...options, table, schedule: reader.schedule });
   });

@@ -46,6 +46,18 @@ const OPENED_OBJECTS = 4;
 /** A reader that is further behind than this uses a listing, and fetches in parallel. */
 const POLLED_RECORDS = 4;
 
+/** The comparison of a table with the digest that its writer had at a time. */
+export interface DigestCheck {
+  readonly time: number;
+  readonly matches: boolean;
+  /** True if the table has not changed since. */
+  readonly isCurrent: boolean;
+}
+
+/** The digests before the last one may take this many ms, and this share of the time of a load. */
+const CHECK_MS = 100;
+const CHECK_SHARE = 0.2;
+
 export class LogReader implements Follower {
   readonly #session: Session;
   readonly #table: LoadedTable;
@@ -55,6 +67,12 @@ export class LogReader implements Follower {
   #manifest: Manifest | undefined;
   /** True if the limit lies before all snapshots. The records that it needs may be collected. */
   #isBeforeSnapshots = false;
+  /** The digest of the table as it is now, if it has not been compared yet. */
+  #unchecked: { readonly time: number; readonly digest: string } | undefined;
+  #checkingMs = 0;
+  readonly #createdAt: number;
+  /** The latest comparison with a digest. */
+  check: DigestCheck | undefined;
   last: RecordHeader | undefined;
   /** The time of the table's state, or undefined if nothing has been loaded. */
   time: number | undefined;
@@ -71,6 +89,7 @@ export class LogReader implements Follower {
     this.#session = session;
     this.#table = table;
     this.#limit = limit;
+    this.#createdAt = session.bucket.runtime.monotonic();
     this.schedule = new SnapshotSchedule(session.bucket.sizes);
   }
 
@@ -95,6 +114,7 @@ export class LogReader implements Follower {
       try {
         if (isNewLoad) await this.#begin(failedAt !== undefined);
         await this.#replay();
+        if (this.#unchecked !== undefined) await this.#compare();
         return;
       } catch (error) {
         this.#position = undefined;
@@ -129,14 +149,19 @@ export class LogReader implements Follower {
     this.#isBeforeSnapshots = manifest === undefined && newest !== undefined;
     if (manifest !== undefined) return this.#load(manifest);
     // Until it is collected, the beginning of a home's log stands for an empty snapshot.
-    this.#table.reset();
+    this.#reset();
     this.schedule = new SnapshotSchedule(session.bucket.sizes);
     this.#position = { slot: 0, id: "" };
   }
 
+  #reset(): void {
+    this.#table.reset();
+    this.check = this.#unchecked = undefined;
+  }
+
   async #load(manifest: Manifest): Promise<void> {
     const parts = manifest.parts.map((bytes, i) => ({ name: partName(manifest.folder, i), bytes }));
-    this.#table.reset();
+    this.#reset();
     for await (const pages of this.#readAll(parts, (contents) => contents)) {
       await this.#table.take(pages);
     }
@@ -172,15 +197,35 @@ export class LogReader implements Follower {
 
   async #apply(record: LogRecord): Promise<void> {
     const { header } = record;
-    for (const { time, frames } of record.changes) {
+    for (const { time, frames, digest } of record.changes) {
       if (time > this.#limit) break;
+      if (frames.length > 0) {
+        const elapsedMs = this.#session.bucket.runtime.monotonic() - this.#createdAt;
+        const hasTime = this.#checkingMs < CHECK_MS + CHECK_SHARE * elapsedMs;
+        if (this.#unchecked !== undefined && digest === undefined && hasTime) await this.#compare();
+        this.#unchecked = undefined;
+        this.check &&= { ...this.check, isCurrent: false };
+      }
       for (const bytes of frames) await this.#table.take(bytes);
+      // Until its time, a snapshot has some keys in a later state than the log.
+      const isWhole = time >= (this.#manifest?.time ?? 0);
+      if (digest !== undefined && isWhole && this.#table.matches)
+        this.#unchecked = { time, digest };
       this.time = time;
     }
     if (header.time <= this.#limit) this.time = header.time;
     this.schedule.add(record);
     this.#position = header;
     this.last = header;
+  }
+
+  async #compare(): Promise<void> {
+    const { runtime } = this.#session.bucket;
+    const [{ time, digest }, startedAt] = [this.#unchecked!, runtime.monotonic()];
+    this.#unchecked = undefined;
+    const matches = await this.#table.matches!(digest);
+    this.#checkingMs += runtime.monotonic() - startedAt;
+    if (matches !== undefined) this.check = { time, matches, isCurrent: true };
   }
 
   /** Yields every slot up to the last one. A listing can omit records, or be out of order. */

@@ -294,7 +294,7 @@ export class LogWriter {
     const maySend = this.#sending === undefined && waitMs <= 0 && this.#guard.mayWrite;
     if (this.#mayCut) {
       if (this.isReleasing && this.#gap === "none" && !this.isChecking) {
-        const batch = pending.cut(true);
+        const batch = pending.cut(true, true);
         // A partly applied Raft entry can hold back earlier changes.
         const isLast = this.#table.pendingBytes === 0 && pending.bytes < sizes.maxBatchBytes;
         if (isLast) this.#releaseBatch = batch;
@@ -303,6 +303,8 @@ export class LogWriter {
         const isHeld = this.#sending !== undefined || !this.#guard.mayWrite;
         const isOld = isHeld && now - pending.uncutSince >= UPLOAD_INTERVAL_MS;
         if (maySend || isOld || this.#table.pendingBytes >= sizes.recordBytes) pending.cut(false);
+      } else if (maySend && this.#table.wantsCut && now >= this.#sentAt + UPLOAD_INTERVAL_MS) {
+        pending.cut(false);
       }
       this.#checkGap();
     }

@@ -116,13 +116,13 @@ export class PendingChanges {
    * Queues a batch that includes all whole transactions so far. Returns undefined if the table
    * cannot provide it now, or if there is no change and `isNeeded` is false.
    */
-  cut(isNeeded: boolean): Batch | undefined {
+  cut(isNeeded: boolean, isLast = false): Batch | undefined {
     const table = this.#table;
-    const { frames, raftIndex } = table.cut();
+    const { frames, raftIndex, digest } = table.cut(isLast);
     const hasRest = table.pendingBytes > 0;
     if (table.hasGap || (hasRest && frames.length === 0)) return undefined;
-    const isWanted = isNeeded || this.#isAwaited || frames.length > 0;
-    const batch = isWanted ? this.add(frames, raftIndex) : undefined;
+    const isWanted = isNeeded || this.#isAwaited || frames.length > 0 || digest !== undefined;
+    const batch = isWanted ? this.add(frames, raftIndex, digest) : undefined;
     this.#isAwaited = false;
     this.uncutSince = hasRest ? this.#runtime.monotonic() : undefined;
     this.noteComplete();
@@ -135,13 +135,14 @@ export class PendingChanges {
     return frames.length === 0 ? undefined : this.add(frames, raftIndex);
   }
 
-  add(frames: readonly Uint8Array[], raftIndex = 0): Batch {
+  add(frames: readonly Uint8Array[], raftIndex = 0, digest?: string): Batch {
     let settle!: Batch["settle"];
     const stored: Batch["stored"] = new Promise((resolve) => (settle = resolve));
     const batch = {
       number: ++this.#lastNumber,
       ...this.nextDating(),
       frames,
+      digest,
       bytes: frameBytes(frames) + BATCH_BYTES,
       since: this.uncutSince ?? this.#runtime.monotonic(),
       raftIndex,

@@ -7,6 +7,7 @@ import { askForRecord, withRepair } from "./ask-for-repair.ts";
 import type { Bucket } from "./bucket.ts";
 import {
   damaged,
+  mismatch,
   notEmpty,
   openGap,
   overtakenRestore,
@@ -24,7 +25,7 @@ import {
 } from "./format.ts";
 import { findHead, lastSlotAfter } from "./head.ts";
 import { type BucketReport, inspect, type Period } from "./inspect.ts";
-import { LogReader } from "./log-reader.ts";
+import { type DigestCheck, LogReader } from "./log-reader.ts";
 import { probeRecovery, probeStore, unrecoverable } from "./probe.ts";
 import { headCovering, requireComplete } from "./restore-time.ts";
 import { type Session, withSession } from "./session.ts";
@@ -37,6 +38,8 @@ export interface LoadResult {
   readonly record: RecordHeader;
   /** True if a running writer has confirmed the end of the log to loadConfirmed(). */
   readonly isConfirmed?: boolean;
+  /** The latest comparison of the table with a digest in the log. The caller must act on it. */
+  readonly check: DigestCheck | undefined;
 }
 
 export interface LoadOptions {
@@ -96,7 +99,7 @@ async function loadLatest(session: Session, table: LoadedTable): Promise<LoadRes
   if (time === undefined || last === undefined)
     throw notRestorable(session, await inspect(session));
   if (gap !== undefined) throw openGap(url, time, gap);
-  return { time, record: last };
+  return { time, record: last, check: reader.check };
 }
 
 async function loadUpTo(
@@ -129,7 +132,12 @@ async function loadUpTo(
   if (time < at && !reader.hasPassedLimit) requireFinished(session, await findHead(session));
   // A time from the log itself, such as the one before a flush, names an exact state.
   if (time < at && !allowsOlder) await requireComplete(session, at, last, head);
-  return { time, record: last };
+  return { time, record: last, check: reader.check };
+}
+
+/** Throws RingletError VERIFICATION_FAILED if a load has not matched its digest. */
+export function requireMatch(url: string, { check }: LoadResult): void {
+  if (check?.matches === false) throw mismatch(url, check.time);
 }
 
 /** Returns true if the last record belongs to a restore that is running or was interrupted. */
@@ -200,6 +208,8 @@ export interface RestoreOptions extends Pick<RecordHeader, "properties"> {
   readonly isImport?: boolean | undefined;
   /** Returns ArchivedTable.format. It is called after the last page has been read. */
   readonly format?: (() => number | undefined) | undefined;
+  /** Returns the digest of the source, and a table to read the copy back into. It is called as `format` is. */
+  readonly verification?: () => { readonly digest: string; readonly table: LoadedTable };
 }
 
 /**
@@ -218,11 +228,17 @@ export function writeRestored(
   const { writer, signal, properties } = options;
   return withSession(bucket, signal, async (session) => {
     const { store, runtime } = bucket;
-    const append = async (header: RecordHeader) => {
-      if (await appendRecord(session, { header, changes: [] })) return header;
+    const append = async (header: RecordHeader, digest?: string) => {
+      const changes = digest === undefined ? [] : [{ time: header.time, frames: [], digest }];
+      if (await appendRecord(session, { header, changes })) return header;
       throw overtakenRestore(store.url);
     };
-    const follow = (last: RecordHeader, kind: "changes" | "release", snapshot: number) =>
+    const follow = (
+      last: RecordHeader,
+      kind: "changes" | "release",
+      snapshot: number,
+      digest?: string,
+    ) =>
       append(
         nextHeader(session, last, {
           kind,
@@ -230,6 +246,7 @@ export function writeRestored(
           snapshot,
           format: options.format?.() ?? last.format,
         }),
+        digest,
       );
 
     const unfinished = await findUnfinished(session);
@@ -253,10 +270,22 @@ export function writeRestored(
     );
     if (unfinished !== undefined) await discardBefore(session, start.slot);
     const parts = await new SnapshotUpload(session, start.slot).upload(pages);
-    const until = await follow(start, "changes", 0);
+    const { digest, table } = options.verification?.() ?? {};
+    const until = await follow(start, "changes", 0, digest);
     await storeManifest(session, manifestOf(parts, start, until));
+    if (table !== undefined) await readBack(session, table);
     return follow(until, "release", until.slot);
   });
+}
+
+async function readBack(session: Session, table: LoadedTable): Promise<void> {
+  const reader = new LogReader(session, table);
+  await reader.catchUp();
+  if (reader.check?.matches) return;
+  throw new RingletError(
+    "VERIFICATION_FAILED",
+    `The data that was written to ${session.url} does not equal its source. The prefix is marked as unfinished, so no node starts with it, and the source is unchanged. Try again, and report the fault if it repeats.`,
+  );
 }
 
 /** Deletes the snapshots of the restores that the start record in `slot` has fenced. */

@@ -3,7 +3,7 @@
 import { hasCode, type RingletError } from "../base/errors.ts";
 import type { LoadedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
-import { damaged } from "./errors.ts";
+import { damaged, mismatch } from "./errors.ts";
 import { manifestName, recordName } from "./format.ts";
 import { listManifests, readManifest } from "./head.ts";
 import { type BucketReport, inspect, type Period } from "./inspect.ts";
@@ -96,6 +96,9 @@ async function check(
   } catch (error) {
     if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
     return failure(error);
+  }
+  if (reader.check?.matches === false) {
+    return { from, to, error: mismatch(session.url, reader.check.time) };
   }
   if (reader.gap === undefined && (reader.time === to || reader.hasPassedLimit)) return undefined;
   const { periods } = await inspect(session);

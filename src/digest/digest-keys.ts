@@ -16,7 +16,8 @@ const HOST_KEY_WORK = 4096;
 const HOST_BYTE_WORK = 8;
 /** The items of this many keys fit into the scratch area. */
 const BATCH_KEYS = 2000;
-const ITEM_BYTES = DIGEST_AT.end;
+/** The kernel writes the items without a field expiry, each with "$26\r\n" and a line end. */
+const ITEM_BYTES = DIGEST_AT.fieldExpiry + 7;
 
 export function digestKeys(call: Call): void {
   const { args, database, store } = call;
@@ -24,6 +25,8 @@ export function digestKeys(call: Call): void {
   const { protocol } = call.reply;
   const items = new RespWriter();
   items.protocol = protocol;
+  items.keepsAll = true;
+  items.expect(args.length * ITEM_BYTES);
   items.array(args.length - 1);
   let index = 1;
   for (let work = FIRST_WORK; index < args.length; ) {

@@ -19,6 +19,8 @@ export interface KeyDigest extends ContentDigest {
 export interface StoredDigest extends KeyDigest {
   /** The stamp of the key's last write. Equal keys on different nodes have different stamps. */
   readonly stamp: bigint;
+  /** The index of the ring member that has issued the stamp. */
+  readonly node: number;
 }
 
 /** Compares the content and the expiry, to the precision with which Ringlet stores distant times. */
@@ -38,15 +40,18 @@ export function decodeDigest(item: Uint8Array): StoredDigest {
     digest: view.getBigUint64(DIGEST_AT.digest, true),
     expiry: view.getBigUint64(DIGEST_AT.expiry, true),
     stamp: view.getBigUint64(DIGEST_AT.stamp, true),
+    node: view.getUint16(DIGEST_AT.node, true),
     fieldExpiry: hasFields ? Number(view.getBigUint64(DIGEST_AT.fieldExpiry, true)) : 0,
   };
 }
 
-export function encodeDigest({ digest, expiry, stamp, fieldExpiry }: StoredDigest): Uint8Array {
+export function encodeDigest(stored: StoredDigest): Uint8Array {
+  const { digest, expiry, stamp, node, fieldExpiry } = stored;
   const view = new DataView(new ArrayBuffer(DIGEST_AT.end));
   view.setBigUint64(DIGEST_AT.digest, digest, true);
   view.setBigUint64(DIGEST_AT.expiry, expiry, true);
   view.setBigUint64(DIGEST_AT.stamp, stamp, true);
+  view.setUint16(DIGEST_AT.node, node, true);
   view.setBigUint64(DIGEST_AT.fieldExpiry, BigInt(fieldExpiry), true);
   return new Uint8Array(view.buffer, 0, fieldExpiry === 0 ? DIGEST_AT.fieldExpiry : DIGEST_AT.end);
 }

@@ -12,6 +12,8 @@ import { headerIn } from "../store/bloom/filter-reader.ts";
 import { Elements, OpenElements } from "../store/elements.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { expiryTime } from "../store/far-expiry.ts";
+import { stampOfRecord } from "../store/records.ts";
+import { nodeOf } from "../store/replication/stamp.ts";
 import { HeldElements } from "../store/slices/held-elements.ts";
 import type { ModuleElement } from "../store/types/value-type.ts";
 import { DigestBuilder } from "./digest-builder.ts";
@@ -95,7 +97,7 @@ interface FoundKey {
   /** The number of elements, and the bytes outside the record. Both are 0 for a string. */
   readonly size: number;
   readonly bytes: number;
-  readonly record: Pick<StoredDigest, "expiry" | "stamp">;
+  readonly record: Pick<StoredDigest, "expiry" | "stamp" | "node">;
 }
 
 /** Finds a key, and opens it if it is a collection. */
@@ -105,7 +107,11 @@ function lookUp(store: EmbeddedStore, index: number, key: Uint8Array): FoundKey 
   const { kind, size } = new Elements(store, index, placed);
   if (kind === 0) return undefined;
   const entry = store.kernel.hostFind(index, placed.pointer, placed.length, 0) >>> 0;
-  const record = { expiry: expiryTime(database.expiry(entry)), stamp: database.stamp(entry) };
+  const record = {
+    expiry: expiryTime(database.expiry(entry)),
+    stamp: database.stamp(entry),
+    node: nodeOf(stampOfRecord(store, entry)),
+  };
   return { entry, kind, size, bytes: database.objectBytes(entry), record };
 }
 

@@ -1,5 +1,6 @@
 // The data of a Redis module in the RDB format: a sequence of items, each preceded by its type.
 
+import type { Progress } from "../base/progress.ts";
 import type { Steps } from "../store/slices/steps.ts";
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
 import { type ReadPiece, writePieces, writeString } from "./long-string.ts";
@@ -17,7 +18,7 @@ export interface ModuleFormat {
    * Returns valid elements, which can be iterated repeatedly. An element with an empty value is not
    * to be stored, and only lets the caller pause. Throws RdbError, also during an iteration.
    */
-  read(input: ModuleInput, version: number): Iterable<ModuleElement>;
+  read(input: ModuleInput, version: number, progress?: Progress): Iterable<ModuleElement>;
   readonly writeVersion: number;
   /** Writes a value that has `size` elements, which it reads in batches. */
   write(output: ModuleOutput, size: number, batches: Iterable<readonly ModuleElement[]>): Steps;

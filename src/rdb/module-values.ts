@@ -1,6 +1,7 @@
 // Values of module types in the RDB format. A value starts with a 64-bit ID: the name of the type
 // in nine characters of 6 bits each, and the encoding version in 10 bits.
 
+import type { Progress } from "../base/progress.ts";
 import { bytesOf, decodeHeader } from "../store/bloom/header.ts";
 import { runNow } from "../store/slices/steps.ts";
 import type { ModuleElement, ValueType } from "../store/types/value-type.ts";
@@ -51,6 +52,7 @@ export function readModuleValue(
   input: RdbInput,
   id: bigint,
   logVersion = Number.POSITIVE_INFINITY,
+  progress?: Progress,
 ): ModuleContents | undefined {
   const name = moduleName(id);
   const version = Number(id & VERSION_MASK);
@@ -62,7 +64,7 @@ export function readModuleValue(
   }
   const contents = format && {
     type: format.type,
-    elements: format.read(new ModuleInput(input), version),
+    elements: format.read(new ModuleInput(input), version, progress),
   };
   passModule(input);
   return contents;

@@ -48,7 +48,7 @@ export function restoreValue(call: Call): void {
   }
   const ttl = readInteger(args, 2);
   if (ttl < 0n) throw new CommandError("ERR Invalid TTL value, must be >= 0");
-  const payload = openPayload(args.view(3));
+  const payload = openPayload(args.view(3), store.kernel.progress);
   if (payload === undefined) {
     throw new CommandError("ERR DUMP payload version or checksum are wrong");
   }
@@ -116,7 +116,7 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
 
 function prepareModule(call: Call, input: RdbInput, expiry: number): () => void {
   const { store } = call;
-  const contents = readModuleValue(input, input.integer(), store.logVersion);
+  const contents = readModuleValue(input, input.integer(), store.logVersion, store.kernel.progress);
   if (contents === undefined) throw unknownModule();
   const { type, elements } = contents;
   requireSpace(call, filterBytesOf(contents));
@@ -149,7 +149,10 @@ function prepareString(call: Call, bytes: Uint8Array, expiry: number): () => voi
   };
 }
 
-function partsOf({ bytes, type }: Restored): () => Iterable<SomeElements> {
+function partsOf(
+  { store }: Pick<Call, "store">,
+  { bytes, type }: Restored,
+): () => Iterable<SomeElements> {
   const read = () => readElements(RdbInput.of(bytes), type);
   if (bytes.length <= SHORT_BYTES) {
     const parts = [...read()];
@@ -157,7 +160,10 @@ function partsOf({ bytes, type }: Restored): () => Iterable<SomeElements> {
     return () => parts;
   }
   let size = 0;
-  for (const { items } of read()) size += items.length;
+  for (const { items } of read()) {
+    size += items.length;
+    store.kernel.progress.report();
+  }
   if (size === 0) throw emptyValue();
   return read;
 }
@@ -169,7 +175,7 @@ function prepareStaged(
   value: Restored,
   kind: Exclude<ValueKind, "string" | "stream">,
 ): () => void {
-  const parts = partsOf(value);
+  const parts = partsOf(call, value);
   return () =>
     restoreStaged(call, value.expiry, (staged, name) => {
       for (const part of parts()) {
@@ -185,7 +191,7 @@ function prepareCollection(
   value: Restored,
   kind: Exclude<ValueKind, "string" | "stream">,
 ): () => void {
-  const parts = partsOf(value);
+  const parts = partsOf({ store }, value);
   const { key, expiry, bytes } = value;
   return () => {
     const place = { database: database.index, key, kind: KIND[kind], expiry };

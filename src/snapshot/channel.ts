@@ -6,6 +6,7 @@ import { formatHostPort, type HostPort, parseHostPort } from "../base/host-port.
 import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import { sleep } from "../base/sleep.ts";
 import type { EntropyFace } from "../codec/entropy.ts";
 import type { EntropyCipher } from "../codec/entropy-format.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
@@ -13,9 +14,16 @@ import type { Listener } from "../transport/stream.ts";
 import type { Transport } from "../transport/transport.ts";
 import { badSetting, readPeers } from "./addresses.ts";
 import { EntropyError } from "./entropy-error.ts";
+import { FLUSH_QUESTION_HEAD } from "./flush-question.ts";
 import { EntropyReceiver } from "./receiver.ts";
-import { type SentSnapshot, sendSnapshot } from "./send-snapshot.ts";
-import type { SnapshotRequest, StreamSink, StreamSource } from "./snapshot.ts";
+import {
+  isUnsupportedQuestion,
+  type SendSnapshotParts,
+  type SentSnapshot,
+  sendOneStream,
+  sendSnapshot,
+} from "./send-snapshot.ts";
+import { type SnapshotRequest, type StreamSink, type StreamSource, streamOf } from "./snapshot.ts";
 import type { StagingParts } from "./staged-bytes.ts";
 
 export interface EntropyChannelParts {
@@ -30,6 +38,8 @@ export interface EntropyChannelParts {
   readonly sink: StreamSink;
   /** Returns true if only Ringlet nodes can read the current format. Default: false. */
   readonly isForNodes?: () => boolean;
+  /** Returns true if the source can send marks now. Default: false. */
+  readonly hasMarks?: () => boolean;
   /** Opens a temporary file for a long, incomplete stream. By default, streams stay in memory. */
   readonly openScratch?: StagingParts["openScratch"];
   /** The listen address. If undefined, the channel only sends. */
@@ -56,6 +66,8 @@ export class EntropyChannel {
   readonly #parts: EntropyChannelParts;
   readonly #receiver: EntropyReceiver;
   readonly #peers: readonly HostPort[];
+  /** The peers that have answered their last snapshot, as only Ringlet does. */
+  readonly #answering = new Set<HostPort>();
   #listener: Listener | undefined;
   #timer: Timer | undefined;
   #inCycle = false;
@@ -98,6 +110,8 @@ export class EntropyChannel {
       openScratch,
       limits: receiverLimits(settings),
       taken: (from, { counts, ...taken }) => {
+        // Only the answer to a flush question has this count.
+        if (counts?.uncounted !== undefined) return;
         this.streamsTaken++;
         this.recordsApplied += taken.applied;
         log.info("A stream of a snapshot was accepted.", { from, ...taken, ...counts });
@@ -134,11 +148,16 @@ export class EntropyChannel {
   }
 
   /** Sends a snapshot of this node. See sendSnapshot(). */
-  async send(to: HostPort, request?: SnapshotRequest): Promise<SentSnapshot> {
+  async send(
+    to: HostPort,
+    request?: SnapshotRequest,
+    tolerates?: SendSnapshotParts["tolerates"],
+  ): Promise<SentSnapshot> {
     const { isForNodes, log } = this.#parts;
     const sent = await sendSnapshot(to, {
       ...this.#parts,
       request,
+      tolerates,
       goesOn: () => !this.#closed,
       sent: (bytes) => {
         this.streamsSent++;
@@ -201,26 +220,19 @@ export class EntropyChannel {
   }
 
   async #cycle(): Promise<void> {
-    const { log } = this.#parts;
+    const { log, runtime, settings } = this.#parts;
     this.#inCycle = true;
     const counts = { ...NO_COUNTS } as { -readonly [K in keyof CycleCounts]: number };
+    const waitMs = Math.min(MAX_CATCH_UP_MS, settings.get("entropyIntervalMs"));
+    const deadline = runtime.monotonic() + waitMs;
     for (const peer of this.#peers) {
       if (this.#closed) break;
       counts.peersAttempted++;
-      try {
-        const { streams, taken } = await this.send(peer);
-        counts.peersExchanged++;
-        counts.rangesDiverged += streams;
-        if (taken === undefined || taken.refused === 0) counts.rangesRepaired += streams;
-      } catch (error) {
-        if (!(error instanceof RingletError)) throw error;
-        const { code, message } = error;
-        log.warn("A snapshot could not be sent.", {
-          to: formatHostPort(peer),
-          code,
-          reason: message,
-        });
-      }
+      const sent = await this.#sendToPeer(peer, deadline);
+      if (sent === undefined) continue;
+      counts.peersExchanged++;
+      counts.rangesDiverged += sent.streams;
+      counts.rangesRepaired += sent.accepted;
     }
     this.cycles++;
     this.lastCycle = counts;
@@ -228,7 +240,67 @@ export class EntropyChannel {
     this.#inCycle = false;
     log.info("The snapshots of this cycle have been sent.", { ...counts });
   }
+
+  /**
+   * Resolves to the numbers of streams, or to undefined after a failure, which it logs. A member that
+   * cannot catch up, as at its start, tries again until the monotonic time `deadline`.
+   */
+  async #sendToPeer(
+    peer: HostPort,
+    deadline: number,
+  ): Promise<{ streams: number; accepted: number } | undefined> {
+    const warn = (text: string, { code, message }: RingletError) =>
+      this.#parts.log.warn(text, { to: formatHostPort(peer), code, reason: message });
+    let unverified = 0;
+    // The peer has applied such a stream, and still needs the others.
+    const tolerates = (error: RingletError) => {
+      if (!UNVERIFIED.test(error.message)) return false;
+      warn("A stream of a snapshot was applied, but has failed its verification.", error);
+      unverified++;
+      return true;
+    };
+    try {
+      const request = { withMarks: await this.#takesMarks(peer) };
+      const { streams, taken } = await this.send(peer, request, tolerates);
+      if (taken !== undefined) this.#answering.add(peer);
+      return { streams, accepted: taken?.refused ? 0 : streams - unverified };
+    } catch (error) {
+      if (!(error instanceof RingletError)) throw error;
+      const { runtime } = this.#parts;
+      if (error.code === "ENTROPY_INCOMPLETE" && runtime.monotonic() + RETRY_MS < deadline) {
+        await sleep(runtime, RETRY_MS);
+        return this.#closed ? undefined : this.#sendToPeer(peer, deadline);
+      }
+      warn("A snapshot could not be sent.", error);
+      return undefined;
+    }
+  }
+
+  /**
+   * Asks a peer in each cycle whether it reads marks, because it may have been rolled back. The
+   * receiver of commands may be another engine, which would try to run the question.
+   */
+  async #takesMarks(peer: HostPort): Promise<boolean> {
+    const { hasMarks, isForNodes } = this.#parts;
+    if (!hasMarks?.() || !(isForNodes?.() || this.#answering.has(peer))) return false;
+    try {
+      const answer = await sendOneStream(peer, streamOf([FLUSH_QUESTION_HEAD]), this.#parts);
+      if (answer === undefined) this.#answering.delete(peer);
+      return answer?.counts !== undefined;
+    } catch (error) {
+      if (isUnsupportedQuestion(error)) return false;
+      throw error;
+    }
+  }
 }
+
+/** The longest time that a cycle waits for its member to catch up, and the pause between two attempts. */
+const MAX_CATCH_UP_MS = 60_000;
+const RETRY_MS = 1000;
+
+/** Matches the refusals of verifying-sink.ts. */
+const UNVERIFIED =
+  /^the receiver says (VERIFICATION_FAILED:|\w+: the stream was applied, but its keys)/;
 
 /** The AES block size. */
 const BLOCK_BYTES = 16;

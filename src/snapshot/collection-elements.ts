@@ -98,8 +98,14 @@ export function* plainElements(
   }
 }
 
-/** Yields the live elements of a merge state as plain ones. Throws RingletError BAD_FRAME. */
-export function* liveElements(state: Uint8Array): Generator<PlainElement, void, void> {
+/**
+ * Yields the live elements of a merge state as plain ones. `isWanted` selects them by their offsets.
+ * Throws RingletError BAD_FRAME.
+ */
+export function* liveElements(
+  state: Uint8Array,
+  isWanted?: (at: number) => boolean,
+): Generator<PlainElement, void, void> {
   const data = new DataView(state.buffer, state.byteOffset, state.length);
   check(state.length >= STATE_AT.elements);
   let at: number = STATE_AT.elements;
@@ -122,7 +128,7 @@ export function* liveElements(state: Uint8Array): Generator<PlainElement, void, 
     const hasExpiry = (flags & STATE_ELEMENT_FLAG.hasExpiry) !== 0;
     const expiry = hasExpiry ? Number(data.getBigUint64(take(ELEMENT_BYTES.expiry), true)) : 0;
     if (flags & STATE_ELEMENT_FLAG.hasExtra) take(data.getUint32(take(4), true));
-    if (state[start + STATE_ELEMENT_AT.isLive] === 0) continue;
+    if (state[start + STATE_ELEMENT_AT.isLive] === 0 || isWanted?.(start) === false) continue;
     check(state[0] !== KIND.zset || value.length === SCORE_BYTES);
     // The name of a list element is its place.
     yield state[0] === KIND.list

@@ -3,6 +3,7 @@
 import type { RespRequestFace } from "../codec/resp-request.ts";
 import { kindOf } from "./any-snapshot.ts";
 import { readCommands } from "./commands/read-commands.ts";
+import { continuesValue } from "./marks.ts";
 import { beginningOf, type StreamBytes } from "./snapshot.ts";
 import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
 
@@ -21,8 +22,10 @@ export async function countRecords(
   }
   const anyState = await hasMergeStates(stream);
   for await (const frames of readFrames(stream)) {
-    for (const frame of frames) checkRecord(frame, anyState);
-    count += frames.length;
+    for (const frame of frames) {
+      checkRecord(frame, anyState);
+      if (!continuesValue(frame)) count++;
+    }
   }
   return count;
 }

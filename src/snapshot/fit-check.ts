@@ -11,7 +11,7 @@
  * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
  *
  * The last array has one item, which release 0.7.0 neither sends nor reads. Its words are MEASURES, the
- * spread of the data (free-memory.ts) outside and inside a ring, and the size of the longest write.
+ * spread of the data (store/capacity.ts) outside and inside a ring, and the size of the longest write.
  */
 
 import { latin1 } from "../base/latin1.ts";
@@ -21,12 +21,12 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { shownKey } from "../base/shown-key.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
+import { MAX_SPREAD, pageCapacityOf } from "../store/capacity.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { leastCapacityBytes } from "../store/fullness.ts";
 import { KnownKeys } from "./commands/known-keys.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { freeMemory, lackOfMemory, MAX_SPREAD, type MemoryState } from "./free-memory.ts";
+import { freeMemory, lackOfMemory, type MemoryState } from "./free-memory.ts";
 import { typesRefusal } from "./needed-formats.ts";
 import { isSizeList, MEASURES } from "./size-list-head.ts";
 import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
@@ -87,7 +87,7 @@ export class FitCheck implements StreamSink {
       ceilingBytes: settings.get("ceilingBytes"),
       evicts: settings.get("maxMemoryPolicy") !== "noeviction",
       pages: {
-        capacityBytes: leastCapacityBytes(settings, ownStore, [store]),
+        capacityBytes: pageCapacityOf(store === ownStore ? store : undefined, settings),
         heldBytes: store.kernel.heldBytes(),
       },
     };

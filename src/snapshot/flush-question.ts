@@ -41,6 +41,8 @@ export interface FlushedTable {
 
 export interface FlushQuestionParts {
   readonly codec: Pick<RespRequestFace, "parseRequests">;
+  /** Called when a question arrives. */
+  asked(): Promise<void>;
   /** Returns the node's tables. There are none if the keys are in a backend. */
   tables(): readonly FlushedTable[];
 }
@@ -50,6 +52,7 @@ export const answeringFlushes = (parts: FlushQuestionParts, others: StreamSink):
   async take(stream, from) {
     const head = await beginningOf(stream, FLUSH_QUESTION_HEAD.length);
     if (!sameBytes(head, FLUSH_QUESTION_HEAD)) return others.take(stream, from);
+    await parts.asked();
     const tables = parts.tables();
     const counts = { flushed: 0, flushedInShard: 0, uncounted: Number(tables.length === 0) };
     for (const table of tables) {

@@ -1,8 +1,14 @@
 // Computes how much more data a node can store without refusing a write or evicting a key, and what an
 // operator can do if that is too little.
 
+import {
+  capacity,
+  EVICTION_SHARE,
+  limitName,
+  MAX_SPREAD,
+  pageCapacity,
+} from "../store/capacity.ts";
 import { DEFAULT_CEILING_BYTES } from "../store/embedded-store.ts";
-import { capacityBytes } from "../store/fullness.ts";
 
 export interface MemoryState {
   readonly usedBytes: number;
@@ -13,7 +19,7 @@ export interface MemoryState {
   /** Whether --maxmemory-policy evicts keys. */
   readonly evicts: boolean;
   /**
-   * The bytes of pages that data can take (see capacityBytes()), and that it takes now. Without them,
+   * The bytes of pages that data can take (see pageCapacityOf()), and that it takes now. Without them,
    * all data is assumed to have MAX_SPREAD.
    */
   readonly pages?: { readonly capacityBytes: number; readonly heldBytes: number } | undefined;
@@ -25,13 +31,6 @@ export interface FreeMemory {
   readonly flag: string;
 }
 
-/**
- * The spread of data is the size of its pages divided by its used memory. It is highest for values of
- * about 256 KiB, which leave a fifth of their pages empty.
- */
-export const MAX_SPREAD = 1.25;
-/** Strict databases start to evict at this share of --maxmemory. */
-const EVICTION_SHARE = 0.95;
 /** A write to a collection needs this much free memory, in case it has to split tree nodes. */
 const WRITE_MARGIN_BYTES = 32 * 1024;
 const MIB = 2 ** 20;
@@ -39,20 +38,15 @@ const MIB = 2 ** 20;
 /** Returns how much used memory can be added by data with a spread, which an import measures. */
 export function freeMemory(state: MemoryState, spread = MAX_SPREAD): FreeMemory {
   const { usedBytes, maxMemoryBytes, ceilingBytes, evicts, pages } = state;
-  const ofLimit =
-    maxMemoryBytes === 0
-      ? Number.POSITIVE_INFINITY
-      : maxMemoryBytes * (evicts ? EVICTION_SHARE : 1) - WRITE_MARGIN_BYTES - usedBytes;
-  const ofCeiling =
-    ceilingBytes === 0
-      ? Number.POSITIVE_INFINITY
-      : pages === undefined
-        ? capacityBytes(ceilingBytes, { hasReserve: false, isRing: true }) / MAX_SPREAD - usedBytes
-        : (pages.capacityBytes - occupiedBytes(state)) / spread;
-  return {
-    bytes: Math.max(0, Math.min(ofLimit, ofCeiling)),
-    flag: ofLimit <= ofCeiling ? "--maxmemory" : "--memory-ceiling",
-  };
+  const leastPages = () => pageCapacity(ceilingBytes, { hasReserve: false, isRing: true });
+  const { bytes, limit } = capacity({
+    usedBytes,
+    limitBytes: (maxMemoryBytes || Infinity) * (evicts ? EVICTION_SHARE : 1) - WRITE_MARGIN_BYTES,
+    pageBytes: ceilingBytes === 0 ? Infinity : (pages?.capacityBytes ?? leastPages()),
+    occupiedBytes: occupiedBytes(state),
+    spread: pages === undefined ? MAX_SPREAD : spread,
+  });
+  return { bytes: Math.max(0, bytes - usedBytes), flag: limitName(limit, undefined) };
 }
 
 /** Returns the bytes of the pages that a node's data takes, without those that compaction can free. */
@@ -66,7 +60,7 @@ export const occupiedBytes = ({ usedBytes, pages }: MemoryState): number =>
 export function ceilingFor(dataBytes: number, hasReserve = false): number {
   const needed = dataBytes * MAX_SPREAD;
   let ceiling = Math.ceil(needed / MIB);
-  while (capacityBytes(ceiling * MIB, { hasReserve, isRing: true }) < needed) ceiling++;
+  while (pageCapacity(ceiling * MIB, { hasReserve, isRing: true }) < needed) ceiling++;
   return ceiling;
 }
 
@@ -85,7 +79,7 @@ export function lackOfMemory(
   { spread, isRing }: { readonly spread: number; readonly isRing: boolean },
 ): string {
   const free = freeMemory(state, spread);
-  const highest = capacityBytes(DEFAULT_CEILING_BYTES, { hasReserve: true, isRing });
+  const highest = pageCapacity(DEFAULT_CEILING_BYTES, { hasReserve: true, isRing });
   const totalBytes = occupiedBytes(state) + neededBytes * spread;
   const isBeyondCeilings =
     state.ceilingBytes > 0 &&

@@ -4,6 +4,7 @@
  */
 
 import { keySlot } from "../base/key-slot.ts";
+import { LOG_VERSION } from "../base/log-version.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { sleep } from "../base/sleep.ts";
 import { concat } from "../codec/concat.ts";
@@ -11,6 +12,8 @@ import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DeletedKeys } from "./deleted-keys.ts";
 import { EntropyError } from "./entropy-error.ts";
+import { FlushedRecords } from "./flushed-records.ts";
+import { continuesValue } from "./marks.ts";
 import { requireTypeOf } from "./needed-formats.ts";
 import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, readFrames } from "./snapshot-body.ts";
@@ -51,17 +54,20 @@ export class LogSnapshot implements StreamSink {
         checkRecord(frame);
         if (!this.#log.covers(frameHead(frame).database)) continue;
         requireTypeOf(this.#log.store, frame);
-        taken.records++;
+        if (!continuesValue(frame)) taken.records++;
       }
       await nextTurn(this.#runtime);
     }
     const { store } = this.#log;
     const deleted = store && new DeletedKeys(store, this.#runtime);
+    const hasFloors = store !== undefined && store.logVersion < LOG_VERSION.forgetsFloors;
+    const flushed = hasFloors ? new FlushedRecords(store, this.#runtime.now()) : undefined;
     const values = new ValueWatch();
     for await (const batch of inValueBatches(readFrames(stream), ENTRY_BYTES)) {
       const covered = batch.frames.filter((frame) => this.#log.covers(frameHead(frame).database));
-      const own = covered.filter((frame) => this.#owns(frame));
-      taken.elsewhere += asRecords(batch, covered.length - own.length);
+      const held = covered.filter((frame) => this.#owns(frame));
+      const own = flushed?.filter(held) ?? held;
+      taken.elsewhere += asRecords(batch, covered.length - held.length);
       if (own.length === 0) continue;
       deleted?.watch(own);
       const { applied, refused, isRepeated } = await this.#append(concat(own)).catch((error) => {
@@ -76,7 +82,10 @@ export class LogSnapshot implements StreamSink {
       taken.applied += asRecords(batch, applied);
       taken.refused += asRecords(batch, refused);
     }
-    return { ...taken, ...someCounts({ deleted: deleted?.end() ?? 0 }) };
+    return {
+      ...taken,
+      ...someCounts({ deleted: deleted?.end() ?? 0, hidden: flushed?.count ?? 0 }),
+    };
   }
 
   /** Records are applied by stamp, so an entry whose outcome is unknown can be repeated. */

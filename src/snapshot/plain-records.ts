@@ -10,11 +10,7 @@ import { encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { applyFrame } from "../store/replication/apply.ts";
-import {
-  continuesFilter,
-  filterFrames,
-  isLargeFilter,
-} from "../store/replication/filter-frames.ts";
+import { FrozenParts, needsParts } from "../store/replication/frozen-parts.ts";
 import { elementFrame, recordStamp } from "../store/replication/record-frames.ts";
 import {
   isMergeState,
@@ -23,6 +19,8 @@ import {
   sliceOf,
   writeOf,
 } from "./collection-slices.ts";
+import { continuesValue } from "./marks.ts";
+import { hasChangingHash } from "./old-files/changing-hashes.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
 import { asBadRecord, BODY_HEAD, hasMergeStates, readFrames } from "./snapshot-body.ts";
 import { StagedBytes, type Staging } from "./staged-bytes.ts";
@@ -109,23 +107,36 @@ export class PlainRecords {
   }
 }
 
-/** Encodes what a client would see at a key of a ring. An empty collection becomes a tombstone. */
-export function plainFrames(
+/**
+ * Encodes what a client would see at a key of a ring, which must not change between two frames. An
+ * empty collection becomes a tombstone. Throws OutOfMemory.
+ */
+export function* plainFrames(
   store: EmbeddedStore,
   database: number,
   key: Uint8Array,
-): Iterable<Uint8Array> {
+): Generator<Uint8Array, void, void> {
   const held = recordStamp(store, database, key);
-  if (held === undefined) return [];
-  if (isLargeFilter(store, database, key)) return filterFrames(store, database, key);
+  if (held === undefined) return;
+  const frozen =
+    needsParts(store, database, key) && FrozenParts.freeze(store, database, key, false);
+  if (frozen) {
+    try {
+      yield* frozen.parts();
+      if (frozen.isLost) throw store.outOfMemory();
+    } finally {
+      frozen.release();
+    }
+    return;
+  }
   const table = store.databases[database]!;
   const entry = table.peek(store.place(key));
-  if (entry !== 0 && table.isObject(entry)) return [elementFrame(store, entry)];
+  if (entry !== 0 && table.isObject(entry)) return yield elementFrame(store, entry);
   const content =
     entry === 0
       ? { flags: FRAME_FLAG.tombstone, expiry: 0n, value: NOTHING }
       : { expiry: BigInt(table.expiry(entry)), ...withTag(table.value(entry), table.tag(entry)) };
-  return [encodeWrite({ database, key, stamp: held.stamp, node: held.node, ...content })];
+  yield encodeWrite({ database, key, stamp: held.stamp, node: held.node, ...content });
 }
 
 /** Returns the flags and the value of a string's frame. `tag` has its memcached flags. */
@@ -143,7 +154,8 @@ export const plainSink = (
   parts: PlainRecordsParts & { readonly staging: Staging },
 ): StreamSink => ({
   async take(stream: StreamBytes, from: string): Promise<TakenStream> {
-    const needsMerge = (await hasMergeStates(stream)) || (await hasChangingHash(stream, parts));
+    const needsMerge =
+      (await hasMergeStates(stream)) || (await hasChangingHash(stream, parts.runtime));
     if (!needsMerge) return sink.take(stream, from);
     const plain = new StagedBytes(parts.staging);
     try {
@@ -161,33 +173,7 @@ export const plainSink = (
   },
 });
 
-/**
- * Returns true if a hash was modified while it was being exported, so that its parts have different
- * timestamps. This detects rings of format 1, whose streams have the same header as a standalone node's.
- */
-async function hasChangingHash(
-  stream: StreamBytes,
-  { runtime }: PlainRecordsParts,
-): Promise<boolean> {
-  let last: WriteFrame | undefined;
-  for await (const frames of readFrames(stream)) {
-    try {
-      for (const frame of frames) {
-        const slice = sliceOf(frame);
-        if (slice === undefined) continue;
-        const isSameStamp = slice.stamp === last?.stamp && slice.node === last.node;
-        if (!isSameStamp && isSameKey(last, slice)) return true;
-        last = slice;
-      }
-    } catch (error) {
-      throw asBadRecord(error);
-    }
-    await nextTurn(runtime);
-  }
-  return false;
-}
-
-/** Converts batches of a ring's frames. A large Bloom filter is divided among many batches. */
+/** Converts batches of a ring's frames. A large value is divided among many batches. */
 export async function* inPlainBatches(
   batches: AsyncIterable<readonly Uint8Array[]>,
   parts: PlainRecordsParts,
@@ -199,7 +185,7 @@ export async function* inPlainBatches(
     for (const frame of frames) {
       for (const plain of push(records, frame)) {
         batch.push(plain);
-        if (continuesFilter(plain)) yield batch.splice(0);
+        if (continuesValue(plain)) yield batch.splice(0);
       }
     }
     yield batch.splice(0);

@@ -1,14 +1,18 @@
 // Explains from stamps why a stored key differs from the records of a snapshot.
 
 import { latin1 } from "../base/latin1.ts";
+import { STATE_AT } from "../base/layouts/merge-states.ts";
 import type { KeyDigest, StoredDigest } from "../digest/key-digest.ts";
+import { decodeWrite, view } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { floorOf } from "../store/records.ts";
 import { applyFrame } from "../store/replication/apply.ts";
 import { recordStamp } from "../store/replication/record-frames.ts";
-import { isNewer, type Stamp, stampFrom } from "../store/replication/stamp.ts";
+import { isNewer, type Stamp, stampFrom, timeOf } from "../store/replication/stamp.ts";
+import { stateFrames } from "../store/replication/state-frames.ts";
 import { isMergeState, writeOf } from "./collection-slices.ts";
 import { decodeMark, isMark } from "./marks.ts";
+import type { RemovalWatch } from "./removal-watches.ts";
 import type { StreamBytes } from "./snapshot.ts";
 import { readMarkedFrames } from "./snapshot-body.ts";
 
@@ -21,14 +25,17 @@ export interface Mismatch {
 /**
  * - superseded, belowFloor: the table has a newer write or a newer flush.
  * - merged: a ring has all that the records have, and other elements or a later expiry.
- * - unknown: there is no record. Most tables have no tombstones, so a client may have deleted it.
+ * - changed: the key was removed meanwhile, or a replica has not answered. A client must have been active.
  * - lost: the table lacks data of the records, or the stream has none for the key.
  */
-export type Cause = "superseded" | "belowFloor" | "merged" | "unknown" | "lost";
+export type Cause = "superseded" | "belowFloor" | "merged" | "changed" | "lost";
 
 export interface EvidenceParts {
   storeOf(database: number): EmbeddedStore | undefined;
-  refresh(key: Uint8Array, database: number): Promise<void>;
+  /** Fetches what the other replicas have at a key. Resolves to false if one has not answered. */
+  refresh(key: Uint8Array, database: number): Promise<boolean>;
+  /** The watches of the tables, from before the stream was applied. */
+  readonly watches: readonly RemovalWatch[];
 }
 
 /** A summary of the stream's records for one key. */
@@ -75,15 +82,27 @@ export class RecordEvidence {
       if (applyFrame(store, frame) === "applied") records.wasLacking = true;
       store.afterCommand();
     });
+    // A strict member replaces its table when it copies the state.
+    const watch = this.#parts.watches.find((one) => one.store === store);
+    const explain = async (mismatch: Mismatch): Promise<Cause> => {
+      const { key } = mismatch.expected;
+      const cause = causeOf(store, database, mismatch, found.get(latin1(key))!);
+      if (cause !== "absent") return cause;
+      await watch?.catchUp();
+      if (watch?.has(database, key) === false) return "lost";
+      // A ring removes a key only for a newer write, whose tombstone may have been freed since.
+      return store.hasRingKernel ? "superseded" : "changed";
+    };
     const causes: Cause[] = [];
     for (const key of keys) {
-      const cause = () => causeOf(store, database, key, found.get(latin1(key.expected.key))!);
-      const isUnexplained = () => cause() === "lost" || cause() === "unknown";
-      if (this.#futileRefreshes < MAX_FUTILE_REFRESHES && isUnexplained()) {
-        await this.#parts.refresh(key.expected.key, database);
-        if (isUnexplained()) this.#futileRefreshes++;
+      let cause = await explain(key);
+      if (this.#futileRefreshes < MAX_FUTILE_REFRESHES && cause === "lost") {
+        const isCurrent = await this.#parts.refresh(key.expected.key, database);
+        cause = await explain(key);
+        if (cause === "lost" && !isCurrent) cause = "changed";
+        else if (cause === "lost") this.#futileRefreshes++;
       }
-      causes.push(cause());
+      causes.push(cause);
     }
     return causes;
   }
@@ -106,22 +125,34 @@ export class RecordEvidence {
   }
 }
 
+/** Returns "absent" if the table has neither the records nor anything newer. */
 function causeOf(
   store: EmbeddedStore,
   database: number,
   { expected, stored }: Mismatch,
   { newest, isState, wasLacking }: Records,
-): Cause {
+): Cause | "absent" {
   if (newest === undefined || wasLacking) return "lost";
   if (!isNewer(newest, floorOf(store, database))) return "belowFloor";
   const held = heldStamp(store, database, expected.key);
-  if (held === undefined) return "unknown";
-  if (isNewer(held, newest)) return isState && stored !== undefined ? "merged" : "superseded";
-  if (isNewer(newest, held) || !store.hasRingKernel) return "lost";
-  // In a ring, a change of the expiry keeps the stamp of the value.
-  const isSameContent = stored === undefined || stored.digest === expected.digest;
+  // A quorum read can see a write that this replica does not have yet.
+  const isNewerElsewhere = stored !== undefined && stored.stamp > timeOf(newest);
+  if (isNewerElsewhere || (held !== undefined && isNewer(held, newest)))
+    return isState && stored !== undefined ? "merged" : "superseded";
+  if (held === undefined || isNewer(newest, held)) return "absent";
+  if (!store.hasRingKernel) return "lost";
   if (isState) return "merged";
-  return isSameContent ? "unknown" : "lost";
+  if (hasNewerExpiry(store, database, expected.key, newest)) return "superseded";
+  return stored === undefined ? "absent" : "lost";
+}
+
+/** In a ring, a change of the expiry has a stamp of its own. */
+function hasNewerExpiry(store: EmbeddedStore, database: number, key: Uint8Array, than: Stamp) {
+  const [head] = stateFrames(store, database, key, { names: [] }) ?? [];
+  if (head === undefined) return false;
+  const state = view(decodeWrite(head).value);
+  const node = state.getUint16(STATE_AT.expiryNode, true);
+  return isNewer(stampFrom(state.getBigUint64(STATE_AT.expiryStamp, true), node), than);
 }
 
 function heldStamp(store: EmbeddedStore, database: number, key: Uint8Array): Stamp | undefined {

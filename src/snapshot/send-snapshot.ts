@@ -34,8 +34,8 @@ export interface SendSnapshotParts {
   goesOn?(): boolean;
   /** Called after each stream with its size before encryption. */
   sent?(bytes: number): void;
-  /** True if the result should have the receiver's further counts. */
-  readonly wantsCounts?: boolean;
+  /** Returns true if the next streams should be sent after this failure. By default, none are. */
+  readonly tolerates?: ((error: RingletError) => boolean) | undefined;
 }
 
 /**
@@ -63,7 +63,10 @@ export async function sendSnapshot(to: HostPort, parts: SendSnapshotParts): Prom
   let taken: TakenStream | undefined = NOTHING_TAKEN;
   for await (const stream of source.streams(settings.get("entropyStreamBytes"), parts.request)) {
     if (parts.goesOn?.() === false) throw new RingletError("CLOSED", "the node is closing");
-    const outcome = await send(to, stream, parts);
+    const outcome = await send(to, stream, parts).catch((error: unknown) => {
+      if (error instanceof RingletError && parts.tolerates?.(error)) return NOTHING_TAKEN;
+      throw error;
+    });
     parts.sent?.(stream.size);
     streams++;
     bytes += stream.size;
@@ -75,7 +78,8 @@ export async function sendSnapshot(to: HostPort, parts: SendSnapshotParts): Prom
 async function send(
   to: HostPort,
   stream: StreamBytes,
-  { runtime, transport, settings, codec, cipher, wantsCounts }: SendSnapshotParts,
+  { runtime, transport, settings, codec, cipher }: Omit<SendSnapshotParts, "source">,
+  wantsCounts = false,
 ): Promise<TakenStream | undefined> {
   const timeoutMs = settings.get("entropyTimeoutMs");
   const headerBytes = settings.get("entropyHeaderBytes");
@@ -89,3 +93,19 @@ async function send(
   });
   return await sendStream(connection, bytes, { runtime, timeoutMs, wantsCounts });
 }
+
+/** Sends a single stream, and resolves to the verdict with its counts. Rejects like sendSnapshot(). */
+export const sendOneStream = (
+  to: HostPort,
+  stream: StreamBytes,
+  parts: Omit<SendSnapshotParts, "source">,
+): Promise<TakenStream | undefined> => send(to, stream, parts, true);
+
+/**
+ * Returns true if a receiver has refused a question as such. An older node does not support questions,
+ * and another node may refuse a stream this long.
+ */
+export const isUnsupportedQuestion = (error: unknown): boolean =>
+  error instanceof RingletError &&
+  error.code === "ENTROPY_REFUSED" &&
+  !/says ENTROPY_(DOES_NOT_FIT|BUSY)/.test(error.message);

@@ -60,6 +60,8 @@ export interface TakenStream {
 export type ImportCounts = {
   readonly [name in
     | "deleted"
+    /** Keys that an earlier flush of the target has kept from being stored (flushed-records.ts). */
+    | "hidden"
     /** Records that fewer than a majority of their replicas have confirmed, at DC_ONE. */
     | "inMinority"
     /** The answer to a flush question: keys of the whole cluster, and keys of one shard. */
@@ -123,4 +125,11 @@ export async function beginningOf(stream: StreamBytes, length = 8): Promise<Uint
     if (filled === beginning.length) break;
   }
   return beginning;
+}
+
+/** Runs `pieces` once, because a stream begins with its size. */
+export async function measured(pieces: StreamBytes["pieces"]): Promise<StreamBytes> {
+  let size = 0;
+  for await (const { length } of pieces()) size += length;
+  return { size, pieces };
 }

@@ -10,8 +10,7 @@ import { NEAR_MS } from "../store/far-expiry.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { peekRecord } from "../store/records.ts";
-import { isLargeFilter } from "../store/replication/filter-frames.ts";
-import { PART_BYTES } from "../store/replication/frozen-parts.ts";
+import { needsParts } from "../store/replication/frozen-parts.ts";
 import { elementFrame, recordFrames } from "../store/replication/record-frames.ts";
 import { knownElements, splitFrames } from "../store/replication/state-frames.ts";
 import { type PagePlace, TablePages } from "../store/replication/table-pages.ts";
@@ -32,7 +31,7 @@ export interface TableGroupsParts extends Pick<LargeValueParts, "store" | "runti
 export interface GroupOptions {
   /**
    * How collections are encoded: as the table stores them, as plain elements even in a ring, or as
-   * stored, but with plain hashes in the form that every release reads.
+   * stored, but with plain hashes in the form that every release reads (old-senders/).
    */
   readonly form: "stored" | "plain" | "oldest";
   readonly withDigests: boolean;
@@ -141,12 +140,8 @@ export class TableGroups {
 
   #isLarge(database: number, key: Uint8Array): boolean {
     const store = this.#store;
-    const table = store.databases[database]!;
     if (this.#parts.merging?.(database, key) !== undefined) return true;
-    const entry = peekRecord(store, database, store.place(key));
-    if (entry === 0 || !table.isObject(entry)) return false;
-    const bytes = table.objectBytes(entry);
-    if (bytes > PART_BYTES || (bytes > 0 && isLargeFilter(store, database, key))) return true;
+    if (needsParts(store, database, key)) return true;
     return store.hasRingKernel && knownElements(store, database, key) > MAX_STATE_ELEMENTS;
   }
 

@@ -8,8 +8,11 @@ import { decodeFloor, decodeWrite, FRAME, FRAME_FLAG, frameHead, frameKey } from
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DeletedKeys } from "./deleted-keys.ts";
 import { EntropyError } from "./entropy-error.ts";
+import { FlushedRecords } from "./flushed-records.ts";
+import { continuesValue } from "./marks.ts";
 import { applyRecord } from "./merge-states.ts";
 import { requireTypeOf } from "./needed-formats.ts";
+import type { RemovalWatches } from "./removal-watches.ts";
 import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
 import { nextTurn, TURN_BYTES } from "./turns.ts";
@@ -29,6 +32,8 @@ export interface TableSinkParts {
   readonly ring?: SnapshotRing | undefined;
   /** Returns true if the table holds a database. By default, it holds all databases. */
   readonly covers?: ((database: number) => boolean) | undefined;
+  /** The watches of the verification, which need not see the records of the snapshot. */
+  readonly removals?: Pick<RemovalWatches, "suspend"> | undefined;
 }
 
 /** The parts of a ring that a snapshot uses. */
@@ -71,7 +76,7 @@ export class TableSink implements StreamSink {
         checkRecord(frame, anyState);
         if (covers?.(frameHead(frame).database) === false) continue;
         requireTypeOf(store, frame, anyState);
-        records++;
+        if (!continuesValue(frame)) records++;
       }
       await nextTurn(runtime);
     }
@@ -85,6 +90,7 @@ class Application {
   readonly #taken: { -readonly [K in keyof TakenStream]: TakenStream[K] };
   readonly #replicas: SnapshotReplicas | undefined;
   readonly #deleted: DeletedKeys;
+  readonly #flushed: FlushedRecords;
   readonly #values = new ValueWatch();
   readonly #unconfirmed: Promise<void>[] = [];
   #inMinority = 0;
@@ -94,6 +100,7 @@ class Application {
     this.#taken = { records, applied: 0, refused: 0, elsewhere: 0 };
     this.#replicas = records === 0 ? undefined : parts.ring?.replicas();
     this.#deleted = new DeletedKeys(parts.store, parts.runtime);
+    this.#flushed = new FlushedRecords(parts.store, parts.runtime.now());
   }
 
   async run(stream: StreamBytes): Promise<TakenStream> {
@@ -119,7 +126,11 @@ class Application {
     await Promise.all(this.#unconfirmed);
     return {
       ...taken,
-      ...someCounts({ deleted: this.#deleted.end(), inMinority: this.#inMinority }),
+      ...someCounts({
+        deleted: this.#deleted.end(),
+        inMinority: this.#inMinority,
+        hidden: this.#flushed.count,
+      }),
     };
   }
 
@@ -127,8 +138,9 @@ class Application {
     const { store, ring, covers } = this.#parts;
     const taken = this.#taken;
     const covered = batch.frames.filter((frame) => covers?.(frameHead(frame).database) !== false);
-    const frames = ring === undefined ? covered : covered.filter((frame) => isHeld(ring, frame));
-    taken.elsewhere += asRecords(batch, covered.length - frames.length);
+    const held = ring === undefined ? covered : covered.filter((frame) => isHeld(ring, frame));
+    const frames = this.#flushed.filter(held);
+    taken.elsewhere += asRecords(batch, covered.length - held.length);
     const isNewValue =
       this.#values.hasBegun(batch) ||
       (batch.value !== undefined && !hasStampOf(store, batch.value));
@@ -138,6 +150,7 @@ class Application {
     this.#deleted.watch(frames);
     // An import must restore its records, however long ago their keys were deleted.
     store.kernel.trustRecords(1);
+    const resume = this.#parts.removals?.suspend(store);
     try {
       for (const frame of frames) {
         if (isSkippedFloor(frame)) continue;
@@ -148,6 +161,7 @@ class Application {
       }
     } finally {
       store.kernel.trustRecords(0);
+      resume?.();
       store.afterCommand();
       taken.applied += asRecords(batch, applied);
       taken.refused += asRecords(batch, refused);

@@ -1,9 +1,10 @@
 /**
  * Reads the keys of a stream back after it has been stored, and compares them with its digests.
  *
- * A key that differs is a failure, unless there is evidence of another cause: it has expired, the
- * table has a newer write or more elements (record-evidence.ts), or other clients were active where
- * stamps cannot tell. The import checks the file itself whenever a key is excused.
+ * A key that differs is a failure, unless there is evidence that this key has changed: it has expired,
+ * the table has a newer write or more elements, or it was removed (record-evidence.ts). Commands have no
+ * stamps, so their keys are also read as they are written (commands/checked-writes.ts). An excused key
+ * must at least be intact in the stream.
  */
 
 import { RingletError } from "../base/errors.ts";
@@ -15,12 +16,15 @@ import { Verification } from "../digest/verification.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { kindOf } from "./any-snapshot.ts";
+import { checkDigests } from "./check/check-digests.ts";
+import type { CheckedStream } from "./commands/checked-writes.ts";
 import { type CommandConnection, CommandRunner } from "./commands/command-runner.ts";
 import { errorOf, itemsOf } from "./commands/reply-values.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { type DigestsMark, digestsIn } from "./marks.ts";
 import { readMarks } from "./read-marks.ts";
-import { type Mismatch, RecordEvidence } from "./record-evidence.ts";
+import { type EvidenceParts, type Mismatch, RecordEvidence } from "./record-evidence.ts";
+import type { RemovalWatch, RemovalWatches } from "./removal-watches.ts";
 import {
   addTaken,
   beginningOf,
@@ -43,8 +47,8 @@ export interface VerifyingParts {
   storeOf(database: number): EmbeddedStore | undefined;
   /** Returns true if this member applies the records of a key. */
   holds(key: Uint8Array, database: number): boolean;
-  /** Fetches what the other replicas have at a key. */
-  refresh(key: Uint8Array, database: number): Promise<void>;
+  readonly refresh: EvidenceParts["refresh"];
+  readonly removals: RemovalWatches;
   /** Resolves to a function that says whether a client of any member has been active since. */
   watchClients(): Promise<() => Promise<boolean>>;
 }
@@ -64,25 +68,33 @@ export const verifyingSink = (sink: StreamSink, parts: VerifyingParts): StreamSi
     if (!isCommands && !hasMarks(head)) return sink.take(stream, from);
     const evictions = evictionsOf(parts);
     const wereActive = await parts.watchClients();
-    const taken = await sink.take(stream, from);
-    // The sender reports refused records as a failure of their own.
-    if (taken.refused > 0) return taken;
-    const hasEvicted = () => evictionsOf(parts) !== evictions;
-    const counts = await new ReadBack(stream, isCommands, {
-      ...parts,
-      wereActive,
-      hasEvicted,
-    }).run();
-    return addTaken(taken, { ...NOTHING_TAKEN, ...someCounts(counts) });
+    const watches: RemovalWatch[] = [];
+    try {
+      for (const store of isCommands ? [] : storesOf(parts))
+        watches.push(await parts.removals.open(store));
+      const { wasMiswritten, ...taken }: CheckedStream = await sink.take(stream, from);
+      // The sender reports refused records as a failure of their own.
+      if (taken.refused > 0) return taken;
+      const hasEvicted = () => evictionsOf(parts) !== evictions;
+      const evidence = { watches, wasMiswritten, wereActive, hasEvicted };
+      const counts = await new ReadBack(stream, isCommands, { ...parts, ...evidence }).run();
+      return addTaken(taken, { ...NOTHING_TAKEN, ...someCounts(counts) });
+    } finally {
+      for (const watch of watches) parts.removals.close(watch);
+    }
   },
 });
 
-function evictionsOf({ storeOf }: VerifyingParts): number {
+function storesOf({ storeOf }: VerifyingParts): EmbeddedStore[] {
   const stores = new Set(Array.from({ length: DATABASES }, (_, database) => storeOf(database)));
-  return [...stores].reduce((sum, store) => sum + (store?.counter("evicted") ?? 0), 0);
+  return [...stores].filter((store) => store !== undefined);
 }
 
-interface ReadBackParts extends VerifyingParts {
+const evictionsOf = (parts: VerifyingParts): number =>
+  storesOf(parts).reduce((sum, store) => sum + store.counter("evicted"), 0);
+
+interface ReadBackParts extends VerifyingParts, Pick<CheckedStream, "wasMiswritten"> {
+  readonly watches: EvidenceParts["watches"];
   wereActive(): Promise<boolean>;
   hasEvicted(): boolean;
 }
@@ -116,6 +128,9 @@ class ReadBack {
       this.#runner?.close();
       await this.#evidence?.close();
     }
+    const { merged = 0, superseded = 0, belowFloor = 0, partlyExpired = 0 } = this.#counts;
+    if (!this.#failures.hasFailed && merged + superseded + belowFloor + partlyExpired > 0)
+      await checkDigests(codec, this.#stream, this.#failures, () => nextTurn(runtime));
     if (!this.#failures.hasFailed) return this.#counts;
     const cause = this.#parts.hasEvicted() ? "the node has evicted keys, and " : "";
     const message = `${cause}the stored data does not match the snapshot: ${this.#failures.differences}`;
@@ -171,21 +186,26 @@ class ReadBack {
 
   /** Counts or reports the keys that differ among those of the mark with this index. */
   async #judge(index: number, database: number, mismatches: readonly Mismatch[]): Promise<void> {
-    const { runtime, wereActive, hasEvicted } = this.#parts;
+    const { runtime, wereActive, hasEvicted, wasMiswritten } = this.#parts;
     const now = runtime.now() + CLOCK_SLACK_MS;
     const live = mismatches.filter(({ expected }) => !hasExpiredBy(expected, now));
     const gone = mismatches.filter(({ expected: { expiry } }) => expiry !== 0n && expiry <= now);
     this.#count("expired", gone.length);
     this.#count("partlyExpired", mismatches.length - live.length - gone.length);
     if (live.length === 0) return;
-    const causes = await this.#evidence?.causesOf(index, database, live);
-    if (causes === undefined || causes.includes("unknown")) this.#wereActive ||= await wereActive();
+    const causes =
+      (await this.#evidence?.causesOf(index, database, live)) ??
+      live.map(({ expected, stored }) =>
+        wasMiswritten?.(database, expected.key) || (stored === undefined && hasEvicted())
+          ? "lost"
+          : "changed",
+      );
+    if (causes.includes("changed")) this.#wereActive ||= await wereActive();
     for (const [at, { expected, stored }] of live.entries()) {
-      const cause = causes?.[at] ?? "unknown";
-      if (cause !== "unknown" && cause !== "lost") this.#count(cause, 1);
-      else if (cause === "unknown" && this.#wereActive && (stored !== undefined || !hasEvicted())) {
-        this.#count("superseded", 1);
-      } else this.#failures.differs(database, expected.key, stored ? "different" : "missing");
+      const cause = causes[at]!;
+      if (cause !== "changed" && cause !== "lost") this.#count(cause, 1);
+      else if (cause === "changed" && this.#wereActive) this.#count("superseded", 1);
+      else this.#failures.differs(database, expected.key, stored ? "different" : "missing");
     }
   }
 

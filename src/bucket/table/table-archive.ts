@@ -21,6 +21,7 @@ import { AUX_LEFT_OUT } from "../../store/kernel/kernel-ring.ts";
 import type { ArchivedTable, Cut } from "../archived-table.ts";
 import { BUCKET_SIZES } from "../bucket.ts";
 import { BUCKET_FORMAT } from "../format.ts";
+import { ArchiveDigests } from "./archive-digests.ts";
 import { LongStrings } from "./long-strings.ts";
 import { PendingFrames } from "./pending-frames.ts";
 import {
@@ -47,6 +48,7 @@ export class TableArchive implements ArchivedTable {
   readonly #parts: TableArchiveParts;
   readonly #frames = new PendingFrames();
   readonly #longStrings = new LongStrings();
+  readonly #digests: ArchiveDigests;
   readonly #changedValues = new Set<ValueKind>();
   readonly #sealedValues = new Map<ValueKind, Uint8Array>();
   /** The table whose feed has the listener. Undefined until there is a whole table. */
@@ -100,6 +102,7 @@ export class TableArchive implements ArchivedTable {
   constructor(parts: TableArchiveParts) {
     const { source, values, loadedValues } = parts;
     this.#parts = parts;
+    this.#digests = new ArchiveDigests(parts.runtime, () => this.#wholeStore());
     source.onStore?.(() => this.#checkStore());
     values.onChange((kind) => {
       if (this.#state !== "collecting") return;
@@ -144,6 +147,10 @@ export class TableArchive implements ArchivedTable {
     return store?.types.hasUsedFilters() ? BUCKET_FORMAT.bloomFilters : this.#earlierFormat;
   }
 
+  get wantsCut(): boolean {
+    return this.#digests.wantsCut;
+  }
+
   get hasGap(): boolean {
     return this.#state === "gap" || this.#isReplaced;
   }
@@ -168,9 +175,12 @@ export class TableArchive implements ArchivedTable {
     this.#onUnchanged = listener;
   }
 
-  cut(): Cut {
+  cut(isLast = false): Cut {
     this.#sealSoon();
-    return this.cutSealed();
+    const cut = this.cutSealed();
+    const digest =
+      this.hasChanges || this.#state !== "collecting" ? undefined : this.#digests.take(isLast);
+    return digest === undefined ? cut : { ...cut, digest };
   }
 
   cutSealed(): Cut {
@@ -179,6 +189,7 @@ export class TableArchive implements ArchivedTable {
     const frames = [...this.#frames.take(), ...strings, ...this.#sealedValues.values()];
     this.#sealedValues.clear();
     this.#hasNotified = false;
+    this.#digests.isDue ||= frames.length > 0;
     return { frames, raftIndex: this.#sealedIndex };
   }
 
@@ -375,6 +386,7 @@ export class TableArchive implements ArchivedTable {
   #detach(): void {
     const store = this.#store;
     this.#store = undefined;
+    this.#digests.cancel();
     store?.changes.remove(this.#feedListener);
   }
 
@@ -420,7 +432,10 @@ export class TableArchive implements ArchivedTable {
         this.#snapshots.add(steps);
         const step = withoutCeiling(store.kernel, () => steps!.next());
         // The next cut must have all changes up to here, even if the table is not whole then.
-        if (step.done === true) return this.#seal();
+        if (step.done === true) {
+          this.#digests.isDue = true;
+          return this.#seal();
+        }
         for (const part of step.value) if (part.length !== 0) yield part;
         await nextTurn(runtime);
       }
@@ -436,6 +451,7 @@ export class TableArchive implements ArchivedTable {
       if (store !== undefined) {
         const steps = snapshotSteps(store, this.#parts.values, false);
         const parts = withoutCeiling(store.kernel, () => [...steps].flat());
+        this.#digests.isDue = true;
         return parts.filter(({ length }) => length !== 0);
       }
       await this.#nextChance();

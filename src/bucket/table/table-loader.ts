@@ -13,8 +13,10 @@
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Logger } from "../../base/logger.ts";
+import { nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { keysOf, matchesDigest } from "../../digest/table-digest.ts";
 import { FRAME, FRAME_BYTES, frameLength } from "../../link/frame.ts";
 import { DEVICE_FRAME } from "../../store/changes/devices.ts";
 import { loadWithoutCeiling, withoutCeiling } from "../../store/disk/ceiling.ts";
@@ -37,6 +39,8 @@ export interface TableLoaderParts {
   /** The logger and the settings of the node that will adopt the store. */
   readonly log: Logger;
   readonly settings: Settings;
+  /** A table with more keys is not compared with digests. The default suits a node that is starting. */
+  readonly maxVerifiedKeys?: number;
 }
 
 /** The result of loading. It can be passed as NodeParts.loaded, or to a StagingNode. */
@@ -57,6 +61,8 @@ interface Attempt {
 /** The size of the frames that are copied into the kernel together, unless one is longer. */
 const RUN_BYTES = 512 * 1024;
 const SECRET_BYTES = 16;
+/** The digest of this many keys takes about 10 ms. */
+const QUICK_KEYS = 50_000;
 
 export class TableLoader implements LoadedTable {
   readonly #parts: TableLoaderParts;
@@ -86,6 +92,20 @@ export class TableLoader implements LoadedTable {
       throw error instanceof OutOfMemory ? error : damaged(messageOf(error), error);
     }
     if (!isValid) throw damaged("a frame is malformed");
+  }
+
+  /** The table so far. */
+  get store(): EmbeddedStore {
+    return this.#current().store;
+  }
+
+  async matches(digest: string): Promise<boolean | undefined> {
+    const { runtime, maxVerifiedKeys = QUICK_KEYS } = this.#parts;
+    if (keysOf(this.store) > maxVerifiedKeys) return undefined;
+    for (const steps = matchesDigest(this.store, digest); ; await nextTurn(runtime)) {
+      const { done, value } = steps.next();
+      if (done) return value;
+    }
   }
 
   /** Ends loading, and drops the collections that have expired. The loader cannot be used again. */

@@ -17,9 +17,14 @@ const VERSION = { nodes: 0, textAndIndex: 2, text: 3, cbor: 4 } as const;
 export const JSON_FORMAT: ModuleFormat = {
   type: JSON_TYPE,
   readVersions: Object.values(VERSION),
-  read(input, version) {
+  read(input, version, progress) {
     try {
-      return [{ name: new Uint8Array(0), value: compactJson(readText(input, version)) }];
+      return [
+        {
+          name: new Uint8Array(0),
+          value: compactJson(readText(input, version), undefined, progress),
+        },
+      ];
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       const reason = error.message.replace(/^ERR |\. Nothing was changed.*/g, "");

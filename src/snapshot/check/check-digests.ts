@@ -14,7 +14,7 @@ import type { PlainElement } from "../collection-elements.ts";
 import { isSameKey, writeOf } from "../collection-slices.ts";
 import { nameOf, readMarkedCommands } from "../commands/read-commands.ts";
 import { countRecords } from "../count-records.ts";
-import { type DigestsMark, decodeMark, digestsIn, isMark } from "../marks.ts";
+import { continuesValue, type DigestsMark, decodeMark, digestsIn, isMark } from "../marks.ts";
 import { beginningOf, type StreamBytes } from "../snapshot.ts";
 import {
   checkingRecords,
@@ -154,7 +154,7 @@ class RecordCheck {
         for (const frame of frames) {
           if (isMark(frame)) this.#takeMark(frame);
           else {
-            count++;
+            if (!continuesValue(frame)) count++;
             this.#takeRecord(frame);
           }
         }

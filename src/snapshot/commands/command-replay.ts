@@ -10,13 +10,15 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { RequestLimits } from "../../codec/request-writer.ts";
 import type { RespRequestFace } from "../../codec/resp-request.ts";
 import { EntropyError } from "../entropy-error.ts";
+import type { Mark } from "../marks.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "../snapshot.ts";
 import { nextTurn } from "../turns.ts";
+import { type CheckedStream, CheckedWrites } from "./checked-writes.ts";
 import { CommandCheck, type CommandRefusal, FRAMING } from "./command-check.ts";
 import { type AskServer, KnownCommands, keysOf } from "./command-facts.ts";
 import { type CommandConnection, CommandRunner } from "./command-runner.ts";
 import { KnownKeys } from "./known-keys.ts";
-import { type Command, nameOf, readCommands, selected } from "./read-commands.ts";
+import { type Command, nameOf, readMarkedCommands, selected } from "./read-commands.ts";
 import { errorOf } from "./reply-values.ts";
 
 export interface CommandReplayParts {
@@ -30,6 +32,8 @@ export interface CommandReplayParts {
   /** The server's request limits. */
   readonly limits: RequestLimits;
   readonly unsupported: CommandRefusal;
+  /** Resolves to true if other clients have been active lately. Undefined if keys are not verified. */
+  readonly areClientsActive?: (() => Promise<boolean>) | undefined;
 }
 
 export class CommandReplay implements StreamSink {
@@ -39,14 +43,19 @@ export class CommandReplay implements StreamSink {
     this.#parts = parts;
   }
 
-  async take(stream: StreamBytes): Promise<TakenStream> {
+  async take(stream: StreamBytes): Promise<CheckedStream> {
     const { codec, connect, limits, unsupported, runtime } = this.#parts;
     const runner = new CommandRunner(connect());
     try {
       const known = new KnownCommands(this.#parts.ask ?? ((command) => runner.ask(command)));
       const check = new CommandCheck(limits, unsupported);
-      for await (const commands of readCommands(codec, stream)) {
-        for (const command of commands) {
+      let hasDigests = false;
+      for await (const items of readMarkedCommands(codec, stream)) {
+        for (const command of items) {
+          if ("type" in command) {
+            hasDigests ||= command.type === "digests";
+            continue;
+          }
           const name = nameOf(command);
           if (!FRAMING.has(name) && !known.knows(name)) await known.learn(name);
           check.add(name, command, known.of(name, command));
@@ -55,11 +64,23 @@ export class CommandReplay implements StreamSink {
       }
       check.end();
       await checkDatabases(runner, check.databases);
-      const batches = withEmptyKeys(readCommands(codec, stream), known, runtime);
-      return await runAll(runner, batches, check.count, this.#parts);
+      const writes = hasDigests ? await this.#checkedWrites(runner) : undefined;
+      const items = readMarkedCommands(codec, stream);
+      const batches = sendBatches(items, writes ?? runner, known, runtime);
+      const taken = await runAll(runner, batches, check.count, this.#parts);
+      return { ...taken, wasMiswritten: writes?.wasMiswritten };
     } finally {
       runner.close();
     }
+  }
+
+  async #checkedWrites(runner: CommandRunner): Promise<CheckedWrites | undefined> {
+    const { areClientsActive } = this.#parts;
+    if (areClientsActive === undefined) return undefined;
+    // A cluster has MDIGEST only after its format switch.
+    if (errorOf(await runner.ask(["MDIGEST", "ringlet:snapshot:probe"])) !== undefined)
+      return undefined;
+    return new CheckedWrites(runner, areClientsActive, await areClientsActive());
   }
 }
 
@@ -81,25 +102,18 @@ export async function checkDatabases(
   }
 }
 
-/** A batch of commands, and the number of them that count as records. */
-export interface CommandBatch {
-  readonly commands: readonly Command[];
-  readonly records: number;
-}
-
 /**
- * Runs the commands one batch at a time. `total` is the number of records in all batches. Throws
- * EntropyError ENTROPY_NOT_APPLIED if a command fails.
+ * Waits for the replies to each batch. `batches` sends one to `runner`, and yields its number of records.
+ * `total` is their sum. Throws EntropyError ENTROPY_NOT_APPLIED if a command fails.
  */
 export async function runAll(
   runner: CommandRunner,
-  batches: AsyncIterable<CommandBatch>,
+  batches: AsyncIterable<number>,
   total: number,
   { runtime, log }: Pick<CommandReplayParts, "runtime" | "log">,
 ): Promise<TakenStream> {
   let done = 0;
-  for await (const { commands, records } of batches) {
-    for (const command of commands) runner.run(command);
+  for await (const records of batches) {
     await runner.settled();
     const { failure } = runner;
     if (failure !== undefined) {
@@ -123,34 +137,43 @@ export async function runAll(
   return { records: total, applied: total - refused, refused, elsewhere: 0 };
 }
 
-/** Inserts a DEL before the first command on each key, unless that command overwrites the key. */
-async function* withEmptyKeys(
-  batches: AsyncIterable<readonly Command[]>,
+/** Sends batches for runAll(), with a DEL before the first command on each key unless that overwrites it. */
+async function* sendBatches(
+  batches: AsyncIterable<readonly (Command | Mark)[]>,
+  to: CommandRunner | CheckedWrites,
   known: KnownCommands,
   runtime: Pick<Runtime, "randomBytes">,
-): AsyncGenerator<CommandBatch> {
+): AsyncGenerator<number> {
   const seed = new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0);
   const seen = new KnownKeys(seed);
+  const checks = to instanceof CheckedWrites ? to : undefined;
+  const run = (command: Command, key?: Uint8Array) =>
+    to instanceof CheckedWrites ? to.run(command, key) : to.run(command);
   let database = 0;
   for await (const batch of batches) {
-    const commands: Command[] = [];
     let records = 0;
     for (const command of batch) {
+      if ("type" in command) {
+        checks?.take(command);
+        continue;
+      }
       const name = nameOf(command);
       if (name === "select") {
-        if (selected(command) !== database) commands.push(command);
+        if (selected(command) !== database) run(command);
         database = selected(command);
       }
       if (FRAMING.has(name)) continue;
       const keepsNothing = isOverwriting(name, command);
-      for (const key of keysOf(command, known.of(name, command)!)) {
-        if (seen.add(database, key) && !keepsNothing) commands.push([DEL, key]);
-      }
-      commands.push(command);
+      const keys = keysOf(command, known.of(name, command)!);
+      for (const key of keys) if (seen.add(database, key) && !keepsNothing) run([DEL, key], key);
+      run(command, keys.length === 1 ? keys[0] : undefined);
       records++;
     }
-    yield { commands, records };
+    yield records;
+    await checks?.afterBatch();
   }
+  checks?.end();
+  yield 0;
 }
 
 const DEL = new TextEncoder().encode("DEL");

@@ -3,7 +3,7 @@
 import type { RingletError } from "../../base/errors.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import { errorOf } from "./reply-values.ts";
+import { errorOf, itemsOf } from "./reply-values.ts";
 
 /** A connection to the server that runs the commands: the node itself, or its backend. */
 export interface CommandConnection {
@@ -43,7 +43,7 @@ export class CommandRunner {
   }
 
   /** Sends a command. Use settled() to wait for it. */
-  run(command: readonly RequestArgument[]): void {
+  run(command: readonly RequestArgument[], answered?: (reply: RespValue) => void): void {
     this.#waiting++;
     const over = (reason: string | undefined) => {
       if (reason !== undefined) this.#failed({ name: argumentText(command[0]!), reason });
@@ -52,9 +52,28 @@ export class CommandRunner {
     };
     this.#connection.send(
       command,
-      (reply) => over(errorOf(reply)),
+      (reply) => {
+        answered?.(reply);
+        over(errorOf(reply));
+      },
       (error) => over(error.message),
     );
+  }
+
+  /** Like run(), in a transaction. `answered` receives no replies if the transaction has failed. */
+  runAtomically(
+    commands: readonly (readonly RequestArgument[])[],
+    answered: (replies: readonly RespValue[]) => void,
+  ): void {
+    this.run(["MULTI"]);
+    for (const command of commands) this.run(command);
+    this.run(["EXEC"], (reply) => {
+      for (const [at, item] of itemsOf(reply).entries()) {
+        const reason = errorOf(item);
+        if (reason !== undefined) this.#failed({ name: argumentText(commands[at]![0]!), reason });
+      }
+      answered(itemsOf(reply));
+    });
   }
 
   /** Resolves when every command sent so far has finished or failed. */

@@ -1,5 +1,5 @@
 // Turns the plain records of a Bloom filter into commands. The header comes with the last record
-// (store/replication/filter-frames.ts), but BF.LOADCHUNK needs it first.
+// (store/replication/frozen-parts.ts), but BF.LOADCHUNK needs it first.
 
 import { FILTER } from "../../base/layouts/filters.ts";
 import { sameBytes } from "../../base/same-bytes.ts";

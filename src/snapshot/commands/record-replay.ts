@@ -5,15 +5,9 @@
 import type { StreamBytes, StreamSink, TakenStream } from "../snapshot.ts";
 import { checkRecord, readFrames } from "../snapshot-body.ts";
 import { nextTurn } from "../turns.ts";
-import {
-  type CommandBatch,
-  type CommandReplayParts,
-  checkDatabases,
-  runAll,
-} from "./command-replay.ts";
+import { type CommandReplayParts, checkDatabases, runAll } from "./command-replay.ts";
 import { CommandRunner } from "./command-runner.ts";
 import { selecting } from "./command-words.ts";
-import type { Command } from "./read-commands.ts";
 import { RecordTranslator } from "./record-commands.ts";
 
 export interface RecordReplayParts extends CommandReplayParts {
@@ -39,7 +33,7 @@ export class RecordReplay implements StreamSink {
         const [translated] = translator.translate(frame);
         if (translated === undefined) continue;
         databases.add(translated.database);
-        records++;
+        if (!translated.continues) records++;
       }
       await nextTurn(runtime);
     }
@@ -47,30 +41,34 @@ export class RecordReplay implements StreamSink {
     const runner = new CommandRunner(connect());
     try {
       await checkDatabases(runner, databases);
-      return await runAll(runner, translated(stream, now), records, this.#parts);
+      return await runAll(runner, sendTranslated(stream, runner, now), records, this.#parts);
     } finally {
       runner.close();
     }
   }
 }
 
-async function* translated(stream: StreamBytes, now: () => number): AsyncGenerator<CommandBatch> {
+/** Sends batches for runAll(). */
+async function* sendTranslated(
+  stream: StreamBytes,
+  runner: CommandRunner,
+  now: () => number,
+): AsyncGenerator<number> {
   const translator = new RecordTranslator(now);
   let selected = 0;
   for await (const frames of readFrames(stream)) {
-    const all: Command[] = [];
     let records = 0;
     for (const frame of frames) {
       let isFirst = true;
-      for (const { database, commands } of translator.translate(frame)) {
-        if (database !== selected) all.push(selecting(database));
+      for (const { database, commands, continues } of translator.translate(frame)) {
+        if (database !== selected) runner.run(selecting(database));
         selected = database;
-        all.push(...commands);
-        if (isFirst) records++;
-        else yield { commands: all.splice(0), records: 0 };
+        for (const command of commands) runner.run(command);
+        if (!continues) records++;
+        if (!isFirst) yield 0;
         isFirst = false;
       }
     }
-    yield { commands: all, records };
+    yield records;
   }
 }

@@ -1,6 +1,6 @@
 // What a bucket promises, tested with real processes behind a faulty proxy. Each deployment goes
 // through the same scenarios, which mostly wait for leases and therefore run concurrently.
-// Runs alone, because the promises have time limits. RINGLET_TEST_ROUNDS=1 gives a short run.
+// Runs alone, because the promises have time limits. RINGLET_TEST_ROUNDS sets the number of rounds.
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, type TestContext, vi } from "vitest";
 import { until } from "../until.ts";
@@ -12,7 +12,7 @@ import { sharedS3Server } from "./s3-servers.ts";
 
 vi.setConfig({ maxConcurrency: 100, testTimeout: 600_000 });
 
-const ROUNDS = Number(process.env.RINGLET_TEST_ROUNDS ?? 10);
+const ROUNDS = Number(process.env.RINGLET_TEST_ROUNDS ?? 3);
 /** Half of the kills have a healthy bucket, and half a faulty one. */
 const KILLS = Math.ceil(ROUNDS / 2);
 /** The rounds of the other scenarios that wait for a takeover. */

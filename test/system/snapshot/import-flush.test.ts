@@ -1,13 +1,27 @@
 // Tests that an import deletes the target's keys only as asked, and counts them.
+import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { nextStamp } from "../../../src/ring/stamps/stamp-limit.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { withoutMarks } from "../../../src/snapshot/old-senders/unmarked-stream.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
+import { HOST, runSnapshot } from "../migration/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
-import { ask, exported, fileOf, importTo, range, startNode, startRing } from "./import-rig.ts";
+import {
+  ask,
+  exported,
+  fileOf,
+  importTo,
+  piecesOf,
+  range,
+  readFile,
+  startNode,
+  startRing,
+} from "./import-rig.ts";
 
 const CUSTOMERS = range(40).map((i) => `customer${i}`);
 const fill = (node: Node) => Promise.all(CUSTOMERS.map((key) => ask(node, "SET", key, 1)));
@@ -144,4 +158,55 @@ it("the channel between running nodes still applies a flush", async () => {
   await ask(source, "FLUSHALL");
   await ask(source, "RINGLET", "SNAPSHOT", "SEND", `127.0.0.1:${target.entropyAddress!.port}`);
   expect(await ask(target, "DBSIZE")).toBe(0);
+});
+
+async function withBothKinds(node: Node): Promise<Node> {
+  await ask(node, "SET", "string", "old");
+  await ask(node, "SADD", "set", "old");
+  await ask(node, "RPUSH", "list", "old");
+  return node;
+}
+
+it("fails to restore into a ring that was flushed, and names a way that works", async () => {
+  const ring = await withBothKinds((await startRing(places(2))).node(0));
+  await ask(ring, "SET", "deleted", 1);
+  await ask(ring, "DEL", "deleted");
+  const path = await exported(ring);
+  await ask(ring, "FLUSHALL");
+  const old = await readFile(path, async (stream) => piecesOf(await withoutMarks(stream)));
+  for (const file of [path, await fileOf(...old)]) {
+    await expect(importTo(ring, file)).rejects.toThrow(
+      /ENTROPY_NOT_APPLIED.* 3 of the file's keys were not restored.*empty standalone node.*RDB file/,
+    );
+  }
+  expect(await ask(ring, "DBSIZE")).toBe(0);
+
+  const [spare, rdb] = [await startNode(), join(temporaryFolder(), "restored.rdb")];
+  await importTo(spare, path);
+  await runSnapshot("export", rdb, "--node", `${HOST}:${spare.address.port}`);
+  await runSnapshot("import", rdb, "--node", `${HOST}:${ring.address.port}`);
+  expect(await ask(ring, "EXISTS", "string", "set", "list")).toBe(3);
+});
+
+it("fails if the flush of a ring hides some elements of a collection", async () => {
+  const [source, target] = [await startRing(places(2)), await startRing(places(2))];
+  await ask(source.node(0), "SADD", "set", "before");
+  await pastStampsOf([source.node(0)]);
+  await ask(target.node(0), "FLUSHALL");
+  await pastStampsOf([target.node(0)]);
+  await ask(source.node(0), "SADD", "set", "after");
+  await expect(importTo(target.node(0), await exported(source.node(0)))).rejects.toThrow(
+    "1 of the file's keys were not restored",
+  );
+});
+
+it("treats strings and collections alike after --flush apply", async () => {
+  const older = await exported(await withBothKinds(await startNode()));
+  const flush = await fileAfter("FLUSHALL");
+  const [standalone, strict] = [await startNode(), await startNode({ strict: "all" })];
+  for (const target of [standalone, strict]) await importTo(target, flush, "--flush", "apply");
+  await expect(importTo(standalone, older)).rejects.toThrow("3 of the file's keys were not");
+  expect(await ask(standalone, "DBSIZE")).toBe(0);
+  // Strict members must agree, and one that has restarted would not know the flush.
+  expect(await importTo(strict, older)).toMatch(/3 were new; verified 3 keys$/);
 });

@@ -1,8 +1,8 @@
 // Tests that large collections arrive whole, and that an import leaves no partial value unreported.
 import { expect, it, vi } from "vitest";
-import { withoutMarks } from "../../../src/cli/snapshot/rewritten-streams.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { EntropyError } from "../../../src/snapshot/entropy-error.ts";
+import { withoutMarks } from "../../../src/snapshot/old-senders/unmarked-stream.ts";
 import { places } from "../cluster-harness.ts";
 import { contentsOf } from "../migration/contents.ts";
 import { connect, HOST } from "../migration/servers.ts";
@@ -11,6 +11,7 @@ import {
   exported,
   fileOf,
   importTo,
+  piecesOf,
   range,
   readFile,
   startNode,
@@ -34,11 +35,9 @@ const contents = (node: Node) => contentsOf(connect(node.address.port));
 it("divides the collections of a ring, and of a file for release 0.7.0, for a strict log", async () => {
   const ring = await fill((await startRing(places(2))).node(0));
   const source = await fill(await startNode());
-  const whole = await readFile(await exported(source), async (stream) => {
-    const pieces: Uint8Array[] = [];
-    for await (const piece of (await withoutMarks(stream)).pieces()) pieces.push(piece);
-    return pieces;
-  });
+  const whole = await readFile(await exported(source), async (stream) =>
+    piecesOf(await withoutMarks(stream)),
+  );
   const expected = await contents(source);
   for (const path of [await exported(ring), await fileOf(...whole)]) {
     const target = await startNode({ strict: "all" });

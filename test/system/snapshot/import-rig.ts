@@ -71,3 +71,9 @@ export async function readFile<T>(path: string, read: (stream: StreamBytes) => P
   }
   return results;
 }
+
+export async function piecesOf(stream: StreamBytes): Promise<Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of stream.pieces()) pieces.push(piece);
+  return pieces;
+}

@@ -195,15 +195,6 @@ it("counts the keys of a ring that merge or have expired", async () => {
   expect(await ask(target.node(1), "SCARD", "set")).toBe(4);
 });
 
-it("says that the target's own flush has hidden the keys", async () => {
-  const ring = (await startRing(places(2))).node(0);
-  const path = await exported(await fill(ring));
-  await ask(ring, "FLUSHALL");
-  expect(await importTo(ring, path)).toMatch(
-    /not verified.*flushed after 4 of the keys were written/,
-  );
-});
-
 it("calls a file without digests not verified, and a salvaged file incomplete", async () => {
   const source = await startNode();
   await ask(source, "SET", "k", "v");

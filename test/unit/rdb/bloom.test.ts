@@ -2,6 +2,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
+import { DISK_ENTRY_AT } from "../../../src/base/layouts/disk.ts";
+import { u32At } from "../../../src/base/little-endian.ts";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
 import { concat } from "../../../src/codec/concat.ts";
 import { scanFilter } from "../../../src/migration/rdb/scan-filter.ts";
@@ -16,6 +18,7 @@ import { TYPE } from "../../../src/rdb/value-types.ts";
 import { Random } from "../../../src/sim/random.ts";
 import { RecordTranslator } from "../../../src/snapshot/commands/record-commands.ts";
 import { checkRecord } from "../../../src/snapshot/snapshot-body.ts";
+import { HEAD } from "../../../src/store/disk/files.ts";
 import { tablePages } from "../../../src/store/disk/table-writer.ts";
 import { applyFrame } from "../../../src/store/replication/apply.ts";
 import { filterFrames } from "../../../src/store/replication/filter-frames.ts";
@@ -232,12 +235,37 @@ it("an export starts again if a filter is replaced between two chunks", async ()
   let requests = 0;
   const allowing = async (_: RegExp, ...command: string[]) => {
     if (++requests === 3) db.chunk([["del", "f"], createLarge("b")]);
-    const [, chunk] = db.run(...command) as [number, string];
-    return { type: "array", items: [{ type: "null" }, { type: "bulk", bytes: bytesOf(chunk) }] };
+    return chunkReply(db.run(...command));
   };
   const value = await scanFilter({ allowing } as never, KEY);
   expect(latin1(value!.body) === dumpOf(db).slice(0, -10)).toBe(true);
 });
+
+it.each([1, 2, 3])(
+  "an export starts again if reply %i of BF.SCANDUMP is cut short",
+  async (cut) => {
+    const db = newStore();
+    db.run("bf.insert", "f", "capacity", 100, "items", ...items("a", 500));
+    let requests = 0;
+    const allowing = async (_: RegExp, ...command: string[]) => {
+      const [next, chunk] = db.run(...command) as [number, string];
+      return chunkReply([next, requests++ === cut ? chunk.slice(8) : chunk]);
+    };
+    const value = await scanFilter({ allowing } as never, KEY);
+    expect(latin1(value!.body) === dumpOf(db).slice(0, -10)).toBe(true);
+  },
+);
+
+function chunkReply(reply: unknown) {
+  const [value, chunk] = reply as [number, string];
+  return {
+    type: "array",
+    items: [
+      { type: "integer", value },
+      { type: "bulk", bytes: bytesOf(chunk) },
+    ],
+  };
+}
 
 describe("the frames of a large filter", () => {
   it("are short, and give no answers or exports before the last", () => {
@@ -308,6 +336,26 @@ describe("the frames of a large filter", () => {
     expect(harness.run("bf.mexists", "f", ...items("a"), ...items("b", 30))).toEqual(
       Array(230).fill(1),
     );
+  });
+
+  it("make a table file damaged if the first, a middle or the last one is missing", async () => {
+    const node = new PersistedStore({ disk: newDisk() });
+    await node.begin();
+    node.harness.run(...createHuge("a"));
+    await node.until(node.table.writeTable());
+    await node.close();
+    const files = node.disk.files();
+    const [name, file] = Object.entries(files).find(([name]) => name.startsWith("table-"))!;
+    const starts: number[] = [];
+    for (let at = HEAD.length; at < file.length; at += u32At(file, at + DISK_ENTRY_AT.length))
+      starts.push(at);
+    // The first and the last entry have no records.
+    for (const at of [1, 2, starts.length - 2]) {
+      const disk = newDisk();
+      const rest = concat([file.subarray(0, starts[at]), file.subarray(starts[at + 1])]);
+      disk.restore({ ...files, [name]: rest });
+      expect(() => new PersistedStore({ disk })).toThrow(name);
+    }
   });
 
   it("reach a member of strict databases with a copy of the state", async () => {

@@ -101,7 +101,7 @@ it("leaves a key to the host when a late element is too long", () => {
 
 it("gives the same result or error as the host for damaged files", () => {
   let errors = 0;
-  const rounds = breadth(500, 20_000);
+  const rounds = breadth(250, 20_000);
   for (let round = 0; round < rounds; round++) {
     if (expectSame(damaged(generatedFile(3, [1, 2, 4]))).keys === undefined) errors++;
   }

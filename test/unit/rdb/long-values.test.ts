@@ -8,8 +8,8 @@ import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
 import { NodeConnection } from "../../../src/migration/rdb/node-connection.ts";
 import { redisValues } from "../../../src/rdb/redis-values.ts";
 import { lackOfMemory } from "../../../src/snapshot/free-memory.ts";
+import { pageCapacity } from "../../../src/store/capacity.ts";
 import { DEFAULT_CEILING_BYTES } from "../../../src/store/embedded-store.ts";
-import { capacityBytes } from "../../../src/store/fullness.ts";
 import { bytesOf, Harness } from "../store/harness.ts";
 
 function newStore(): Harness {
@@ -59,7 +59,7 @@ it("many pending entries are claimed, except those of trimmed and deleted entrie
 
 it("a full node at the highest ceiling is not advised to raise it", async () => {
   const ceilingBytes = DEFAULT_CEILING_BYTES;
-  const capacity = capacityBytes(ceilingBytes, { hasReserve: true, isRing: false });
+  const capacity = pageCapacity(ceilingBytes, { hasReserve: true, isRing: false });
   const info = {
     mem_allocator: "ringlet",
     maxmemory_policy: "noeviction",

@@ -288,4 +288,20 @@ describe("an export", () => {
       'a part of the large key "key" is missing',
     );
   });
+
+  it.each([
+    ["list", ["rpush", "key", ...times(600, (at) => noise(at, 2000))]],
+    ["filter", ["bf.insert", "key", "capacity", 500_000, "items", ...times(900, String)]],
+  ])("fails if the first, a middle or the last part of a %s is missing", async (_, fill) => {
+    const node = new Node();
+    node.run(...fill);
+    const parts = [node.part()];
+    for (let last = parts[0]!; last[0] !== "0"; parts.push(last))
+      last = node.part(last[0], last[1] + 1);
+    expect(parts.length).toBeGreaterThan(2);
+    await exportOf(node, (nth) => parts[nth - 1]!);
+    const endsEarly = [...parts.slice(0, -2), parts.at(-2)!.with(0, "0") as Part];
+    for (const rest of [parts.slice(1), parts.toSpliced(1, 1), endsEarly])
+      await expect(exportOf(node, (nth) => rest[nth - 1]!)).rejects.toThrow("is missing");
+  });
 });

@@ -1,8 +1,10 @@
 // Tests the entropy channel end to end in memory. A store's snapshot must follow the format and
 // load into another store.
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { frameKey } from "../../../src/link/frame.ts";
+import { EntropyError } from "../../../src/snapshot/entropy-error.ts";
+import { TableSource } from "../../../src/snapshot/table-source.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { breadth } from "../../breadth.ts";
@@ -406,5 +408,26 @@ describe("periodic snapshot cycles", () => {
     await sender.close();
     await channels.world.advance(60_000);
     expect(sender.cycles).toBe(2);
+  });
+
+  it.each([
+    ["soon", 5000, 1, []],
+    ["never", 100_000, 0, ["ENTROPY_INCOMPLETE"]],
+  ])("wait for a member that can catch up %s", async (_, readyMs, peersExchanged, warned) => {
+    const channels = new Channels();
+    await channels.open("b", empty());
+    const readyAt = channels.world.monotonic() + readyMs;
+    const { streams } = TableSource.prototype;
+    const spy = vi.spyOn(TableSource.prototype, "streams");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(function (this: TableSource, ...args) {
+      if (channels.world.monotonic() >= readyAt) return streams.apply(this, args);
+      throw new EntropyError("ENTROPY_INCOMPLETE", "there is no leader");
+    });
+    const settings = { entropyPeers: `b:${PORT}` };
+    const sender = await channels.open("a", filled().store, { settings });
+    await channels.world.advance(70_000);
+    expect([sender.cycles, sender.lastCycle.peersExchanged]).toEqual([1, peersExchanged]);
+    expect(channels.warned).toEqual(warned);
   });
 });

@@ -2,13 +2,13 @@
 import { expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
+import { withWholeKeys } from "../../../src/snapshot/old-files/whole-keys.ts";
 import { plainSink } from "../../../src/snapshot/plain-records.ts";
 import { streamOf } from "../../../src/snapshot/snapshot.ts";
 import { MERGE_STATES_HEAD, readFrames } from "../../../src/snapshot/snapshot-body.ts";
 import { Staging } from "../../../src/snapshot/staged-bytes.ts";
 import { TableSink } from "../../../src/snapshot/table-sink.ts";
 import { TableSource } from "../../../src/snapshot/table-source.ts";
-import { withWholeKeys } from "../../../src/snapshot/whole-keys.ts";
 import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { Harness } from "../store/harness.ts";
 import { openKernel, START_MS } from "../store/store-under-test.ts";

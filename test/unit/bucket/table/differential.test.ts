@@ -1,11 +1,14 @@
 // Archives a table under random writes, and compares it with what a standalone node restores.
 import { expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
+import { matchesDigest } from "../../../../src/digest/table-digest.ts";
+import { nodeRuntime } from "../../../../src/runtime/node/node-runtime.ts";
 import { loadTypes } from "../../../../src/runtime/node/wasm/kernel.ts";
 import { archiveOf } from "../../../../src/server/archived-values.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import { splitFrames } from "../../../../src/store/replication/state-frames.ts";
+import { resultOf } from "../../../../src/store/slices/computation.ts";
 import { breadth } from "../../../breadth.ts";
 import { SEED } from "../../../seed.ts";
 import {
@@ -127,7 +130,12 @@ async function check(client: Client, observer: Client, seed: string): Promise<vo
   /** Each snapshot with the first cut that it needs, and the cut with which it is whole. */
   const snapshots: { pages: Uint8Array[]; from: number; wholeAt: number }[] = [];
   let cutsInScripts = 0;
-  const cut = () => cuts.push([...archive.cut().frames]);
+  const digests: (string | undefined)[] = [];
+  const cut = (isLast = false) => {
+    const { frames, digest } = archive.cut(isLast);
+    digests.push(digest);
+    return cuts.push([...frames]);
+  };
   const snapshot = async () => {
     const from = cuts.length;
     const pages: Uint8Array[] = [];
@@ -150,7 +158,7 @@ async function check(client: Client, observer: Client, seed: string): Promise<vo
     const slow = ["EVAL", TRANSFER, 2, ACCOUNTS[0]!, ACCOUNTS[1]!, LONG_LOOP];
     if (round % 4 === 1) commands.push(slow, ["MULTI"], slow, ["EXEC"]);
     await client.all([...commands, ["SET", `round:${round}`, 1]]);
-    cut();
+    cut(true);
     await world.advance(5);
   }
   await client.finish(Promise.all(reading));
@@ -183,6 +191,17 @@ async function check(client: Client, observer: Client, seed: string): Promise<vo
     const balance = (key: string) => database.value(database.peek(store.place(fromLatin1(key))));
     return ACCOUNTS.reduce((sum, key) => sum + Number(latin1(balance(key))), 0);
   };
+  // The digests were computed while the commands ran.
+  const loader = loaderOf({ ...nodeRuntime, now: () => 1 });
+  const checks: (boolean | undefined)[] = [];
+  const [{ wholeAt }] = snapshots as [(typeof snapshots)[0]];
+  for (const part of partsOf(snapshots[0]!, wholeAt)) loader.take(part);
+  for (let at = wholeAt; at < cuts.length; at++) {
+    for (const part of cuts[at]!) loader.take(part);
+    if (digests[at] !== undefined) checks.push(resultOf(matchesDigest(loader.store, digests[at]!)));
+  }
+  expect(new Set(checks)).toEqual(new Set([true]));
+
   // Only the frames of the accounts are loaded, so that it is cheap to restore every cut.
   const isOfAccount = (frame: Uint8Array) => latin1(frame.subarray(28, 36)) === "account:";
   const ofAccounts = (parts: readonly Uint8Array[]) =>

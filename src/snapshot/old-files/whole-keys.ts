@@ -1,10 +1,10 @@
 // Joins the streams of a snapshot file that divide a collection between them. Releases up to 0.6.0
 // can end a stream inside a collection, and their rings can put strings between its slices.
 
-import { sameBytes } from "../base/same-bytes.ts";
-import { isSameKey, type KeyInDatabase, sliceOf } from "./collection-slices.ts";
-import { beginningOf, type StreamBytes } from "./snapshot.ts";
-import { BODY_HEAD, hasMarks, isRecordsHead, readFrames } from "./snapshot-body.ts";
+import { sameBytes } from "../../base/same-bytes.ts";
+import { isSameKey, type KeyInDatabase, sliceOf } from "../collection-slices.ts";
+import { beginningOf, type StreamBytes } from "../snapshot.ts";
+import { BODY_HEAD, hasMarks, isRecordsHead, readFrames } from "../snapshot-body.ts";
 
 /** Returns the same records in streams that each have all slices of their keys. The streams must be valid. */
 export async function withWholeKeys(streams: readonly StreamBytes[]): Promise<StreamBytes[]> {
