@@ -18,6 +18,7 @@ import { loadTypes } from "../runtime/node/wasm/types-kernel.ts";
 import { archiveOf } from "../server/archived-values.ts";
 import { findRedisFiles } from "./find.ts";
 import { loadFiles } from "./load-files.ts";
+import { verifiedBy } from "./staged-data.ts";
 
 export interface HomeImport {
   readonly files: RedisFiles;
@@ -52,7 +53,8 @@ export async function importIntoHome(link: BucketLink, parts: HomeImport): Promi
     await loadFiles(served, found, undefined);
     const archive = archiveOf(served.dispatcher);
     const format = () => archive.format;
-    await writeRestored(bucket, archive.pages(), { writer, signal, format, isImport: true });
+    const options = { writer, signal, format, isImport: true, ...verifiedBy(() => node.store) };
+    await writeRestored(bucket, archive.pages(), options);
   } finally {
     await served.close();
   }

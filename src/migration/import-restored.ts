@@ -11,7 +11,7 @@ import { RingletError } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
 import { adoptRestored } from "../bucket/adopt.ts";
 import type { RecordHeader } from "../bucket/format.ts";
-import { loadAt } from "../bucket/restore.ts";
+import { loadAt, requireMatch } from "../bucket/restore.ts";
 import type { ServerValues } from "../bucket/table/server-values.ts";
 import { ClientConnections } from "../client/client-connections.ts";
 import type { ServedNode } from "../doors/served-node.ts";
@@ -159,8 +159,9 @@ async function stage(parts: RestoredImport, { progress }: NodeConnection) {
   const now = timeOf(parts);
   const job = { progress, signal, now: () => now };
   const loader = newLoader();
-  const { record } = await loadAt(link.bucket, withProgress(loader, job, "loading"), { signal });
-  if (record.dataset !== head.dataset) {
+  const loaded = await loadAt(link.bucket, withProgress(loader, job, "loading"), { signal });
+  requireMatch(link.url, loaded);
+  if (loaded.record.dataset !== head.dataset) {
     throw new RingletError("BUCKET_IMPORT", `another node has begun to write to ${link.url}`);
   }
   const data = loader.finish();

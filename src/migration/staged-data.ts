@@ -4,7 +4,10 @@ import { FieldWriter } from "../base/fields.ts";
 import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
 import type { LoadedTable } from "../bucket/archived-table.ts";
+import type { RestoreOptions } from "../bucket/restore.ts";
+import { SnapshotDigest } from "../bucket/table/snapshot-digest.ts";
 import { type LoadedData, TableLoader } from "../bucket/table/table-loader.ts";
+import { TableDigester } from "../digest/table-digest.ts";
 import { FRAME_BYTES, frameLength } from "../link/frame.ts";
 import { TYPE } from "../rdb/value-types.ts";
 import { loadCodec } from "../runtime/node/codec.ts";
@@ -38,7 +41,19 @@ const RUN_BYTES = 64 * 1024;
 /** Returns a loader in which nothing expires, so that the expired keys can be counted. */
 export function newLoader(): TableLoader {
   const runtime = { ...nodeRuntime, now: () => BEFORE_ALL_EXPIRY };
-  return new TableLoader({ kernel: loadTypes(), runtime, log: SILENT, settings: new Settings({}) });
+  const parts = { kernel: loadTypes(), runtime, log: SILENT, settings: new Settings({}) };
+  return new TableLoader({ ...parts, maxVerifiedKeys: Number.POSITIVE_INFINITY });
+}
+
+/** Returns the options with which writeRestored() verifies the copy of a table that does not change. */
+export function verifiedBy(store: () => EmbeddedStore): Pick<RestoreOptions, "verification"> {
+  return {
+    verification() {
+      const digester = new TableDigester(store());
+      const digest = digester.step(Number.POSITIVE_INFINITY)!;
+      return { digest, table: new SnapshotDigest(newLoader(), digester.horizon) };
+    },
+  };
 }
 
 /** Loads a table in slices of time, and reports its bytes as the progress of `step`. */
@@ -47,6 +62,7 @@ export function withProgress(table: LoadedTable, { progress }: Job, step: string
   let bytes = 0;
   return {
     reset: () => table.reset(),
+    matches: async (digest) => table.matches?.(digest),
     async take(frames) {
       for (const run of runsOf(frames)) {
         await table.take(run);

@@ -18,6 +18,10 @@ export interface ComparisonOptions {
   readonly progress: Progress;
   /** A larger database is compared in several passes, because each key takes up to 32 bytes. */
   readonly keysPerPass?: number;
+  /** The most times that a key is read which does not match. */
+  readonly looks?: number;
+  /** The side into which the caller is migrating. */
+  readonly migrationTarget?: Side;
 }
 
 const KEYS_PER_PASS = 2 ** 23;
@@ -57,12 +61,12 @@ class Comparison {
   async run(): Promise<void> {
     const startedAt = performance.now();
     const findings = this.#findings;
-    const { isKeysOnly } = this.#options;
+    const { isKeysOnly, migrationTarget } = this.#options;
     await this.#select(0);
     for (const side of this.#sides) {
       await side.requireWholeScans(() => 0);
       this.#describe(side);
-      if (await isMigrating(side, findings)) this.#targets.add(side);
+      if (side === migrationTarget || (await isMigrating(side, findings))) this.#targets.add(side);
     }
     if (!isKeysOnly) await compareLibraries(...this.#sides, findings);
     for (const [database, keys] of await this.#countKeys()) {
@@ -119,8 +123,8 @@ class Comparison {
   }
 
   async #compareKeys(database: number, size: number): Promise<void> {
-    const { toleranceMs, progress, keysPerPass = KEYS_PER_PASS } = this.#options;
-    const judge = new KeyJudge(database, this.#readBoth, this.#findings, toleranceMs);
+    const { toleranceMs, progress, looks, keysPerPass = KEYS_PER_PASS } = this.#options;
+    const judge = new KeyJudge(database, this.#readBoth, this.#findings, toleranceMs, looks);
     const passes = Math.max(1, Math.ceil(size / keysPerPass));
     for (let pass = 0; pass < passes; pass++) {
       let known: KnownKeys | undefined;

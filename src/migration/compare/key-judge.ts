@@ -37,15 +37,23 @@ export class KeyJudge {
   readonly #read: ReadBoth;
   readonly #findings: Findings;
   readonly #toleranceMs: number;
+  readonly #maxLooks: number;
   /** In the order in which they are due. */
   readonly #waiting: Suspect[] = [];
   #waitingBytes = 0;
 
-  constructor(database: number, read: ReadBoth, findings: Findings, toleranceMs: number) {
+  constructor(
+    database: number,
+    read: ReadBoth,
+    findings: Findings,
+    toleranceMs: number,
+    maxLooks = MAX_LOOKS,
+  ) {
     this.#database = database;
     this.#read = read;
     this.#findings = findings;
     this.#toleranceMs = toleranceMs;
+    this.#maxLooks = maxLooks;
   }
 
   get waitingKeys(): number {
@@ -99,7 +107,7 @@ export class KeyJudge {
     const isLost =
       mismatch.kind.startsWith("missing") &&
       (before === undefined || (before.isLost && (before.a === MISSING) === (a === MISSING)));
-    if (isStable || looks === MAX_LOOKS) {
+    if (isStable || looks === this.#maxLooks) {
       this.#findings.add("key", this.#database, key, isStable || isLost ? mismatch : CHANGING);
       return;
     }

@@ -9,6 +9,15 @@ import type { Request, Server } from "./server.ts";
 /** Converts the expiry time of a hash field, in ms since the epoch. */
 export type FieldTime = (time: number) => number;
 
+export interface PartOptions {
+  readonly fieldTime?: FieldTime | undefined;
+  /**
+   * Leaves out the idle consumers and the delivery counts of a stream, which Redis and Valkey do not
+   * always replicate. Such a digest equals only another one with this option.
+   */
+  readonly isOfReplica?: boolean;
+}
+
 /** A server has refused a command that reads one key. The other keys may still be readable. */
 export class RefusedRead extends Error {}
 
@@ -36,15 +45,17 @@ export class PartReader {
   readonly #server: Server;
   readonly #key: Uint8Array;
   readonly #fieldTime: FieldTime;
+  readonly #isOfReplica: boolean;
   readonly #builder = new DigestBuilder();
   /** The number of elements to ask for. It adapts to the size of the previous page. */
   #count = FIRST_ELEMENTS;
   #hasFieldExpiry = true;
 
-  constructor(server: Server, key: Uint8Array, fieldTime: FieldTime = (time) => time) {
+  constructor(server: Server, key: Uint8Array, { fieldTime, isOfReplica }: PartOptions = {}) {
     this.#server = server;
     this.#key = key;
-    this.#fieldTime = fieldTime;
+    this.#fieldTime = fieldTime ?? ((time) => time);
+    this.#isOfReplica = isOfReplica === true;
   }
 
   /**
@@ -167,14 +178,14 @@ export class PartReader {
       const name = bytesOf(group.get("name"));
       builder.group(name, idOf(group.get("last-delivered-id")));
       for (const consumer of itemsOf(await this.#ask("XINFO", "CONSUMERS", key, name))) {
-        builder.consumer(name, bytesOf(fieldsOf(consumer).get("name")));
+        if (!this.#isOfReplica) builder.consumer(name, bytesOf(fieldsOf(consumer).get("name")));
       }
       const expected = numberOf(group.get("pending"));
       const pending = await this.#readIds(
         expected,
         (from) => ["XPENDING", key, name, from, "+", this.#count],
         (id, [, consumer, , count]) =>
-          builder.pending(name, id, bytesOf(consumer), numberOf(count)),
+          builder.pending(name, id, bytesOf(consumer), this.#isOfReplica ? 1 : numberOf(count)),
       );
       if (pending !== expected) throw new Replaced();
     }

@@ -97,6 +97,11 @@ export class Side {
     return states;
   }
 
+  /** See StateReader.readExpiries(). In a Redis Cluster, it reads only the first primary. */
+  readExpiries(keys: readonly Uint8Array[]): Promise<(KeyState | undefined)[]> {
+    return this.#readers[0]!.readExpiries(keys);
+  }
+
   /** Rejects if a scan in the last `elapsedMs` may have missed keys. */
   async requireWholeScans(elapsedMs: () => number): Promise<void> {
     await this.#division.requireUnmoved?.();

@@ -9,13 +9,11 @@ import { openPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { exists, type KeyState, MISSING, TORN, unreadable } from "./key-state.ts";
-import { canReadInParts, type FieldTime, PartReader, RefusedRead } from "./part-reader.ts";
+import { canReadInParts, type PartOptions, PartReader, RefusedRead } from "./part-reader.ts";
 import type { Request, Server } from "./server.ts";
 
-export interface ReadOptions {
+export interface ReadOptions extends PartOptions {
   readonly needsTypes: boolean;
-  /** Converts the expiry times of hash fields. */
-  readonly fieldTime?: FieldTime;
 }
 
 /** A key whose state is not known yet. */
@@ -54,19 +52,31 @@ export class StateReader {
   async read(keys: readonly Uint8Array[], options: ReadOptions): Promise<KeyState[]> {
     const states: States = new Array(keys.length);
     const all = keys.map((key, at) => ({ key, at }));
-    let left = await this.#readDigests(all, states);
-    left = await this.#readBatches(left, states);
-    left = await this.#readDumps(left, states);
+    let left = all;
+    if (!options.isOfReplica) {
+      left = await this.#readDigests(left, states);
+      left = await this.#readBatches(left, states);
+      left = await this.#readDumps(left, states);
+    }
     if (options.fieldTime !== undefined)
       left.push(...all.filter(({ at }) => states[at]?.fieldExpiry));
     for (let from = 0; from < left.length; from += PARALLEL_KEYS) {
       const read = async ({ key, at }: Wanted) => {
-        states[at] = await this.#readByType(key, options.fieldTime);
+        states[at] = await this.#readByType(key, options);
       };
       await Promise.all(left.slice(from, from + PARALLEL_KEYS).map(read));
     }
     if (options.needsTypes) await this.#addTypes(all, states);
     return states;
+  }
+
+  /** Resolves to states that have only the expiry, or to undefined for a key without a result. */
+  async readExpiries(keys: readonly Uint8Array[]): Promise<(KeyState | undefined)[]> {
+    return (await this.#readExpiries(keys)).map((expiry) =>
+      typeof expiry === "string" || expiry === GONE
+        ? undefined
+        : withExpiry({ digest: 0n, fieldExpiry: 0 }, expiry),
+    );
   }
 
   /** Resolves to the item of each key, or to undefined if the server does not run the command. */
@@ -191,7 +201,7 @@ export class StateReader {
     }
   }
 
-  async #readByType(key: Uint8Array, fieldTime: FieldTime | undefined): Promise<KeyState> {
+  async #readByType(key: Uint8Array, options: PartOptions): Promise<KeyState> {
     const server = this.#server;
     const reply = await server.ask("TYPE", key);
     const type = stringOf(reply);
@@ -199,7 +209,7 @@ export class StateReader {
     if (type === "none") return MISSING;
     try {
       const content = canReadInParts(type)
-        ? await new PartReader(server, key, fieldTime).read(type)
+        ? await new PartReader(server, key, options).read(type)
         : await this.#readModuleValue(key, type);
       if (content === undefined) return TORN;
       const [expiry] = await this.#readExpiries([key]);

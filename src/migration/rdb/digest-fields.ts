@@ -12,6 +12,8 @@ export const DIGEST_FIELD = {
   format: "ringlet-digest-format",
   /** Follows some keys, and has their number and their seals. */
   list: "ringlet-digests",
+  /** Precedes a list, and has the NameParity of its keys. */
+  names: "ringlet-name-parity",
   /** Follows all keys, and has the number of keys that the export has read. */
   total: "ringlet-key-count",
 } as const;
@@ -31,6 +33,36 @@ export function sealOf(database: number, key: Uint8Array, expiry: bigint, digest
   const hash = new ElementHash().begin(DIGEST_TAG.seal).integer(database).bytes(key);
   hash.bigInteger(expiry).bigInteger(digest).end();
   return hash.sum;
+}
+
+/** The totals of the digest fields of a file. */
+export class StatedDigests {
+  /** True if the file has digests in a known format. */
+  isPresent = false;
+  /** The number of keys in all lists, including expired keys, and of those without a digest. */
+  listed = 0;
+  unsealed = 0;
+  /** The number of keys that the export has read. */
+  total = Number.NaN;
+  #sum = 0n;
+
+  /** Takes any auxiliary field. Returns its seals if it is a list. */
+  add(name: string, value: Uint8Array): SealList | undefined {
+    if (name === DIGEST_FIELD.format) this.isPresent ||= latin1(value) === DIGEST_FORMAT;
+    else if (name === DIGEST_FIELD.total) this.total = Number(latin1(value));
+    if (name !== DIGEST_FIELD.list || !this.isPresent) return undefined;
+    const list = SealList.decode(value);
+    this.listed += list.length;
+    this.unsealed += list.countUnsealed();
+    this.#sum += list.sum();
+    return list;
+  }
+
+  /** Returns true if the fields describe this many keys, whose seals have this sum. */
+  describe(keys: number, sealSum: bigint): boolean {
+    const isCounted = this.listed === keys && this.total === keys;
+    return isCounted && BigInt.asUintN(64, this.#sum - sealSum) === 0n;
+  }
 }
 
 /** The seals of consecutive keys. */
@@ -64,6 +96,17 @@ export class SealList {
 
   clear(): void {
     this.#seals.length = 0;
+  }
+
+  /** Returns the sum of all seals, modulo 2^64. */
+  sum(): bigint {
+    const { view, length } = this.#seals;
+    let [low, high] = [0, 0];
+    for (let at = 0; at < length; at += SEAL_BYTES) {
+      low += view.getUint32(at, true);
+      high += view.getUint32(at + 4, true);
+    }
+    return BigInt(low) + (BigInt(high) << 32n);
   }
 
   /** Returns the number of keys with NO_SEAL. */

@@ -22,6 +22,7 @@ import { PartWriter } from "./part-writer.ts";
 import { RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
 import { readIndexes } from "./search-indexes.ts";
 import { StrayKeys } from "./stray-keys.ts";
+import { unknownFormat } from "./streamed-dump.ts";
 import { type DumpedKey, partsOf, ValueReader } from "./value-reader.ts";
 import { WrittenCheck } from "./written-check.ts";
 
@@ -71,7 +72,10 @@ export async function exportRdb(
   options: ExportOptions,
 ): Promise<string> {
   const nodes = node.shards?.nodes ?? [node];
-  const saved = await saveKeys(nodes, file, target, "exporting", options);
+  const watches = nodes.map((each) => each.limitSilence());
+  const saved = await saveKeys(nodes, file, target, "exporting", options).finally(() => {
+    for (const end of watches) end();
+  });
   return summaryOf(saved, (node.shards ?? node).at, file.path, target) + saved.verification.note;
 }
 
@@ -138,7 +142,7 @@ export async function saveKeys(
     await running.check(first);
     writer.endDigests(keys);
     const verification = await writer.finishChecked((written) =>
-      writer.hasDigests ? requireIntact(written, first, check) : unverified(keys),
+      writer.hasDigests ? requireIntact(written, first, check) : unverified(first, keys),
     );
     return {
       verification,
@@ -171,9 +175,9 @@ async function requireIntact(
   throw new RdbError(code, message);
 }
 
-async function unverified(keys: number): Promise<Verification> {
+async function unverified(node: NodeConnection, keys: number): Promise<Verification> {
   const verification = new Verification();
-  verification.skip("no digest", keys);
+  verification.skip((await node.hasBackend()) ? "backend" : "no digest", keys);
   return verification;
 }
 
@@ -356,12 +360,7 @@ class Export {
   /** Unwraps a DUMP payload. Throws RdbError RDB_UNKNOWN if the format is not supported. */
   #open(bytes: Uint8Array): OpenPayload {
     const payload = openPayload(bytes);
-    if (payload === undefined) {
-      throw new RdbError(
-        "RDB_UNKNOWN",
-        "a backend uses a newer RDB format than this release supports; nothing was written",
-      );
-    }
+    if (payload === undefined) throw unknownFormat();
     return payload;
   }
 }

@@ -11,13 +11,12 @@ import {
   freeMemory,
   lackOfMemory,
   MAX_CEILING_MIB,
-  MAX_SPREAD,
   type MemoryState,
   mebibytes,
   moreMembers,
   occupiedBytes,
 } from "../../snapshot/free-memory.ts";
-import { capacityBytes } from "../../store/fullness.ts";
+import { MAX_SPREAD, pageCapacity } from "../../store/capacity.ts";
 import { type LoadKernel, Scale } from "../scale.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { weightOf } from "./commands-of.ts";
@@ -258,10 +257,10 @@ async function serverNote(node: NodeConnection, memory: NodeMemory): Promise<str
     flags.push(`--maxmemory ${Math.ceil((roomy * ADVISED_EXCESS) / 2 ** 20)}mb`);
   }
   const ceiling = ceilingFor(roomy, true);
-  const highest = capacityBytes(MAX_CEILING_MIB * 2 ** 20, { hasReserve: true, isRing });
-  const isBeyondCeilings = bytes * spread > highest;
+  const highest = pageCapacity(MAX_CEILING_MIB * 2 ** 20, { hasReserve: true, isRing });
   const advised = Math.min(ceiling, MAX_CEILING_MIB);
   if (advised * 2 ** 20 > memory.ceilingBytes) flags.push(`--memory-ceiling ${advised}mb`);
+  const isBeyondCeilings = bytes * spread > highest || flags.length === 0;
   const target = isBeyondCeilings ? moreMembers(isRing) : "nodes";
   const settings = flags.length === 0 ? "" : ` with ${flags.join(" ")}`;
   return `; warning: the node has ${mebibytes(memory.usedBytes)} of data, so an empty node with the same settings may refuse this file. Restore it into ${target}${isBeyondCeilings && settings ? "," : ""}${settings}`;

@@ -5,6 +5,7 @@ import type { Verification } from "../../digest/verification.ts";
 import { itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import { StampRules } from "./own-writes.ts";
 import { ReadBack } from "./read-back.ts";
 import { Suspects, type Trial } from "./suspects.ts";
 import { trialOf } from "./trial-keys.ts";
@@ -23,10 +24,11 @@ export class ImportCheck {
   private constructor(
     node: NodeConnection,
     verification: Verification,
+    rules: StampRules,
     suspects: Suspects,
     trial: Trial,
   ) {
-    this.readBack = new ReadBack(node);
+    this.readBack = new ReadBack(node, rules);
     this.#node = node;
     this.#verification = verification;
     this.#suspects = suspects;
@@ -38,14 +40,14 @@ export class ImportCheck {
     checked: CheckedFile,
     node: NodeConnection,
     verification: Verification,
-    write: (file: CheckedFile) => Promise<void>,
+    write: (file: CheckedFile) => Promise<unknown>,
   ): Promise<ImportCheck> {
-    const allocator = (await node.info("memory")).get("mem_allocator");
-    const isRinglet = (await node.info("server")).has("ringlet_version");
-    const suspects = await Suspects.watch(node, verification);
-    const check = new ImportCheck(node, verification, suspects, trialOf(checked, node, write));
-    // In proxy mode, INFO memory is that of the backend.
-    if (isRinglet && allocator !== "ringlet") check.readBack.skipsAs = "backend";
+    const rules = await StampRules.of(node);
+    const suspects = await Suspects.watch(node, verification, rules);
+    const trial = trialOf(checked, node, write);
+    const check = new ImportCheck(node, verification, rules, suspects, trial);
+    check.readBack.isStandalone = (await node.info("ring")).get("ring_enabled") !== "1";
+    if (await node.hasBackend()) check.readBack.skipsAs = "backend";
     else await check.readAtQuorum();
     return check;
   }

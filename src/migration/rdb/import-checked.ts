@@ -14,6 +14,7 @@ import { ImportError, replyCode } from "./import-error.ts";
 import type { CheckedFile, RdbContents } from "./look-through.ts";
 import { NoAnswerError, type NodeConnection } from "./node-connection.ts";
 import { type Placement, placeKeys } from "./placement.ts";
+import { type FileDigests, SealCheck } from "./seal-check.ts";
 import { createIndexes } from "./search-indexes.ts";
 import { writeKeys } from "./write-keys.ts";
 
@@ -79,7 +80,10 @@ export async function importChecked(
   const { at } = node.shards ?? node;
   const watches = await Promise.all(nodes.map(watchEvictions));
   if (functions !== "skipped") await loadInEach(nodes, contents.functions, functions);
-  const verification = await writeVerified(checked, node, placement);
+  const verification = new Verification();
+  const sealSum = await writeVerified(checked, node, placement, verification);
+  const fileDifferences = await differencesOfFile(checked, sealSum);
+  for (const difference of fileDifferences) verification.differs(...difference);
   onWritten?.(contents);
   const counts = await Promise.all(watches.map((count) => count())).catch(uncheckedImport);
   const evicted = counts.reduce((sum, count) => sum + Math.max(0, count), 0);
@@ -100,33 +104,31 @@ export async function importChecked(
   const indexes = await creating.catch((cause: unknown) => {
     throw brokeOff("all keys were imported, but not all search indexes were created", cause);
   });
-  if (verification.hasFailed) throw notVerified(verification, checked);
+  if (verification.hasFailed) throw notVerified(verification, fileDifferences.length > 0);
   if (contents.modules.size > 0) onOmission?.(modulesData([...contents.modules]));
   if (unsupported.total > 0) options.onSkipped?.();
   const summary = summaryOf(contents, path, at, functions === "skipped");
   return summary + indexes + unsupported.note + verification.note;
 }
 
-/** Writes the keys, and reads them back if the file has digests. */
+/** Writes the keys, and reads them back if the file has digests. Resolves like writeKeys(). */
 async function writeVerified(
   checked: CheckedFile,
   first: NodeConnection,
   placement: Placement,
-): Promise<Verification> {
+  verification: Verification,
+): Promise<bigint> {
   const { contents, digests } = checked;
-  const verification = new Verification();
-  for (const difference of digests?.differences ?? []) verification.differs(...difference);
-  if (digests === undefined || digests.sealed === 0) {
-    await writeKeys(checked, first, placement);
+  if (digests.unsealed === digests.listed) {
     verification.skip("no digest", contents.keys);
-    return verification;
+    return writeKeys(checked, first, placement);
   }
   const checks = await Promise.all(
     placement.nodes.map((node) =>
       ImportCheck.begin(checked, node, verification, (trial) => writeKeys(trial, node)),
     ),
   );
-  await writeKeys(checked, first, placement, checks).catch((cause: unknown) => {
+  const sealSum = await writeKeys(checked, first, placement, checks).catch((cause: unknown) => {
     if (hasCode(cause, "RDB_BROKE_OFF")) throw cause;
     throw brokeOff("the import was aborted while it examined keys that differ", cause);
   });
@@ -134,14 +136,25 @@ async function writeVerified(
   const unsealed = Math.min(digests.unsealed, verification.verified);
   verification.verified -= unsealed;
   verification.skip("no digest", unsealed);
-  return verification;
+  return sealSum;
 }
 
-function notVerified(verification: Verification, { digests }: CheckedFile): ImportError {
-  const advice =
-    digests!.differences.length > 0
-      ? "The file does not match its own digests, so it was changed or written wrongly. All of its keys were imported as they are in the file: export again, or restore these keys from another backup"
-      : "The other keys were imported. It is safe to import the file again. If the same keys differ again, report the fault";
+/** Compares the keys with their seals one by one, unless the totals show that all are equal. */
+async function differencesOfFile(
+  { file, module, contents, digests }: CheckedFile,
+  sealSum: bigint,
+): Promise<FileDigests["differences"]> {
+  const keys = contents.keys + contents.expired + contents.unsupported.total;
+  if (!digests.isPresent || digests.describe(keys, sealSum)) return [];
+  const check = new SealCheck(file, module);
+  while ((await check.step()) === undefined);
+  return (await check.finish())!.differences;
+}
+
+function notVerified(verification: Verification, isFileDamaged: boolean): ImportError {
+  const advice = isFileDamaged
+    ? "The file does not match its own digests, so it was changed or written wrongly. All of its keys were imported as they are in the file: export again, or restore these keys from another backup"
+    : "The other keys were imported. It is safe to import the file again. If the same keys differ again, report the fault";
   const what = "the imported data does not equal its source";
   const { code, message } = verification.error(what, advice);
   return new ImportError(code, message, `${what}: ${verification.differenceCount}`);

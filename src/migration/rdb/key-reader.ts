@@ -50,6 +50,8 @@ export interface RunDigests {
   readonly entries: DataView;
   /** If the reader writes commands: the names of the keys, as the arguments of a request. */
   readonly names: Uint8Array;
+  /** If the reader writes commands: the sum of the seals, with those of expired keys, modulo 2^64. */
+  readonly sealSum: bigint;
 }
 
 /** Moves expiry times into the future. See deferred-expiry.ts. */
@@ -183,11 +185,12 @@ export class KeyReader {
   }
 
   #digests(): RunDigests {
-    const { readKeyList, readKeyCount, names, namesLength } = this.#wasm;
+    const { readKeyList, readKeyCount, names, namesLength, sealSum } = this.#wasm;
     const length = readKeyCount.value * READ_KEY_AT.next;
     return {
       entries: new DataView(this.#memory.buffer, readKeyList.value, length),
       names: this.#memory.subarray(names.value, names.value + namesLength.value),
+      sealSum: sealSum.value,
     };
   }
 

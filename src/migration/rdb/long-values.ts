@@ -47,7 +47,7 @@ export function* dividedCommandsOf(
   if (!hasPassed(part.expiry, now)) {
     // A ring would send the whole string to its replicas after every APPEND.
     if (part.kind === "string" && isStrict) return yield* stringCommands(input.string(), part);
-    const plan = part.kind === "stream" && planStream(file, input.position, part.type, isStrict);
+    const plan = part.kind === "stream" && planStream(file, input, part.type, isStrict);
     if (plan) return yield* streamCommands(input, part, plan);
   }
   yield* commandsOf(file, input, part, now);
@@ -75,16 +75,17 @@ interface StreamPlan {
   readonly claimed: ReadonlySet<string>;
 }
 
-/** Returns undefined if a single RESTORE creates the stream that starts at `position`. */
+/** Returns undefined if a single RESTORE creates the stream at `input`, which is not advanced. */
 export function planStream(
   file: ReadableFile,
-  position: number,
+  input: RdbInput,
   type: number,
   isStrict: boolean,
 ): StreamPlan | undefined {
   // For the oldest encoding, RESTORE derives the counters of the groups from all entries.
   if (type === TYPE.stream1) return undefined;
-  const ahead = file.input(position);
+  const { position } = input;
+  const ahead = input.fork();
   const count = ahead.count();
   const firstAt = ahead.position;
   let firstEnd = firstAt;
@@ -99,9 +100,9 @@ export function planStream(
   if (ahead.position - position <= maxBytes && !(isStrict && count > FEW_PACKS)) return undefined;
 
   const packs = Number(firstEnd > firstAt);
-  const [entries = []] = packs === 0 ? [] : readStream(file.input(position), type);
+  const [entries = []] = packs === 0 ? [] : readStream(input.fork(), type);
   const isCrowded = ahead.position - restAt > FEW_GROUP_BYTES;
-  const claimed = isCrowded ? claimableIds(file.input(position), type, rest) : new Set<string>();
+  const claimed = isCrowded ? claimableIds(input.fork(), type, rest) : new Set<string>();
   const groups = rest.groups.map((group) => ({
     ...group,
     consumers: group.consumers.map((consumer) => ({

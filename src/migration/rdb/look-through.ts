@@ -10,11 +10,11 @@ import { kindOf, OLDEST_VERSION } from "../../rdb/value-types.ts";
 import type { Progress } from "../progress.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
+import { StatedDigests } from "./digest-fields.ts";
 import type { ReadableFile } from "./files.ts";
-import type { KeyRun } from "./key-reader.ts";
+import { KeyReader, type KeyRun } from "./key-reader.ts";
 import { planStream } from "./long-values.ts";
 import { addToBounds, type MemoryBounds } from "./memory-bounds.ts";
-import { type FileDigests, SealCheck } from "./seal-check.ts";
 import { UnsupportedKeys } from "./unsupported-keys.ts";
 
 /** What an import requires of a database: the name of a type, or "expiring field". */
@@ -54,8 +54,8 @@ export interface CheckedFile {
   readonly module: WebAssembly.Module;
   /** The position after the RDB data. */
   readonly end: number;
-  /** Undefined if the file has no digests. */
-  readonly digests: FileDigests | undefined;
+  /** They are compared with the keys while those are written. */
+  readonly digests: StatedDigests;
 }
 
 /** The type byte, the version and the checksum around a value in a RESTORE payload. */
@@ -83,8 +83,9 @@ export async function lookThrough(
     largestFilters: new Map(),
     isOfAof: false,
   };
-  const seals = new SealCheck(file, module, now, slice);
-  const { reader } = seals;
+  const digests = new StatedDigests();
+  const onField = (name: string, value: Uint8Array) => void digests.add(name, value);
+  const reader = new KeyReader(file, { module, now, onlyCounts: true, onField });
   const parts = reader.parts();
   const { input } = reader;
   let next = parts.next();
@@ -92,8 +93,6 @@ export async function lookThrough(
     const part = next.value;
     if (slice.isOver) await slice.next();
     progress.count("checking the file", input.position, input.position + input.left, "bytes");
-    if (part.is === "keys") seals.addRun(part);
-    else if (seals.isActive && "key" in part) await seals.addKey(part, input.fork());
     if (part.is === "keys") addRun(contents, part);
     else if (part.is === "key")
       addKey(contents, part, await sizeOfValue(file, input, part, now, slice), now);
@@ -105,7 +104,7 @@ export async function lookThrough(
   }
   await reader.verify(next.value, slice);
   contents.isOfAof = next.value.isOfAof;
-  return { file, contents, now, module, end: input.position, digests: await seals.finish() };
+  return { file, contents, now, module, end: input.position, digests };
 }
 
 interface ValueSize {
@@ -186,13 +185,13 @@ async function sizeOfValue(
       if (slice.isOver) await slice.next();
     }
   } else if (kind === "stream") {
-    const begin = input.position;
+    const begin = input.fork();
     for (const entries of readStream(input, type)) {
       for (const { items } of entries) items.forEach(add);
       if (slice.isOver) await slice.next();
     }
     // The encoded size also covers the consumer groups, and a stream without entries.
-    const wholeBytes = input.position - begin + PAYLOAD_FRAME_BYTES;
+    const wholeBytes = input.position - begin.position + PAYLOAD_FRAME_BYTES;
     const plan = planStream(file, begin, type, false);
     size.longest = plan === undefined ? wholeBytes : Math.max(size.longest, plan.payload.length);
     size.bytes += wholeBytes;

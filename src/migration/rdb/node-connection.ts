@@ -5,6 +5,7 @@ import type { NodeConnection as Connection } from "../../client/pipelined-client
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
+import { realTimer } from "../../runtime/web/real-time.ts";
 import type { CommandConnection } from "../../snapshot/commands/command-runner.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
@@ -19,6 +20,9 @@ const COMMAND_ERROR = /^(ERR|NOPERM|WRONGTYPE|BUSYKEY|OOM) /;
 const NO_SUCH_DATABASE =
   /^ERR (DB index is out of range|invalid DB index|SELECT is not allowed in cluster mode)/;
 
+const NOT_RUN = /^(NOPERM |ERR unknown )/;
+const SILENCE_TICKS = 12;
+
 type Request = readonly RequestArgument[];
 
 /** The connection failed before a reply arrived. */
@@ -26,6 +30,10 @@ export class NoAnswerError extends Error {}
 
 export interface Client extends CommandConnection, Pick<Connection, "sendWritten"> {
   readonly isClosed: boolean;
+  /** Only the client of a socket has this counter, and applies `filter`. */
+  readonly receivedBytes?: number;
+  /** Returns the bytes that are parsed in place of received bytes, which it must not retain. */
+  filter?: ((bytes: Uint8Array) => Uint8Array) | undefined;
 }
 
 /** The objects of a sharded store. */
@@ -52,8 +60,13 @@ export class NodeConnection {
   onReconnect: (() => Promise<void>) | undefined;
   /** Set on the connection to the first shard of sharded Durable Objects. */
   shards: Shards | undefined;
-  /** The number of commands sent. Callers that use `client` directly add theirs. */
+  /** The number of commands that the node has run or will run. Callers that use `client` directly add theirs. */
   sent = 0;
+  /** The number of those that write. Callers add all of them. */
+  writes = 0;
+  /** The number of calls of ask() that wait for a reply. */
+  #owedReplies = 0;
+  #closedBecause: string | undefined;
 
   constructor(client: Client, at: string, progress: Progress) {
     this.client = client;
@@ -87,11 +100,41 @@ export class NodeConnection {
    */
   ask(...command: Request): Promise<RespValue> {
     return new Promise((resolve, reject) => {
-      const failed = ({ message }: RingletError) =>
-        reject(new NoAnswerError(`${this.at} does not answer: ${message}`));
+      const answered = (reply: RespValue) => {
+        this.#owedReplies--;
+        if (NOT_RUN.test(errorOf(reply) ?? "")) this.sent--;
+        resolve(reply);
+      };
+      const failed = ({ message }: RingletError) => {
+        this.#owedReplies--;
+        reject(new NoAnswerError(`${this.at} does not answer: ${this.#closedBecause ?? message}`));
+      };
       this.sent++;
-      this.client.send(command, resolve, failed);
+      this.#owedReplies++;
+      this.client.send(command, answered, failed);
     });
+  }
+
+  /** Closes the connection if it owes a reply and stays silent. Returns a function that ends the watch. */
+  limitSilence(): () => void {
+    let [received, ticks] = [this.client.receivedBytes, 0];
+    // Ticks are counted, so that a pause of this process does not look like silence.
+    const tick = () => {
+      const { receivedBytes } = this.client;
+      const isSilent = receivedBytes !== undefined && receivedBytes === received;
+      received = receivedBytes;
+      ticks = isSilent && this.#owedReplies > 0 ? ticks + 1 : 0;
+      if (ticks < SILENCE_TICKS) return;
+      this.#closedBecause = `it has sent nothing for ${this.maxSilenceMs / 1000} seconds; nothing was written. Check the node and its backend, and run the command again`;
+      this.close();
+    };
+    const timer = realTimer(this.maxSilenceMs / SILENCE_TICKS, tick, true);
+    return () => timer.cancel();
+  }
+
+  /** How long limitSilence() waits, in ms. */
+  get maxSilenceMs(): number {
+    return 60_000;
   }
 
   /**
@@ -144,6 +187,13 @@ export class NodeConnection {
     const reply = await this.probe("CONFIG", "GET", name);
     // A connection inside the process uses RESP3.
     return stringOf(reply.type === "map" ? reply.entries[0]?.[1] : itemsOf(reply)[1]);
+  }
+
+  /** Resolves to true for a node in proxy mode, which passes INFO to its backend. */
+  async hasBackend(): Promise<boolean> {
+    const allocator = (await this.info("memory")).get("mem_allocator");
+    if (allocator === undefined || allocator === "ringlet") return false;
+    return errorOf(await this.probe("RINGLET", "MEMBERS")) === undefined;
   }
 
   /** Resolves to true for a Durable Object, which has options instead of flags. */

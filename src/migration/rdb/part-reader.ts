@@ -16,8 +16,10 @@ export interface ValuePart {
 }
 
 export interface LastMark {
-  /** The logical digest of the frozen value. */
-  readonly digest: bigint;
+  /** The logical digest of the frozen value. A backend has none. */
+  readonly digest: bigint | undefined;
+  /** The RDB version that the value needs, if the first part does not have it. */
+  readonly version?: number;
   /** See MisreadStreams. */
   readonly isMisread: boolean;
 }

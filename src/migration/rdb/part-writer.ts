@@ -28,7 +28,7 @@ export class PartWriter {
       return false;
     }
     const { bytes, first, last } = part;
-    if (first === undefined) writer.parts(bytes, 0);
+    if (first === undefined) writer.parts(bytes, last?.version ?? 0);
     else {
       if (this.#target !== undefined) requireLoadable(this.#target, key, bytes);
       this.#isFilter = moduleOf(bytes) === FILTER_TYPE.name;

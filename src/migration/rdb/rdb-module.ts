@@ -36,6 +36,8 @@ type Values =
 /** The exports of rdb.wasm. Booleans are returned as 0 or 1. */
 export interface RdbExports extends Readonly<Record<Values, Exported>> {
   readonly memory: WebAssembly.Memory;
+  /** The value is signed. */
+  readonly sealSum: { readonly value: bigint };
   reserve(): number;
   /** The result is signed. */
   addToChecksum(sum: bigint, at: number, length: number): bigint;

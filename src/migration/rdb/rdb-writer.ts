@@ -1,13 +1,14 @@
 // Writes the header, the keys and the checksum of an RDB file.
 
 import { fromLatin1 } from "../../base/latin1.ts";
-import { PAYLOAD_BYTES, RDB_PART } from "../../base/layouts/rdb.ts";
+import { ENCODED_AT, PAYLOAD_BYTES, RDB_PART } from "../../base/layouts/rdb.ts";
 import { EXPIRY_BYTES } from "../../commands/generic/mdump.ts";
 import { DIGEST_BYTES } from "../../commands/generic/mexport.ts";
 import { behindZeros, Crc64 } from "../../rdb/crc64.ts";
 import { NEWEST_VERSION, type OpenPayload } from "../../rdb/payload.ts";
 import { type EncoderExports, newRdbInstance } from "../../rdb/rdb-instance.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
+import type { EncodedValues } from "../../rdb/value-batch.ts";
 import {
   FIRST_OF_VALKEY,
   isStreamType,
@@ -26,11 +27,10 @@ import {
 } from "./digest-fields.ts";
 import type { ReadableFile, WritableFile } from "./files.ts";
 import { MisreadStreams } from "./misread-streams.ts";
+import { NameParity } from "./name-parity.ts";
 
 /** Approximate bytes per write. */
 export const WRITE_BYTES = 256 * 1024;
-
-const FIRST_SEAL = [0];
 
 /** Returns the file header, which has 9 bytes in every version. */
 function headOf(version: number): Uint8Array {
@@ -50,6 +50,7 @@ export class RdbWriter {
   readonly #seal: DataView;
   /** The seals of the keys since the last list. Undefined in a file without digests. */
   #seals: SealList | undefined;
+  readonly #names = new NameParity();
   /** True if any key has a digest. */
   hasDigests = false;
   /** The bytes that are not written yet: those of #output, followed by those of #encoded. */
@@ -105,16 +106,36 @@ export class RdbWriter {
 
   /** Adds the digest that the source has computed for the last key, or undefined if it has none. */
   digest(database: number, key: Uint8Array, expiry: bigint, digest: bigint | undefined): void {
-    this.#seals?.add(digest === undefined ? NO_SEAL : sealOf(database, key, expiry, digest));
-    this.hasDigests ||= digest !== undefined;
+    if (digest === undefined) this.#seals?.add(NO_SEAL);
+    else {
+      this.#seal.setBigUint64(0, sealOf(database, key, expiry, digest), true);
+      this.#addSeal(this.#seal, 0, database, key, 0, key.length);
+    }
     if (this.#seals?.isFull) this.#listSeals();
   }
 
-  /** Like digest(), for the last keys, whose seals are at some offsets of `source`. */
-  seals(source: DataView, offsets: readonly number[]): void {
-    for (const offset of offsets) this.#seals?.copy(source, offset);
-    this.hasDigests ||= offsets.length > 0;
+  /** Like digest(), for the last keys. `entries` are the offsets of their entries in the index. */
+  seals(database: number, { bytes, index }: EncodedValues, entries: readonly number[]): void {
+    for (const at of entries) {
+      const start = index.getUint32(at + ENCODED_AT.keyStart, true);
+      const end = index.getUint32(at + ENCODED_AT.keyEnd, true);
+      this.#addSeal(index, at + ENCODED_AT.seal, database, bytes, start, end);
+    }
     if (this.#seals?.isFull) this.#listSeals();
+  }
+
+  /** Adds the seal at an offset of `source`, and the name between two offsets of `names`. */
+  #addSeal(
+    source: DataView,
+    offset: number,
+    database: number,
+    names: Uint8Array,
+    start: number,
+    end: number,
+  ): void {
+    this.hasDigests = true;
+    this.#seals?.copy(source, offset);
+    this.#names.toggle(NameParity.groupOf(source.getUint8(offset)), database, names, start, end);
   }
 
   /** Lists the remaining digests. `keys` is the number of keys that the caller has read. */
@@ -126,6 +147,7 @@ export class RdbWriter {
   #listSeals(): void {
     const seals = this.#seals!;
     if (seals.length === 0) return;
+    if (this.hasDigests) this.auxiliary(DIGEST_FIELD.names, this.#names.take());
     // Seals are hashes, so an attempt to compress them would only take time.
     const list = seals.encode();
     const output = this.#tail().u8(RDB_PART.auxiliary).string(fromLatin1(DIGEST_FIELD.list));
@@ -206,7 +228,8 @@ export class RdbWriter {
     this.#version = Math.max(this.#version, keepsVersion ? version : versionOf(type));
     if (hasDigest) {
       this.#encoder.sealExported(database, key.length, end);
-      this.seals(this.#seal, FIRST_SEAL);
+      this.#addSeal(this.#seal, 0, database, key, 0, key.length);
+      if (this.#seals?.isFull) this.#listSeals();
     } else this.digest(database, key, 0n, undefined);
     this.#write(WRITE_BYTES);
     return true;

@@ -16,14 +16,20 @@ import { readLoggedCommands } from "../aof/logged-commands.ts";
 import { NO_DIGESTS } from "./digest-fields.ts";
 import type { KeyBoundary, RunDigests } from "./key-reader.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import type { StampRules } from "./own-writes.ts";
 import type { Suspect } from "./suspects.ts";
 
 /** A request is sent when it has this many keys, or names of this size. */
 const REQUEST_KEYS = 2000;
+/** A standalone node needs no round trip for a request, and still has fewer keys in its processor's cache. */
+const STANDALONE_KEYS = 400;
 const REQUEST_BYTES = 128 * 1024;
 const CRLF = fromLatin1("\r\n");
 /** The digest and the expiry, which start both an item of MDIGEST and an entry of the reader. */
 const COMPARED_BYTES = DIGEST_AT.stamp;
+/** The header and the whole length of an item without a field expiry. */
+const ITEM_HEAD = fromLatin1(`$${DIGEST_AT.fieldExpiry}\r\n`);
+const ITEM_BYTES = ITEM_HEAD.length + DIGEST_AT.fieldExpiry + CRLF.length;
 
 /** The keys of one request. */
 interface Request {
@@ -43,15 +49,18 @@ export class ReadBack {
   readonly suspects: Suspect[] = [];
   /** Set if the keys are only counted, as `skipped`. */
   skipsAs: Unverified | undefined;
+  isStandalone = false;
   readonly #node: NodeConnection;
+  readonly #rules: StampRules;
   /** The keys that have not been requested yet. */
   readonly #names = new GrowingBytes();
   readonly #entries = new GrowingBytes();
   #fieldExpiries = new Map<number, number>();
   #from: KeyBoundary | undefined;
 
-  constructor(node: NodeConnection) {
+  constructor(node: NodeConnection, rules: StampRules) {
     this.#node = node;
+    this.#rules = rules;
   }
 
   get #count(): number {
@@ -59,7 +68,8 @@ export class ReadBack {
   }
 
   get isFull(): boolean {
-    return this.#count >= REQUEST_KEYS || this.#names.length >= REQUEST_BYTES;
+    const maxKeys = this.isStandalone ? STANDALONE_KEYS : REQUEST_KEYS;
+    return this.#count >= maxKeys || this.#names.length >= REQUEST_BYTES;
   }
 
   /** Adds keys whose commands have been sent. `from` is a position before them in the file. */
@@ -98,12 +108,17 @@ export class ReadBack {
       this.skipped += count;
       return false;
     }
+    let skipped = 0;
+    const skip = (bytes: Uint8Array, at: number) =>
+      (skipped = lengthIfEqual(bytes, at, request.entries));
     const answered = (reply: RespValue) => {
-      this.#compare(request, reply);
+      if (skipped > 0) this.verified += count;
+      else this.#compare(request, reply);
       over();
     };
+    const failed = ({ message }: Error) => over(message);
     this.#node.sent++;
-    this.#node.client.sendWritten!(request.bytes, { answered, failed: (e) => over(e.message) });
+    this.#node.client.sendWritten!(request.bytes, { answered, failed, skip });
     return true;
   }
 
@@ -133,7 +148,7 @@ export class ReadBack {
     const others: number[] = [];
     for (let index = 0; index < count; index++) {
       const item = items[index];
-      const isEqual = item?.type === "bulk" && matches(item.bytes, entries, index);
+      const isEqual = item?.type === "bulk" && matches(item.bytes, 0, entries, index);
       if (!isEqual) others.push(index);
     }
     this.verified += count - others.length;
@@ -146,11 +161,9 @@ export class ReadBack {
     const view = new DataView(entries.buffer);
     const found = items.map((item) => (item.type === "bulk" ? decodeDigest(item.bytes) : null));
     const differing = new Set(indexes);
-    let newestStamp: bigint | undefined;
-    for (const [index, digest] of found.entries()) {
-      if (digest === null || differing.has(index)) continue;
-      if (digest.stamp > (newestStamp ?? 0n)) newestStamp = digest.stamp;
-    }
+    const keys = command.slice(1);
+    const verified = keys.map((_, index) => (differing.has(index) ? undefined : found[index]!));
+    const neighbours = this.#rules.neighboursOf(database, keys, verified);
     for (const index of indexes) {
       const at = index * READ_KEY_AT.next;
       const expected = {
@@ -161,15 +174,36 @@ export class ReadBack {
       const first = found[index];
       if (first && isSameKey(first, expected)) this.verified++;
       else {
-        const key = command[index + 1]!.slice();
-        this.suspects.push({ database, key, from, expected, first, newestStamp });
+        const key = keys[index]!.slice();
+        this.suspects.push({ database, key, from, expected, neighbours: neighbours[index]! });
       }
     }
   }
 }
 
-function matches(item: Uint8Array, entries: Uint8Array, index: number): boolean {
+/** Returns the length of the reply at `start` if it is complete and all of its keys match, or else 0. */
+function lengthIfEqual(bytes: Uint8Array, start: number, entries: Uint8Array): number {
+  const count = entries.length / READ_KEY_AT.next;
+  const head = fromLatin1(`*${count}\r\n`);
+  const length = head.length + count * ITEM_BYTES;
+  if (start + length > bytes.length || !startsWith(bytes, start, head)) return 0;
+  for (let index = 0, at = start + head.length; index < count; index++, at += ITEM_BYTES) {
+    const isEqual =
+      startsWith(bytes, at, ITEM_HEAD) && matches(bytes, at + ITEM_HEAD.length, entries, index);
+    if (!isEqual) return 0;
+  }
+  return length;
+}
+
+function startsWith(bytes: Uint8Array, start: number, head: Uint8Array): boolean {
+  for (let at = 0; at < head.length; at++) if (bytes[start + at] !== head[at]) return false;
+  return true;
+}
+
+/** Compares the item at the offset `item` with an entry. */
+function matches(bytes: Uint8Array, item: number, entries: Uint8Array, index: number): boolean {
   const start = index * READ_KEY_AT.next;
-  for (let at = 0; at < COMPARED_BYTES; at++) if (item[at] !== entries[start + at]) return false;
+  for (let at = 0; at < COMPARED_BYTES; at++)
+    if (bytes[item + at] !== entries[start + at]) return false;
   return true;
 }

@@ -1,5 +1,5 @@
-// Reads a large Bloom filter with BF.SCANDUMP, for an export from a node that lacks DUMPPART: release
-// 0.7.0, or a cluster before its format switch. The reply of DUMP could exceed their limits.
+// Reads a large Bloom filter with BF.SCANDUMP, for an export without DUMPPART: from a Durable Object,
+// release 0.7.0, or a cluster before its format switch. The reply of DUMP could exceed their limits.
 
 import { FILTER_FORMAT } from "../../rdb/bloom/format.ts";
 import { FilterImage } from "../../rdb/bloom/image.ts";
@@ -7,7 +7,7 @@ import { beginModuleValue } from "../../rdb/module-values.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { OLDEST_VERSION, TYPE } from "../../rdb/value-types.ts";
-import { bytesOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { decodeHeaderChunk, FIRST_ITERATOR } from "../../store/bloom/chunks.ts";
 import { type FilterRange, hasAllBits, idOf, isZero } from "../../store/bloom/elements.ts";
 import {
@@ -21,6 +21,7 @@ import type { NodeConnection } from "./node-connection.ts";
 
 const ATTEMPTS = 3;
 const ANY_ERROR = /^/;
+const NOTHING = new Uint8Array(0);
 
 /**
  * Resolves to a value with at least the items that the filter had at the start. Resolves to undefined
@@ -88,9 +89,13 @@ class FilterScan {
     return decodeHeaderChunk(await this.#chunk(0));
   }
 
-  /** Resolves to no bytes after an error. */
+  /** Resolves to no bytes after an error, or if the reply is for another part of the filter. */
   async #chunk(iterator: number): Promise<Uint8Array> {
     const reply = await this.#node.allowing(ANY_ERROR, "BF.SCANDUMP", this.#key, iterator);
-    return reply.type === "error" ? new Uint8Array(0) : bytesOf(itemsOf(reply)[1]!);
+    if (reply.type === "error") return NOTHING;
+    const [next, chunk] = itemsOf(reply);
+    const bytes = bytesOf(chunk!);
+    const end = iterator === 0 ? FIRST_ITERATOR : iterator + bytes.length;
+    return numberOf(next) === end ? bytes : NOTHING;
   }
 }

@@ -1,5 +1,5 @@
 // Decides why keys that an import has written do not match the file. A key is excused only if it has
-// expired, or if other clients were writing and the same value arrives intact under another name.
+// expired, or if another client may have written it and the same value arrives intact under another name.
 
 import { stringOf } from "../../codec/resp-value.ts";
 import {
@@ -14,6 +14,8 @@ import { sleep } from "../../runtime/web/turns.ts";
 import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { KeyBoundary } from "./key-reader.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import { type OtherClients, watchOtherClients } from "./other-clients.ts";
+import type { Neighbours, StampRules } from "./own-writes.ts";
 
 export interface Suspect {
   readonly database: number;
@@ -21,10 +23,7 @@ export interface Suspect {
   /** A position before the key in the file, or undefined for its start. */
   readonly from: KeyBoundary | undefined;
   readonly expected: KeyDigest;
-  /** The first reading: null for a missing key, and undefined if the node did not answer it. */
-  readonly first: StoredDigest | null | undefined;
-  /** The newest stamp of the verified keys that were written and read together with the key. */
-  readonly newestStamp: bigint | undefined;
+  readonly neighbours: Neighbours;
 }
 
 /** Resolves to the suspects that `isExcusable` accepts, and whose values arrive intact. */
@@ -45,30 +44,12 @@ const SKEW_MS = 2000;
 const STAMP_COUNTER_BITS = 16n;
 const ANY_ERROR = /^/;
 
-/** The activity counters of a node, from INFO. They are NaN if INFO is not permitted. */
-interface Activity {
-  readonly commands: number;
-  readonly changes: number;
-  readonly blocked: number;
-  readonly isMember: boolean;
-  /** The node's time in ms since the epoch. */
-  readonly now: number;
-  /** The value of NodeConnection.sent after these commands. */
-  readonly sent: number;
-}
-
-async function activityOf(node: NodeConnection): Promise<Activity> {
-  const [time, info] = [await node.probe("TIME"), stringOf(await node.probe("INFO", "everything"))];
-  const number = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1]);
-  const [seconds, microseconds] = itemsOf(time).map((item) => Number(stringOf(item)));
-  return {
-    commands: number("total_commands_processed"),
-    changes: number("rdb_changes_since_last_save"),
-    blocked: number("blocked_clients"),
-    isMember: number("ring_enabled") === 1,
-    now: seconds === undefined ? Date.now() : seconds * 1000 + microseconds! / 1000,
-    sent: node.sent,
-  };
+/** Resolves to the node's time in ms since the epoch. */
+async function timeOf(node: NodeConnection): Promise<number> {
+  const [seconds, microseconds] = itemsOf(await node.probe("TIME"))
+    .map(stringOf)
+    .map(Number);
+  return seconds === undefined ? Date.now() : seconds * 1000 + microseconds! / 1000;
 }
 
 /** Examines the suspects of one node. */
@@ -78,18 +59,32 @@ export class Suspects {
   isUnreadable = false;
   readonly #node: NodeConnection;
   readonly #verification: Verification;
-  readonly #start: Activity;
-  #hasOtherWriters = false;
+  readonly #rules: StampRules;
+  readonly #startMs: number;
+  readonly #otherClients: () => Promise<OtherClients>;
 
-  private constructor(node: NodeConnection, verification: Verification, start: Activity) {
+  private constructor(
+    node: NodeConnection,
+    verification: Verification,
+    rules: StampRules,
+    startMs: number,
+    otherClients: () => Promise<OtherClients>,
+  ) {
     this.#node = node;
     this.#verification = verification;
-    this.#start = start;
+    this.#rules = rules;
+    this.#startMs = startMs;
+    this.#otherClients = otherClients;
   }
 
   /** Must be called before the first write. */
-  static async watch(node: NodeConnection, verification: Verification): Promise<Suspects> {
-    return new Suspects(node, verification, await activityOf(node));
+  static async watch(
+    node: NodeConnection,
+    verification: Verification,
+    rules: StampRules,
+  ): Promise<Suspects> {
+    const startMs = await timeOf(node);
+    return new Suspects(node, verification, rules, startMs, await watchOtherClients(node));
   }
 
   /** Counts all suspects in the verification. The connection must be idle, and changes its database. */
@@ -98,42 +93,32 @@ export class Suspects {
     if (suspects.length === 0) return;
     const verification = this.#verification;
     if (this.isUnreadable) return verification.skip("unreadable", suspects.length);
-    const before = await activityOf(this.#node);
     await sleep(PAUSE_MS);
     const readings = await this.#readAgain(suspects);
-    const after = await activityOf(this.#node);
-    this.#hasOtherWriters ||= after.changes !== before.changes || this.#hadOtherClients(after);
+    const nowMs = await timeOf(this.#node);
     const open = new Map<Suspect, StoredDigest | null>();
     for (const suspect of suspects) {
-      const { expected, first } = suspect;
+      const { expected } = suspect;
       const found = readings.get(suspect);
       if (found === undefined) verification.skip("unreadable");
       else if (found !== null && isSameKey(found, expected)) verification.verified++;
-      else if (hasExpiredBy(expected, after.now + SKEW_MS)) verification.skip("expired");
+      else if (hasExpiredBy(expected, nowMs + SKEW_MS)) verification.skip("expired");
       else if (found !== null && this.#isOlderThanImport(found)) this.#fail(suspect, found);
-      else {
-        open.set(suspect, found);
-        this.#hasOtherWriters ||= first !== undefined && first?.stamp !== found?.stamp;
-      }
+      else open.set(suspect, found);
     }
+    const others = open.size === 0 ? "none" : await this.#otherClients();
     const isExcusable = (suspect: Suspect, kind: string) =>
-      this.#hasOtherWriters || mayBeOfOtherMember(suspect, kind, open.get(suspect)!);
-    const isTried = this.#hasOtherWriters || after.isMember;
-    const intact = await trial(isTried ? [...open.keys()] : [], isExcusable);
+      (others === "writing" || AWAITED_KINDS.has(kind)) &&
+      !this.#rules.isOwnResult({ ...suspect, kind }, suspect.neighbours, open.get(suspect)!);
+    const intact = await trial(others === "none" ? [] : [...open.keys()], isExcusable);
     for (const [suspect, found] of open) {
       if (intact.has(suspect)) verification.skip("superseded");
       else this.#fail(suspect, found);
     }
   }
 
-  /** True if the node has run commands of other clients since the start, or does not say. */
-  #hadOtherClients({ commands, sent }: Activity): boolean {
-    const start = this.#start;
-    return start.blocked > 0 || !(commands - start.commands <= sent - start.sent);
-  }
-
   #isOlderThanImport({ stamp }: StoredDigest): boolean {
-    return stamp >> STAMP_COUNTER_BITS < this.#start.now - SKEW_MS;
+    return stamp >> STAMP_COUNTER_BITS < this.#startMs - SKEW_MS;
   }
 
   #fail({ database, key }: Suspect, found: StoredDigest | null): void {
@@ -158,15 +143,6 @@ export class Suspects {
     }
     return readings;
   }
-}
-
-/** Returns true if a client of another member could have made the only write that changed a key. */
-function mayBeOfOtherMember(suspect: Suspect, kind: string, found: StoredDigest | null): boolean {
-  if (AWAITED_KINDS.has(kind)) return true;
-  const { newestStamp } = suspect;
-  if (found === null || newestStamp === undefined) return false;
-  // The last key that the import wrote has the newest stamp too, but in the same millisecond.
-  return found.stamp >> STAMP_COUNTER_BITS > newestStamp >> STAMP_COUNTER_BITS;
 }
 
 /** Resolves to undefined if the node cannot read the keys, as a ring without a quorum. */

@@ -34,7 +34,7 @@ interface FoundValue {
 export function trialOf(
   checked: CheckedFile,
   node: NodeConnection,
-  write: (file: CheckedFile) => Promise<void>,
+  write: (file: CheckedFile) => Promise<unknown>,
 ): Trial {
   return async (suspects, isExcusable) => {
     const excused = new Set<Suspect>();
@@ -90,7 +90,7 @@ async function tryValues(
   { file, module, now }: CheckedFile,
   values: readonly FoundValue[],
   node: NodeConnection,
-  write: (file: CheckedFile) => Promise<void>,
+  write: (file: CheckedFile) => Promise<unknown>,
 ): Promise<Suspect[]> {
   const { database } = values[0]!.part;
   const version = versionIn(file.read(0, HEAD_BYTES))!;
@@ -116,6 +116,7 @@ async function tryValues(
     if (error instanceof RdbError) return suspects;
     throw error;
   } finally {
+    node.writes += names.length;
     await Promise.all(names.map((name) => node.probe("DEL", name)));
   }
 }

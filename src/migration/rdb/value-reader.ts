@@ -14,6 +14,7 @@ import type { ExportTarget } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { type PartOfKey, PartReader } from "./part-reader.ts";
 import { scanFilter } from "./scan-filter.ts";
+import { StreamedDump } from "./streamed-dump.ts";
 
 interface DumpedParts {
   /** In ms since the epoch, or 0 for no expiry. */
@@ -54,6 +55,7 @@ const TOO_LONG = /reply is longer than|reply was dropped/;
 
 export class ValueReader {
   readonly #node: NodeConnection;
+  readonly #target: ExportTarget | undefined;
   readonly #parts: PartReader;
   /** Undefined until the first MDUMP has been answered. */
   #hasMdump: boolean | undefined;
@@ -65,6 +67,7 @@ export class ValueReader {
   constructor(node: NodeConnection, target: ExportTarget | undefined) {
     this.#parts = new PartReader(node, target);
     this.#node = node;
+    this.#target = target;
   }
 
   /** Yields the keys that still exist, a few megabytes at a time. Throws like require(). */
@@ -76,7 +79,42 @@ export class ValueReader {
     }
     const whole = this.#hasMdump ? yield* this.#filters(yield* this.#parts.read(single)) : single;
     const rest = whole.concat(unread);
-    while (rest.length > 0) yield await this.#dump(rest.splice(0, this.#pipelineKeys));
+    while (rest.length > 0) yield* this.#dumpBySize(rest.splice(0, this.#pipelineKeys));
+  }
+
+  /** Divides keys by their memory usage, because large values may follow many small ones. */
+  async *#dumpBySize(keys: readonly Uint8Array[]): AsyncGenerator<(DumpedKey | PartOfKey)[]> {
+    const node = this.#node;
+    const sizes = await Promise.all(keys.map((key) => node.ask("MEMORY", "USAGE", key)));
+    const some: Uint8Array[] = [];
+    let bytes = 0;
+    for (const [at, key] of keys.entries()) {
+      const size = sizes[at]!.type === "integer" ? numberOf(sizes[at]) : 0;
+      if (size > PIPELINE_BYTES && node.client.receivedBytes !== undefined) {
+        yield* this.#dumpLarge(key);
+        continue;
+      }
+      some.push(key);
+      bytes += size;
+      if (bytes < PIPELINE_BYTES) continue;
+      yield await this.#dump(some.splice(0));
+      bytes = 0;
+    }
+    if (some.length > 0) yield await this.#dump(some);
+  }
+
+  async *#dumpLarge(key: Uint8Array): AsyncGenerator<(DumpedKey | PartOfKey)[]> {
+    // The connection is idle after this reply.
+    const time = integerOf(await this.#node.require("PEXPIRETIME", key));
+    if (time === GONE) return;
+    const expiry = time < 0n ? 0n : time;
+    const dump = new StreamedDump(this.#node, key, TOO_LONG);
+    const parts = dump.read(expiry, this.#target);
+    let next = await parts.next();
+    for (; !next.done; next = await parts.next()) yield next.value.map((part) => ({ key, part }));
+    const error = errorOf(await dump.reply);
+    if (error !== undefined) throw this.#tooLarge(key, error);
+    if (next.value !== undefined) yield [{ key, expiry, payload: next.value }];
   }
 
   /** Yields the Bloom filters among some keys, and returns the keys that need DUMP. */

@@ -13,7 +13,8 @@ import { selecting, word } from "../../snapshot/commands/command-words.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { TimeSlice } from "../time-slice.ts";
-import { type KeyPart, weightOf } from "./commands-of.ts";
+import { hasPassed, type KeyPart, weightOf } from "./commands-of.ts";
+import { sealOf } from "./digest-fields.ts";
 import { strictDatabasesOf } from "./fit-memory.ts";
 import type { ImportCheck } from "./import-check.ts";
 import { ImportError, replyCode } from "./import-error.ts";
@@ -29,22 +30,27 @@ import { sendRun } from "./send-run.ts";
 
 /** Maximum bytes of commands in flight to one node. */
 const AHEAD_BYTES = 1024 * 1024;
+/**
+ * The writer waits for all replies after this many bytes at most, which a failure makes it repeat.
+ * The node is idle during that wait.
+ */
+const MAX_UNCONFIRMED_BYTES = 8 * AHEAD_BYTES;
 const READ_DIGESTS = [word("MDIGEST")];
 
 /**
- * With `checks`, which has an item for each node, the keys are read back. Rejects with RdbError
- * RDB_BROKE_OFF, or with the error of a command that examines keys.
+ * With `checks`, which has an item for each node, the keys are read back, and the result is the sum
+ * of their seals. Rejects with RdbError RDB_BROKE_OFF, or with the error of a command that examines keys.
  */
 export async function writeKeys(
   checked: CheckedFile,
   first: NodeConnection,
   placement = onOneNode(first),
   checks: readonly ImportCheck[] = [],
-): Promise<void> {
+): Promise<bigint> {
   const { streamTypes, longest } = checked.contents;
   const mayDivide = streamTypes.size > 0 || longest.bytes > STRING_PIECE_BYTES;
   const isStrict = mayDivide ? await strictDatabasesOf(first) : () => false;
-  await new KeyWriter(checked, placement, isStrict, checks).run();
+  return new KeyWriter(checked, placement, isStrict, checks).run();
 }
 
 /** How far an import has come. */
@@ -54,6 +60,8 @@ interface Mark {
   /** The numbers of keys that have been written, and of all keys that have been read. */
   readonly keys: number;
   readonly read: number;
+  /** The sum of the seals of the keys that have been read. */
+  readonly sealSum: bigint;
 }
 
 class KeyWriter {
@@ -64,7 +72,7 @@ class KeyWriter {
   readonly #reader: KeyReader;
   readonly #slice = new TimeSlice();
   #batches: readonly Batch[] = [];
-  #sent: Mark = { keys: 0, read: 0 };
+  #sent: Mark = { keys: 0, read: 0, sealSum: 0n };
   #confirmed = this.#sent;
   /** The most keys that any attempt has sent completely. */
   #mostKeys = 0;
@@ -85,7 +93,7 @@ class KeyWriter {
   }
 
   /** Writes all keys, and repeats the unconfirmed ones while the cluster is unavailable. */
-  async run(): Promise<void> {
+  async run(): Promise<bigint> {
     while (!(await this.#attempt())) {
       for (const { node, failure } of this.#batches) {
         if (failure === undefined) continue;
@@ -101,6 +109,7 @@ class KeyWriter {
       }
     }
     for (const check of this.#checks) await check.settle();
+    return this.#confirmed.sealSum;
   }
 
   /** Writes the keys after the last confirmed one. Resolves to false if a command has failed. */
@@ -122,8 +131,8 @@ class KeyWriter {
     if (run.commands > 0 && !(await this.#select(batch, run.database))) return false;
     batch.sendRun(run);
     if (run.digests !== undefined) batch.readBack?.addRun(run.digests, this.#sent.boundary);
-    this.#pass(batch, run.database, run.keys, run.keys + run.expired);
-    return !batch.isFull || this.#confirm();
+    this.#pass(batch, run.database, run.keys, run.keys + run.expired, run.digests?.sealSum);
+    return !batch.isFull || this.#makeRoom(batch);
   }
 
   async #writeKey(part: KeyPart): Promise<boolean> {
@@ -139,30 +148,43 @@ class KeyWriter {
     for (const command of dividedCommandsOf(file, this.#reader.input, part, now, isStrict)) {
       if (this.#slice.isOver) await this.#slice.next();
       if (!isWanted) continue;
-      if (batch.isFull && !(await this.#confirm())) return false;
+      if (batch.isFull && !(await this.#makeRoom(batch))) return false;
       batch.send(command);
       written = 1;
     }
-    if (value !== undefined && written > 0) await this.#expect(batch, part, value);
-    this.#pass(batch, database, written, 1);
-    return !batch.isFull || this.#confirm();
+    const seal = value && (await this.#digest(part, value, written > 0 ? batch : undefined));
+    this.#pass(batch, database, written, 1, seal);
+    return !batch.isFull || this.#makeRoom(batch);
   }
 
-  /** Has a key read back, and compared with its value in `input`. */
-  async #expect(batch: Batch, part: KeyPart, input: RdbInput): Promise<void> {
-    const content = await inSlices(digestOfEncoded(input, part, this.#checked.now), this.#slice);
+  /** Resolves to the seal of a key whose value is in `input`. With `batch`, has the key read back. */
+  async #digest(part: KeyPart, input: RdbInput, batch: Batch | undefined): Promise<bigint> {
+    const { database, key, expiry } = part;
+    const { now } = this.#checked;
+    const whole = await inSlices(digestOfEncoded(input.fork(), part), this.#slice);
+    const content = hasPassed(whole.fieldExpiry, now)
+      ? await inSlices(digestOfEncoded(input, part, now), this.#slice)
+      : whole;
     // A collection without elements is not written.
-    if (content.digest === 0n) return;
-    batch.readBack!.addKey(part.key, { ...content, expiry: part.expiry }, this.#sent.boundary);
+    if (content.digest !== 0n) {
+      batch?.readBack?.addKey(key, { ...content, expiry }, this.#sent.boundary);
+    }
+    return sealOf(database, key, expiry, whole.digest);
   }
 
   /** Records that the keys up to the reader's position have been sent. */
-  #pass(batch: Batch, database: number, keys: number, read: number): void {
+  #pass(batch: Batch, database: number, keys: number, read: number, seals = 0n): void {
     if (read === 0) return;
     batch.keys += keys;
     if (batch.readBack?.isFull) batch.requestDigests();
     const boundary = { position: this.#reader.input.position, database };
-    this.#sent = { boundary, keys: this.#sent.keys + keys, read: this.#sent.read + read };
+    const sent = this.#sent;
+    this.#sent = {
+      boundary,
+      keys: sent.keys + keys,
+      read: sent.read + read,
+      sealSum: sent.sealSum + seals,
+    };
     this.#mostKeys = Math.max(this.#mostKeys, this.#sent.keys);
   }
 
@@ -172,10 +194,16 @@ class KeyWriter {
     const isFirst = batch.database === undefined;
     batch.requestDigests();
     batch.database = database;
-    batch.send(selecting(database));
+    batch.send(selecting(database), false);
     await batch.settled();
     // The first SELECT of a shard does not wait for the batches of the other shards.
     return (isFirst && batch.failure === undefined) || this.#confirm();
+  }
+
+  /** Waits until a full batch can take more commands. Resolves to false if a command has failed. */
+  async #makeRoom(batch: Batch): Promise<boolean> {
+    if (!batch.mustConfirm) await batch.halfSettled();
+    return !batch.mustConfirm || this.#confirm();
   }
 
   /** Waits for all replies. Resolves to false if a command has failed. */
@@ -183,6 +211,7 @@ class KeyWriter {
     for (const batch of this.#batches) batch.requestDigests();
     for (const batch of this.#batches) await batch.settled();
     if (this.#batches.some(({ failure }) => failure !== undefined)) return false;
+    for (const batch of this.#batches) batch.confirm();
     // A large key that keeps failing halfway must not start a new outage each time.
     if (this.#sent === this.#confirmed) return true;
     this.#confirmed = this.#sent;
@@ -226,50 +255,87 @@ class Batch {
   failure: CommandFailure | undefined;
   #waiting = 0;
   #waitingBytes = 0;
-  #settle: (() => void) | undefined;
+  #unconfirmedBytes = 0;
+  /** Starts low, so that an attempt makes progress between frequent failures. */
+  #maxUnconfirmedBytes = AHEAD_BYTES;
+  #onReply: (() => void) | undefined;
 
   constructor(node: NodeConnection, readBack: ReadBack | undefined) {
     this.node = node;
     this.readBack = readBack;
   }
 
-  /** True if the caller must wait for the replies before it sends more. */
+  /** True if the caller must wait for replies before it sends more. */
   get isFull(): boolean {
-    return this.#waitingBytes >= AHEAD_BYTES;
+    return this.#waitingBytes >= AHEAD_BYTES || this.mustConfirm;
   }
 
-  send(command: Command): void {
-    this.#waiting++;
-    this.#waitingBytes += weightOf(command);
+  /** True if the caller must wait for all replies. */
+  get mustConfirm(): boolean {
+    return this.#unconfirmedBytes >= this.#maxUnconfirmedBytes || this.failure !== undefined;
+  }
+
+  send(command: Command, isWrite = true): void {
+    const bytes = weightOf(command);
+    this.#begin(bytes);
     this.node.sent++;
+    if (isWrite) this.node.writes++;
     this.node.client.send(
       command,
-      (reply) => this.#over(command, errorOf(reply)),
-      (error) => this.#over(command, error.message),
+      (reply) => this.#over(bytes, command, errorOf(reply)),
+      (error) => this.#over(bytes, command, error.message),
     );
   }
 
   sendRun(run: KeyRun): void {
-    this.#waiting++;
-    this.#waitingBytes += run.requests.length;
+    const bytes = run.requests.length;
+    this.#begin(bytes);
     this.node.sent += run.commands;
-    sendRun(this.node.client, run, (failed) => this.#over(failed?.command, failed?.reason));
+    this.node.writes += run.commands;
+    sendRun(this.node.client, run, (failed) => this.#over(bytes, failed?.command, failed?.reason));
   }
 
   /** Reads back the keys that have been sent completely. */
   requestDigests(): void {
     this.#waiting++;
-    const over = (reason?: string) => this.#over(READ_DIGESTS, reason);
+    const over = (reason?: string) => this.#over(0, READ_DIGESTS, reason);
     if (!this.readBack?.request(this.database!, over)) this.#waiting--;
   }
 
-  async settled(): Promise<void> {
-    if (this.#waiting > 0) await new Promise<void>((resolve) => (this.#settle = resolve));
-    this.#waitingBytes = 0;
+  /** Waits for all replies. */
+  settled(): Promise<void> {
+    return this.#until(() => this.#waiting === 0);
   }
 
-  #over(command: Command | undefined, reason: string | undefined): void {
+  /** Waits for about half of the replies, so that the node has work until further commands arrive. */
+  halfSettled(): Promise<void> {
+    return this.#until(() => this.#waitingBytes <= AHEAD_BYTES / 2);
+  }
+
+  /** Records that all commands so far have succeeded. */
+  confirm(): void {
+    if (this.mustConfirm) {
+      this.#maxUnconfirmedBytes = Math.min(2 * this.#maxUnconfirmedBytes, MAX_UNCONFIRMED_BYTES);
+    }
+    this.#unconfirmedBytes = 0;
+  }
+
+  async #until(isDone: () => boolean): Promise<void> {
+    if (isDone()) return;
+    await new Promise<void>((resolve) => (this.#onReply = () => void (isDone() && resolve())));
+    this.#onReply = undefined;
+  }
+
+  #begin(bytes: number): void {
+    this.#waiting++;
+    this.#waitingBytes += bytes;
+    this.#unconfirmedBytes += bytes;
+  }
+
+  #over(bytes: number, command: Command | undefined, reason: string | undefined): void {
     if (reason !== undefined) this.failure ??= { name: latin1(command![0]!), reason };
-    if (--this.#waiting === 0) this.#settle?.();
+    this.#waiting--;
+    this.#waitingBytes -= bytes;
+    this.#onReply?.();
   }
 }

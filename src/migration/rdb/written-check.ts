@@ -6,9 +6,7 @@ import { RdbInput } from "../../rdb/rdb-input.ts";
 import type { FileEnd } from "../../rdb/read-file.ts";
 import { FIRST_OF_VALKEY } from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
-import { TimeSlice } from "../time-slice.ts";
 import type { ReadableFile, WritableFile } from "./files.ts";
-import type { KeyReader } from "./key-reader.ts";
 import { type RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
 import { SealCheck } from "./seal-check.ts";
 
@@ -17,7 +15,7 @@ export class WrittenCheck {
   readonly #read: WritableFile["read"];
   readonly #module: WebAssembly.Module;
   /** The reading that has begun before the end of the export. */
-  #reading: Reading | undefined;
+  #reading: SealCheck | undefined;
   /** The size of the finished file. */
   #size: number | undefined;
 
@@ -38,7 +36,7 @@ export class WrittenCheck {
     wait.then(end, end);
     // A step may read into the next list's keys, so it stays one list behind the writer.
     while (!isOver && (this.#reading?.position ?? 0) < this.#writer.listEnds.previous) {
-      this.#reading ??= new Reading(this.#growingFile(read), this.#module);
+      this.#reading ??= new SealCheck(this.#growingFile(read), this.#module);
       await this.#reading.step();
       await laterTurn();
     }
@@ -48,10 +46,10 @@ export class WrittenCheck {
   async finish(file: ReadableFile, onProgress: (position: number) => void): Promise<Verification> {
     this.#size = file.size;
     const begun = this.#hasValidHead ? this.#reading : undefined;
-    const reading = begun ?? new Reading(file, this.#module);
+    const reading = begun ?? new SealCheck(file, this.#module);
     for (;;) {
       const end = await reading.step();
-      if (end !== undefined) return reading.result(end);
+      if (end !== undefined) return resultOf(reading, end);
       onProgress(reading.position);
     }
   }
@@ -75,41 +73,14 @@ export class WrittenCheck {
   }
 }
 
-/** One pass over a file. */
-class Reading {
-  readonly #slice = new TimeSlice();
-  readonly #check: SealCheck;
-  readonly #parts: ReturnType<KeyReader["parts"]>;
-
-  constructor(file: ReadableFile, module: WebAssembly.Module) {
-    this.#check = new SealCheck(file, module, 0, this.#slice);
-    this.#parts = this.#check.reader.parts();
+async function resultOf(check: SealCheck, end: FileEnd): Promise<Verification> {
+  await check.verifyChecksum(end);
+  const digests = await check.finish();
+  const verification = new Verification();
+  for (const difference of digests?.differences ?? [[0, undefined, "missing"]]) {
+    verification.differs(...difference);
   }
-
-  get position(): number {
-    return this.#check.reader.input.position;
-  }
-
-  /** Reads a key or a run of keys. Resolves to undefined until the end of the file. */
-  async step(): Promise<FileEnd | undefined> {
-    if (this.#slice.isOver) await this.#slice.next();
-    const next = this.#parts.next();
-    if (next.done) return next.value;
-    const part = next.value;
-    if (part.is === "keys") this.#check.addRun(part);
-    else if ("key" in part) await this.#check.addKey(part, this.#check.reader.input);
-    return undefined;
-  }
-
-  async result(end: FileEnd): Promise<Verification> {
-    await this.#check.reader.verify(end, this.#slice);
-    const digests = await this.#check.finish();
-    const verification = new Verification();
-    for (const difference of digests?.differences ?? [[0, undefined, "missing"]]) {
-      verification.differs(...difference);
-    }
-    verification.verified = digests?.sealed ?? 0;
-    verification.skip("no digest", digests?.unsealed ?? 0);
-    return verification;
-  }
+  verification.verified = digests?.sealed ?? 0;
+  verification.skip("no digest", digests?.unsealed ?? 0);
+  return verification;
 }

@@ -94,6 +94,10 @@ export class DeferredExpiry implements ExpiryShift {
   /** The restored times that still look shifted. SCAN may return their keys a second time. */
   readonly #restored = new Set<string>();
 
+  get hasShifted(): boolean {
+    return this.#hasKeys || this.#hasFields;
+  }
+
   shifted(): void {
     this.#hasKeys = true;
   }
@@ -120,7 +124,7 @@ export class DeferredExpiry implements ExpiryShift {
     isRing: (database: number) => boolean,
     step: (keys: number) => Promise<void>,
   ): Promise<void> {
-    if (!this.#hasKeys && !this.#hasFields) return;
+    if (!this.hasShifted) return;
     let keys = 0;
     for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
       // A ring lists the keys of one replica, which may not have the latest writes yet. The scan is

@@ -12,7 +12,7 @@ import { clearTimeout, performance, setTimeout, sleep } from "../../runtime/node
 import { loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
 import { selecting } from "../../snapshot/commands/command-words.ts";
-import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
+import { type Command, nameOf, selected } from "../../snapshot/commands/read-commands.ts";
 import { readLoggedCommands } from "../aof/logged-commands.ts";
 import { keyword } from "../aof/rewrite.ts";
 import type { CrossSlot } from "../cross-slot.ts";
@@ -30,6 +30,7 @@ import { TimeSlice } from "../time-slice.ts";
 import { MigrationError } from "./errors.ts";
 import { Recovery } from "./recovery.ts";
 import { HELLO_CHANNEL } from "./sentinels.ts";
+import { SnapshotCheck } from "./snapshot-check.ts";
 import { type Copy, type LinkParts, SourceLink } from "./source-link.ts";
 import { TargetWriter } from "./target-writer.ts";
 import { translate } from "./translate.ts";
@@ -43,10 +44,15 @@ export interface Target {
    * target may have lost data.
    */
   resume?(): Promise<NodeConnection | undefined>;
-  /** Whether clients read the target, so that a transaction must be applied atomically. */
+  /**
+   * True if clients read the target. A transaction is then applied atomically, and a snapshot is
+   * verified before it is served.
+   */
   readonly isRead: boolean;
   /** Returns the command to send in place of a command. `name` is in lower case. */
   adjust?(name: string, command: Command): Command;
+  /** Called before a command of the stream is applied. `name` is in lower case. */
+  noteCommand?(database: number, name: string, command: Command): void;
   /** Has the effect of adjust() on the keys of a snapshot that rdb.wasm reads. */
   readonly shift?: ExpiryShift | undefined;
   /** Runs `work`, which empties or swaps databases. It swaps database 0 with `swapped`, if given. */
@@ -111,8 +117,8 @@ export class Follower {
   #inFlight: Promise<void> = Promise.resolve();
   #wake: (() => void) | undefined;
   #tickAt = 0;
-  /** The last SELECT of the stream. */
-  #selection: Command = selecting(0);
+  /** The database that the stream has selected. */
+  #database = 0;
   #isLoading = false;
   #isFinishing = false;
   #isStopped = false;
@@ -258,12 +264,16 @@ export class Follower {
     const { progress } = this.#parts;
     const { part: own, shift } = this.#target;
     const reader = new KeyReader(file, { module, now: NOW, slots: own?.slots, shift });
+    const check = this.#target.isRead ? new SnapshotCheck(this.#node) : undefined;
+    reader.computesDigests = check !== undefined;
     let database: number | undefined;
     let keys = 0;
     let bytes = 0;
     const slice = new TimeSlice();
     const select = (wanted: number) => {
-      if (wanted !== database) this.#writer.send(selecting(wanted));
+      if (wanted === database) return;
+      if (database !== undefined) check?.request(database);
+      this.#writer.send(selecting(wanted));
       database = wanted;
     };
     const endBatch = () => {
@@ -278,11 +288,13 @@ export class Follower {
       if (part.is === "keys") {
         select(part.database);
         this.#writer.sendRun(part);
+        check?.addRun(part);
         keys += part.keys;
         bytes += part.requests.length;
         if (bytes >= BATCH_BYTES) await endBatch();
       }
       if (part.is !== "key") continue;
+      const value = check && reader.input.fork();
       const commands = dividedCommandsOf(file, reader.input, part, NOW, false);
       if (own?.has(part.key) === false) {
         // The value must be read to get to the next key.
@@ -297,11 +309,14 @@ export class Follower {
         await endBatch();
         if (this.#isStopped) return false;
       }
+      await check?.addKey(part, value!, slice);
       keys++;
     }
-    this.#selection = selecting(0);
-    this.#writer.send(this.#selection);
+    if (database !== undefined) check?.request(database);
+    this.#database = 0;
+    this.#writer.send(selecting(0));
     await this.#writer.settled();
+    check?.finish(contents.keys - keys);
     progress.note(`copied ${keys} keys${modulesNote([...contents.modules])}`);
     return true;
   }
@@ -359,6 +374,7 @@ export class Follower {
   /** Applies a command. Returns a promise if the next command must wait for it. */
   #apply(name: string, command: Command): Promise<void> | undefined {
     const { part, crossSlot } = this.#target;
+    this.#target.noteCommand?.(this.#database, name, command);
     const route = part?.route(name, command) ?? true;
     if (route !== true) {
       this.writes++;
@@ -409,7 +425,7 @@ export class Follower {
     if (name === "publish" && latin1(original[1]!) === HELLO_CHANNEL) {
       this.sentinelHeardAt = performance.now();
     }
-    if (name === "select") this.#selection = original;
+    if (name === "select") this.#database = selected(original);
     if (name === "select" || name === "publish" || name === "spublish") return [original];
     this.writes++;
     const commands = translate(name, original);
@@ -475,7 +491,7 @@ export class Follower {
     this.#node.client = next.client;
     this.#writer = new TargetWriter(next.client);
     // A lost SELECT changes no data, and the next tick notices the closed connection.
-    await next.ask(...this.#selection).catch(() => {});
+    await next.ask(...selecting(this.#database)).catch(() => {});
     return true;
   }
 }

@@ -16,6 +16,7 @@ import { countKeys, hasData } from "../rdb/node-data.ts";
 import { readOwners } from "../rdb/owners.ts";
 import { ClusterFollower } from "./cluster/cluster-follower.ts";
 import { LayoutWatch } from "./cluster/layout-watch.ts";
+import { CutoverCheck, type OpenSides } from "./cutover-check.ts";
 import { DeferredExpiry } from "./deferred-expiry.ts";
 import { MigrationError, reasonOf, SourceError, UnknownOutcome, UnsafeCutover } from "./errors.ts";
 import { Follower, type Target } from "./follower.ts";
@@ -42,12 +43,14 @@ export interface MigrationParts {
   readonly control: NodeConnection;
   /** Opens another connection to the target. */
   connect(): Promise<NodeConnection>;
+  readonly openSides: OpenSides;
 }
 
 /** The state of a cut-over in progress. */
 interface Cutover {
   /** Undefined for a forced cut-over. */
   readonly pause: Pause | undefined;
+  readonly check?: CutoverCheck;
   readonly startedAt: number;
   /** The position that the target must reach, for each primary. Empty for a forced cut-over. */
   positions: readonly Position[];
@@ -64,6 +67,8 @@ const COMPLETE_MARKER_MS = 10_000;
 const RATE_MS = 1000;
 /** The keys are counted again after this time, because a replica in a ring may lag. */
 const RECOUNT_MS = 1000;
+/** The comparison for a cut-over ends if nobody has requested the cut-over for this long. */
+const REQUEST_SILENCE_MS = 5000;
 const USERS_NOTE = "ACL users and passwords are not migrated: create them on the target";
 
 export class Migration implements Target {
@@ -79,6 +84,9 @@ export class Migration implements Target {
   #cluster: ClusterFollower | undefined;
   #lastMarkerUse: Promise<unknown> = Promise.resolve();
   #cutover: Cutover | undefined;
+  /** The comparison for the requested cut-over, and the time of the last request. */
+  #check: CutoverCheck | undefined;
+  #requestedAt = 0;
   #heartbeats = 0;
   #hasRestarted: HasRestarted = async () => true;
   /** When the target had the whole snapshot, from performance.now(). */
@@ -119,6 +127,7 @@ export class Migration implements Target {
       const text = `the migration has stopped: ${reasonOf(error)}. ${left}`;
       throw new MigrationError(error.code, text, { cause: error });
     } finally {
+      this.#endCheck();
       this.#control.close();
     }
   }
@@ -269,6 +278,10 @@ export class Migration implements Target {
     return this.#expiry.defer(name, command);
   }
 
+  noteCommand(database: number, name: string, command: Command): void {
+    this.#check?.noteWrite(database, name, command);
+  }
+
   replacing(work: () => Promise<void>, swapped?: number): Promise<void> {
     return this.#withMarker(async () => {
       await this.#readOwnMarker();
@@ -288,6 +301,7 @@ export class Migration implements Target {
 
   async loaded(): Promise<void> {
     this.#expiry.reset();
+    this.#endCheck();
     this.#loadedAt = performance.now();
     this.#parts.progress.note(
       `following the source. To switch over, run: ringlet migrate cutover --node ${shellWord(this.#control.at)}`,
@@ -297,6 +311,8 @@ export class Migration implements Target {
   async tick(node: NodeConnection): Promise<boolean> {
     const { request, refusal } = await this.#withMarker(() => this.#readOwnMarker());
     if (request) await writeMarker(this.#control, { request: "" });
+    if (request || this.#cutover !== undefined) this.#requestedAt = performance.now();
+    else if (performance.now() - this.#requestedAt > REQUEST_SILENCE_MS) this.#endCheck();
     try {
       // A request that crossed a refusal is void, because its sender has given up.
       if ((request && !refusal) || this.#cutover !== undefined) {
@@ -336,6 +352,7 @@ export class Migration implements Target {
     const isCopied = this.#isCopied;
     const state = this.#cutover ? "cutting over" : isCopied ? "following" : "copying";
     const shards = this.#cluster === undefined ? "" : `: ${this.#cluster.copyStatus}`;
+    if (this.#check?.isReady === false) detail ??= `comparing the keys, and ${this.#lagText()}`;
     detail ??= isCopied ? this.#lagText() : `copying the data of ${this.#sourceName}${shards}`;
     const heartbeat = String(++this.#heartbeats);
     return { id: this.#id, source, state, heartbeat, detail };
@@ -345,7 +362,8 @@ export class Migration implements Target {
     const marker = this.#marker(detail);
     await writeMarker(this.#control, marker);
     // The follower of a single server reports the progress of a copy itself.
-    if (marker.state !== "copying" || this.#cluster !== undefined)
+    const hasOwnProgress = marker.state === "copying" && this.#cluster === undefined;
+    if (!hasOwnProgress && this.#check?.isReady !== false)
       this.#parts.progress.show(() => marker.detail!);
   }
 
@@ -372,7 +390,7 @@ export class Migration implements Target {
   // ---- Cut-over ---------------------------------------------------------------------------------
 
   async #startCutover(isForced: boolean): Promise<void> {
-    const { source, codec } = this.#parts;
+    const { source, codec, progress, openSides } = this.#parts;
     if (!this.#isCopied || (isForced && this.#cluster?.isResharding)) return;
     if (this.#sum(({ copy }) => copy!.backlog.bytes) > (isForced ? 0 : CUTOVER_LAG_BYTES)) return;
     const startedAt = performance.now();
@@ -380,6 +398,7 @@ export class Migration implements Target {
       this.#cutover = { pause: undefined, startedAt, positions: [] };
       return;
     }
+    if (this.#check?.isReady === false) return;
     const pause = await (this.#cluster?.openPause() ?? SourcePause.open(source, codec));
     const isSafe = await this.#hasNoSentinel(pause).catch((error: unknown) => {
       pause.close();
@@ -389,9 +408,16 @@ export class Migration implements Target {
       pause.close();
       return;
     }
-    this.#cutover = { pause, startedAt, positions: [] };
+    if (this.#check === undefined) {
+      pause.close();
+      progress.note("cut-over: comparing the target with the source");
+      const primary = this.#cluster?.firstPrimary?.addresses;
+      this.#check = new CutoverCheck((opened) => openSides(opened, primary), progress);
+      return;
+    }
+    this.#cutover = { pause, check: this.#check, startedAt, positions: [] };
     this.#cutover.positions = await pause.hold();
-    this.#parts.progress.note("cut-over: writes on the source are paused");
+    progress.note("cut-over: writes on the source are paused");
   }
 
   /** Resolves to false while it is too early to know. Rejects like Pause.check(). */
@@ -404,7 +430,7 @@ export class Migration implements Target {
 
   /** Does the steps that are possible now. Resolves to true when the cut-over is complete. */
   async #advanceCutover(cutover: Cutover, node: NodeConnection): Promise<boolean> {
-    const { pause } = cutover;
+    const { pause, check } = cutover;
     if (!this.#hasCaughtUp(cutover)) {
       if (cutover.writes === undefined && performance.now() - cutover.startedAt > CATCH_UP_MS) {
         await this.#refuseCutover("the target did not catch up with the paused source in time");
@@ -412,10 +438,12 @@ export class Migration implements Target {
       return false;
     }
     if (cutover.writes === undefined) {
-      if (pause !== undefined) await this.#verify(pause);
+      if (pause !== undefined) await this.#compareCounts(pause);
+      if (check !== undefined) await this.#whilePaused(pause!, check.finish());
       await this.#cluster?.copyFunctions(node, pause === undefined);
       cutover.writes = this.#sum(({ writes }) => writes);
       await this.#restoreExpiry(node, pause);
+      if (this.#expiry.hasShifted) await check?.checkRestoredExpiry();
       // The stream up to these positions shows whether the source stayed paused in the meantime.
       cutover.positions = (await pause?.hold(FINAL_PAUSE_HOURS * 3_600_000)) ?? [];
       if (!this.#hasCaughtUp(cutover)) return false;
@@ -444,7 +472,7 @@ export class Migration implements Target {
    * Compares the numbers of keys if the source or the target has several shards. One shard of the
    * target can lose its keys without the migration's connection noticing.
    */
-  async #verify(pause: Pause): Promise<void> {
+  async #compareCounts(pause: Pause): Promise<void> {
     if (this.#cluster === undefined && this.crossSlot === undefined) return;
     const expected = await pause.keys();
     const node = this.#control;
@@ -459,6 +487,20 @@ export class Migration implements Target {
     this.#parts.progress.note(`cut-over: the source and the target both have ${found} keys`);
   }
 
+  /** Extends the pause, and reports progress, until `comparing` has ended. */
+  async #whilePaused(pause: Pause, comparing: Promise<void>): Promise<void> {
+    const ended = comparing.then(() => true);
+    while (!(await Promise.race([ended, sleep(this.tickMs)]))) {
+      await pause.hold();
+      await this.#report("comparing the keys that were written last");
+    }
+  }
+
+  #endCheck(): void {
+    this.#check?.close();
+    this.#check = undefined;
+  }
+
   async #restoreExpiry(node: NodeConnection, pause: Pause | undefined): Promise<void> {
     const isRing = await ringDatabasesOf(node);
     let reportedAt = performance.now();
@@ -470,19 +512,21 @@ export class Migration implements Target {
     });
   }
 
-  #outcomeOf({ pause, startedAt }: Cutover): string {
+  #outcomeOf({ pause, check, startedAt }: Cutover): string {
     const cluster = this.#cluster;
     if (pause !== undefined) {
       const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
       const each = cluster === undefined ? "" : " on every primary";
-      return `the cut-over is complete after ${seconds} s: the target has every write of ${this.#sourceName}. Point your clients at the target, and stop the source. Writes on the source stay paused for ${FINAL_PAUSE_HOURS} hours, or until CLIENT UNPAUSE${each}`;
+      return `the cut-over is complete after ${seconds} s: the target has every write of ${this.#sourceName}. ${check!.outcome}. Point your clients at the target, and stop the source. Writes on the source stay paused for ${FINAL_PAUSE_HOURS} hours, or until CLIENT UNPAUSE${each}`;
     }
     const extent =
       cluster === undefined ? `up to offset ${this.#follower!.copy!.applied}` : "that have arrived";
-    const moved = cluster?.mayMissKeys
-      ? ". Slots have moved during the migration, so their keys may be missing too"
-      : "";
-    return `the cut-over is complete: the target has the writes of ${this.#sourceName} ${extent}. The source was not paused, so any later write is missing${moved}. Point your clients at the target`;
+    // The deletion of a moved key can arrive long before its copy from the other primary.
+    const moves = cluster?.mayMissKeys
+      ? "Slots have moved during the migration, so"
+      : "If slots were being moved,";
+    const moved = cluster === undefined ? "" : `. ${moves} their keys may be missing too`;
+    return `the cut-over is complete: the target has the writes of ${this.#sourceName} ${extent}. The source was not paused, so any later write is missing${moved}. The keys were not verified. Point your clients at the target`;
   }
 
   async #complete(cutover: Cutover): Promise<void> {
@@ -511,6 +555,7 @@ export class Migration implements Target {
 
   async #cancelCutover(reason: string): Promise<void> {
     const cutover = this.#cutover;
+    this.#endCheck();
     if (cutover === undefined) return;
     this.#cutover = undefined;
     await cutover.pause?.cancel();

@@ -50,7 +50,8 @@ export class PartSpool {
     const view = new DataView(new ArrayBuffer(DESCRIPTION_AT.next));
     view.setFloat64(DESCRIPTION_AT.start, value.start);
     view.setFloat64(DESCRIPTION_AT.end, this.size);
-    view.setBigUint64(DESCRIPTION_AT.digest, value.digest);
+    // Only the values of a backend have no digest, and a node in proxy mode does not save.
+    view.setBigUint64(DESCRIPTION_AT.digest, value.digest!);
     view.setUint8(DESCRIPTION_AT.version, value.version);
     view.setUint8(DESCRIPTION_AT.isMisread, Number(value.isMisread));
     return { body: new Uint8Array(view.buffer), version: IN_PARTS };

@@ -148,7 +148,7 @@ function writeUnchanged(
   writer: RdbWriter,
 ): number {
   writer.select(database);
-  const seals: number[] = [];
+  const written: number[] = [];
   // The unchanged keys from `start` up to `end` are not written yet.
   let [start, end] = [0, 0];
   for (let at = 0; at < index.byteLength; at += ENCODED_AT.next) {
@@ -158,12 +158,12 @@ function writeUnchanged(
     if (changed?.has(database, bytes, keyStart, keyEnd)) {
       writer.parts(bytes.subarray(start, end), OLDEST_VERSION);
       start = next;
-    } else seals.push(at + ENCODED_AT.seal);
+    } else written.push(at);
     end = next;
   }
   writer.parts(bytes.subarray(start, end), OLDEST_VERSION);
-  writer.seals(index, seals);
-  return seals.length;
+  writer.seals(database, { bytes, index }, written);
+  return written.length;
 }
 
 const isCopying = () =>

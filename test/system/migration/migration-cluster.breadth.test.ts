@@ -88,7 +88,19 @@ it("a forced cut-over during a resharding warns of missing keys", async (context
   await startMigration(primaries[0]!, target).shows(FOLLOWING);
   await beginMove(slotOf(TAGS[0]), primaries[0]!, primaries[1]!);
   await until(async () => (await target.client.keys(`${TAGS[0]}*`)).length === 1);
+  // This write arrives after the copy of the moved key.
+  await runLines(primaries[1]!, `SET ${TAGS[1]}later 1`);
+  await until(async () => (await target.client.get(`${TAGS[1]}later`)) === "1");
   expect(await askMigration("cutover", target, "--force")).toContain("Slots have moved");
+});
+
+it("a forced cut-over of a cluster warns of moves that it has not seen", async (context) => {
+  const { primaries } = await startSourceCluster(context, "redis-server", 3);
+  const target = await startStandalone();
+  await startMigration(primaries[0]!, target).shows(FOLLOWING);
+  expect(await askMigration("cutover", target, "--force")).toContain(
+    "If slots were being moved, their keys may be missing too",
+  );
 });
 
 it("a migration uses TLS and the password for every primary", async (context) => {

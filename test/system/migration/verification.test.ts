@@ -2,18 +2,29 @@
 
 import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createConnection, createServer } from "node:net";
+import { createConnection } from "node:net";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { RespValue } from "../../../src/codec/resp-value.ts";
+import { decodeDigest } from "../../../src/digest/key-digest.ts";
 import { ExportFile } from "../../../src/migration/rdb/export-file.ts";
 import { KeyReader } from "../../../src/migration/rdb/key-reader.ts";
+import { NodeConnection } from "../../../src/migration/rdb/node-connection.ts";
+import { Outages } from "../../../src/migration/rdb/outage.ts";
+import { StampRules } from "../../../src/migration/rdb/own-writes.ts";
 import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
+import { SealCheck } from "../../../src/migration/rdb/seal-check.ts";
+import { Spool } from "../../../src/migration/save/spool.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
+import { itemsOf } from "../../../src/snapshot/commands/reply-values.ts";
+import { breadth } from "../../breadth.ts";
 import { allCommands, LATER } from "../../unit/digest/values.ts";
 import { useMode } from "../modes.ts";
+import { freePort } from "../other-servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
+import { type Interference, relayTo, replacingOnce } from "./relay.ts";
 import {
   type Endpoint,
   exportFrom,
@@ -26,6 +37,7 @@ import {
 
 const newPath = () => join(temporaryFolder(), "dump.rdb");
 const endpointOf = (client: Redis): Endpoint => ({ port: client.options.port!, client });
+const NINE: RespValue = { type: "integer", value: 9 };
 const FEW = ["SET before 1", "SET text value-1", "RPUSH jobs job-1 job-2", "SET after 1"];
 
 async function fileOf(...lines: string[]): Promise<string> {
@@ -44,51 +56,31 @@ async function fill({ client }: Endpoint): Promise<number> {
   return Number(await client.dbsize());
 }
 
-interface Interference {
-  /** Changes a chunk of requests, or of replies. */
-  readonly requests?: (text: string) => string;
-  readonly replies?: (text: string) => string;
-  /** Runs before the first MDIGEST is passed on. */
-  readonly beforeReading?: () => Promise<unknown>;
+/** Returns a function that damages three of 21 values, as one may be the first of its millisecond. */
+function damagingSome(): (text: string) => string {
+  let count = 0;
+  const damaged = (value: string) => (++count <= 21 && count % 6 === 0 ? "value-2" : value);
+  return (text) => text.replaceAll("value-1", damaged);
 }
 
-/** Starts a relay in front of a node. */
-async function relayTo(target: Endpoint, interference: Interference): Promise<Endpoint> {
-  const { requests = String, replies = String } = interference;
-  let { beforeReading } = interference;
-  const server = createServer(async (near) => {
-    const far = createConnection(target.port, HOST).setEncoding("latin1");
-    far.on("data", (text: string) => near.write(replies(text), "latin1"));
-    for (const socket of [near, far]) socket.on("error", () => {});
-    near.on("close", () => far.destroy());
-    try {
-      for await (const chunk of near.setEncoding("latin1")) {
-        let text = requests(chunk);
-        const at = text.search(/\*\d+\r\n\$7\r\nMDIGEST/);
-        if (at >= 0 && beforeReading !== undefined) {
-          far.write(text.slice(0, at), "latin1");
-          await beforeReading();
-          beforeReading = undefined;
-          text = text.slice(at);
-        }
-        far.write(text, "latin1");
-      }
-    } catch {}
-  });
-  await once(server.listen(0, HOST), "listening");
-  onTestFinished(() => void server.close());
-  return { port: (server.address() as AddressInfo).port, client: target.client };
-}
+/** For each kind of key: the commands of its import, and a write of another client. */
+const KINDS = [
+  ["string", ["SET # value-1"], "APPEND # x"],
+  ["list", ["DEL #", "RPUSH # value-1 b"], "RPOP #"],
+  ["set", ["DEL #", "SADD # value-1", `PEXPIREAT # ${LATER}`], "SADD # x"],
+  ["zset", ["DEL #", "ZADD # 1 value-1"], "ZINCRBY # 1 value-1"],
+  ["hash", ["DEL #", "HSET # f value-1"], "HEXPIRE # 9999 FIELDS 1 f"],
+  ["hash", ["DEL #", "HSET # f value-1 g 1"], "HDEL # f"],
+  ["string", [`SET # value-1 PXAT ${LATER}`], "PERSIST #"],
+  ["string", ["SET # 1"], "INCR #"],
+] as const;
 
-/** Returns a function that replaces only the first occurrence in all chunks. */
-function replacingOnce(pattern: string, replacement: string): (text: string) => string {
-  let isDone = false;
-  return (text) => {
-    if (isDone || !text.includes(pattern)) return text;
-    isDone = true;
-    return text.replace(pattern, replacement);
-  };
-}
+/** Returns the commands of 21 keys. */
+const linesOfKeys = (lines: readonly string[]) =>
+  Array.from({ length: 21 }, (_, n) => lines.map((line) => line.replace("#", `key${n}`)));
+
+const digestsOf = async ({ client }: Endpoint, keys: readonly string[]) =>
+  ((await client.callBuffer("MDIGEST", ...keys)) as Buffer[]).map(decodeDigest);
 
 const hasAll = (client: Redis) =>
   until(async () => Number(await client.exists("before", "text", "jobs", "after")) === 4);
@@ -139,6 +131,86 @@ describe.each(["standalone", "strict", "ring"] as const)("in %s", (mode) => {
       text.replaceAll("value-1", (value) => (--left === 0 ? "value-2" : value));
     const relay = await relayTo(await emptied(), { requests });
     await expect(importInto(relay, path)).rejects.toThrow(/1 key differs: "[ab]" \(different\)/);
+  });
+
+  it("an idle target excuses no list, although other clients read", async () => {
+    const [path, node, reader] = [await fileOf("RPUSH jobs job-1"), await emptied(), open(1)];
+    const relay = await relayTo(node, {
+      requests: replacingOnce("job-1", "job-2"),
+      beforeReading: () => Promise.all([reader.get("other"), node.client.info()]),
+    });
+    await expect(importInto(relay, path)).rejects.toThrow('1 key differs: "jobs" (different)');
+  });
+
+  it("a blocked client excuses no string", async () => {
+    const [path, node, worker] = [await fileOf("SET text value-1"), await emptied(), open(1)];
+    worker.blpop("other", 0).catch(() => {});
+    await until(async () => /blocked_clients:1/.test(await open(1).info("clients")));
+    const relay = await relayTo(node, { requests: replacingOnce("value-1", "value-2") });
+    await expect(importInto(relay, path)).rejects.toThrow('1 key differs: "text" (different)');
+  });
+
+  it("writes of other keys excuse no damaged value", async () => {
+    const [node, other] = [await emptied(), open(1)];
+    for (const [, lines] of KINDS.slice(0, breadth(2, 4))) {
+      const path = await fileOf(...linesOfKeys(lines).flat());
+      const relay = await relayTo(node, {
+        requests: damagingSome(),
+        beforeReading: () => other.incr("other"),
+      });
+      await expect(importInto(relay, path)).rejects.toThrow(/differs?: "key\d+" \(different/);
+    }
+  });
+
+  it("stamps never attribute the next write of a key to the import", async () => {
+    await emptied();
+    const rules = new StampRules(
+      () => mode === "ring",
+      () => undefined,
+    );
+    const levels = mode === "ring" ? ["dc_quorum", "dc_one"] : [];
+    for (const [at, [kind, lines, write]] of [...KINDS, ...KINDS].entries()) {
+      const node = endpointOf(open(at));
+      await runLines(node, "RINGLET CONSISTENCY dc_quorum", ...linesOfKeys(lines)[1]!);
+      const [expected] = await digestsOf(node, ["key1"]);
+      const level = levels[Number(at >= KINDS.length)];
+      if (level !== undefined) await runLines(node, `RINGLET CONSISTENCY dc_quorum ${level}`);
+      // No write of another client can follow more closely than the next one of a pipeline.
+      const [before, own] = linesOfKeys(lines);
+      const pipeline = node.client.pipeline();
+      for (const line of [...before!, ...own!, write.replace("#", "key1")]) {
+        pipeline.call(...(line.split(" ") as [string]));
+      }
+      await pipeline.exec();
+      const [first, found] = await digestsOf(node, ["key0", "key1"]);
+      const key = { database: 0, kind, expected: expected! };
+      expect(rules.isOwnResult(key, { before: first, after: undefined }, found!), write).toBe(
+        false,
+      );
+    }
+  });
+
+  it.runIf(mode === "ring")(
+    "an import reads at a quorum if the default is one replica",
+    async () => {
+      const [path, node] = [await fileOf("SET a 1"), await emptied()];
+      await runLines(node, "CONFIG SET read-consistency dc_one");
+      let sent = "";
+      const requests = (text: string) => {
+        sent += text;
+        return text;
+      };
+      await importInto(await relayTo(node, { requests }), path);
+      expect(sent).toMatch(/READ\r\n\$9\r\nDC_QUORUM.*MDIGEST/s);
+    },
+  );
+
+  it("a single delete through another member is no failure", async () => {
+    const [path, node, other] = [await fileOf(...FEW), await emptied(), open(1)];
+    const beforeReading = () => hasAll(other).then(() => other.call("GETDEL", "text"));
+    expect(await importInto(await relayTo(node, { beforeReading }), path)).toMatch(
+      /; verified 3 keys, 1 not verified \(1 superseded by other writes\)$/,
+    );
   });
 
   it("another client's writes are no failure, and stay", async () => {
@@ -202,7 +274,7 @@ it("says why an import or an export is not verified", async () => {
 it.each([
   ["a changed value", "value-1", "value-2", '"text" (different)'],
   ["a changed expiry", /\xfc.(?=.{9}text)/s, "\xfc\x07", '"text" (different)'],
-  ["a missing key", "\0\x05after\xc0\x01", "", "a key of unknown name (missing)"],
+  ["a missing key", "\0\x05after\xc0\x01", "", '"after" (missing)'],
   ["an extra key", "\0\x05after", "\0\x01x\x01y\0\x05after", '"x" (extra)'],
 ])("an import of a file with %s imports the rest, and fails", async (_, from, to, named) => {
   const path = await fileOf(...FEW, `PEXPIREAT text ${LATER}`);
@@ -214,6 +286,138 @@ it.each([
     `1 key differs: ${named}. The file does not match its own digests`,
   );
   expect(await node.client.llen("jobs")).toBe("2");
+});
+
+it("an import names the missing keys of several lists and databases", async () => {
+  const [node, path, long] = [await startStandalone(), newPath(), "long".repeat(30)];
+  await node.client.mset(Array.from({ length: 4200 }, (_, n) => [`n${n}`, "v"]).flat());
+  await runLines(node, "SELECT 3", "SET kept v", `SET ${long} v`);
+  await exportFrom(node, path);
+  const text = readFileSync(path, "latin1").slice(0, -8);
+  const [first, name] = /\0.(n\d+).v/s.exec(text)!;
+  const rest = text.replace(first, "").replace(/\0(\x40\x78|\xc3.{4})l.*?.v/s, "");
+  writeFileSync(path, rest + "\0".repeat(8), "latin1");
+  await expect(importInto(await startStandalone(), path)).rejects.toThrow(
+    `2 keys differ: "${name}" (missing), "${long.slice(0, 60)}…" in database 3 (missing)`,
+  );
+});
+
+it.each([
+  [
+    "a wrong number of keys",
+    /(?<=ringlet-key-count).{2}/s,
+    "\x015",
+    "a key of unknown name (missing)",
+  ],
+  ["a key after its last list", /(?=\xfa.ringlet-key-count)/s, "\0\x01x\x01y", '"x" (extra)'],
+])("an import of a file with %s fails", async (_, from, to, named) => {
+  const path = await fileOf(...FEW);
+  const text = readFileSync(path, "latin1").slice(0, -8).replace(from, to);
+  writeFileSync(path, text + "\0".repeat(8), "latin1");
+  await expect(importInto(await startStandalone(), path)).rejects.toThrow(`differs: ${named}`);
+});
+
+it("an intact file is not read a third time, although keys and fields have expired", async () => {
+  const soon = Date.now() + 60_000;
+  const path = await fileOf(
+    ...[...FEW, "XADD stream 1-1 a b", "HSET h a 1 b 2", `HPEXPIREAT h ${soon} FIELDS 1 a`],
+    ...["text", "jobs", "stream"].map((key) => `PEXPIREAT ${key} ${soon}`),
+  );
+  const node = await startStandalone();
+  onTestFinished(() => void vi.restoreAllMocks());
+  const step = vi.spyOn(SealCheck.prototype, "step");
+  vi.spyOn(Date, "now").mockReturnValue(soon + 1);
+  expect(await importInto(node, path)).toMatch(/; 3 had expired; verified 3 keys$/);
+  expect(step).not.toHaveBeenCalled();
+});
+
+it("keys without a digest in the file do not count as verified", async () => {
+  const [source, path] = [await startStandalone(), newPath()];
+  await source.client.sadd(
+    "large",
+    Array.from({ length: 2000 }, (_, n) => n),
+  );
+  await runLines(source, "SET a 1", "ACL SETUSER default -dumppart");
+  const note = /; verified 1 key, 1 not verified \(1 without a digest\)$/;
+  expect(await exportFrom(source, path)).toMatch(note);
+  expect(await importInto(await startStandalone(), path)).toMatch(note);
+});
+
+describe("an import of one key", () => {
+  const imported = async (interference: (node: Endpoint) => Interference, ...lines: string[]) => {
+    const [path, node] = [await fileOf(`SET text value-1 PXAT ${LATER}`), await startStandalone()];
+    await runLines(node, ...lines);
+    return importInto(await relayTo(node, interference(node)), path);
+  };
+  const deleting = ({ client }: Endpoint) => ({
+    beforeReading: () => until(async () => Number(await client.del("text")) === 1),
+  });
+
+  it("fails if only the expiry is damaged", async () => {
+    const requests = replacingOnce(String(LATER), String(Number(LATER) + 1));
+    await expect(imported(() => ({ requests }))).rejects.toThrow('"text" (different)');
+  });
+
+  it("verifies it if a replica has it at the second reading", async () => {
+    const requests = replacingOnce("MDIGEST\r\n$4\r\ntext", "MDIGEST\r\n$4\r\nnone");
+    expect(await imported(() => ({ requests }))).toMatch(/; verified 1 key$/);
+  });
+
+  it("counts it once if its write is repeated", async () => {
+    const replies = replacingOnce("+OK\r\n*1\r\n$26", "-CLUSTERDOWN no leader\r\n*1\r\n$26");
+    const spy = vi.spyOn(Outages.prototype, "pause");
+    onTestFinished(() => spy.mockRestore());
+    expect(await imported(() => ({ replies }))).toMatch(/; verified 1 key$/);
+    expect(spy).toHaveBeenCalled();
+  });
+
+  it("does not call it verified if the target cannot read it", async () => {
+    const replies = (text: string) => text.replace(/\*1\r\n\$26\r\n.{26}/s, "-ERR no quorum");
+    expect(await imported(() => ({ replies }))).toMatch(/; not verified: the target could not/);
+  });
+
+  it("fails if an old value has stayed, although other clients write", async () => {
+    const [path, node] = [await fileOf("SET text value-1"), await startStandalone()];
+    await runLines(node, "SET text old");
+    const relay = await relayTo(node, {
+      requests: replacingOnce("SET\r\n$4\r\ntext", "SET\r\n$4\r\nlost"),
+      // The node's time is a minute after the old write.
+      replies: (text) => text.replace(/(?<=^\*2\r\n\$10\r\n)\d+/, (s) => String(Number(s) + 60)),
+      beforeReading: () => node.client.incr("other"),
+    });
+    await expect(importInto(relay, path)).rejects.toThrow('"text" (different)');
+  });
+
+  it("uses INFO to notice other clients if it may not run RINGLET ACTIVITY", async () => {
+    const denial = "ACL SETUSER default -ringlet|activity";
+    expect(await imported(deleting, denial)).toMatch(/; not verified: the keys were superseded/);
+    const requests = replacingOnce("value-1", "value-2");
+    await expect(imported(() => ({ requests }), denial)).rejects.toThrow('"text" (different)');
+  });
+
+  it("is no failure if a memcached client deletes it", async () => {
+    const port = await freePort();
+    const node = await startStandalone({ memcachedListen: `${HOST}:${port}` });
+    const socket = createConnection(port, HOST);
+    onTestFinished(() => void socket.destroy());
+    const beforeReading = () =>
+      until(async () => {
+        socket.write("delete text\r\n");
+        return String(await once(socket, "data")).startsWith("DELETED");
+      });
+    const line = importInto(await relayTo(node, { beforeReading }), await fileOf("SET text 1"));
+    expect(await line).toMatch(/; not verified: the keys were superseded/);
+  });
+});
+
+it("a value that is always damaged fails although its stamp proves nothing", async () => {
+  const [path, node] = [await fileOf("SET text value-1"), await startStandalone()];
+  const relay = await relayTo(node, {
+    requests: (text) => text.replace("value-1", "value-2"),
+    beforeReading: () => node.client.incr("other"),
+  });
+  await expect(importInto(relay, path)).rejects.toThrow('1 key differs: "text" (different)');
+  expect((await node.client.keys("*")).sort()).toEqual(["other", "text"]);
 });
 
 describe("a damaged export fails, and leaves the earlier file", () => {
@@ -239,10 +443,44 @@ describe("a damaged export fails, and leaves the earlier file", () => {
     await failsWith('1 key differs: "jobs" (different). The file was discarded');
   });
 
+  it("if a byte outside the keys is damaged", async () => {
+    const { append } = ExportFile.prototype;
+    vi.spyOn(ExportFile.prototype, "append").mockImplementationOnce(function (bytes) {
+      const text = Buffer.from(bytes).toString("latin1");
+      append.call(this, Buffer.from(text.replace("redis-bits", "redis-bots"), "latin1"));
+    });
+    await failsWith("its checksum is wrong");
+  });
+
   it("if the writer drops a key", async () => {
     vi.spyOn(RdbWriter.prototype, "dumped").mockReturnValueOnce(true);
     await failsWith("VERIFICATION_FAILED");
   });
+});
+
+it.each([
+  ["MEXPORT", "lacks a key", (items: RespValue[]) => items.pop(), "does not have all keys"],
+  ["DUMPPART", "has a later part", (items: RespValue[]) => items.splice(1, 1, NINE), "is missing"],
+  [
+    "DUMPPART",
+    "counts more parts",
+    (items: RespValue[]) => itemsOf(items[4]).splice(0, 1, NINE),
+    "is missing",
+  ],
+])("an export fails if a reply to %s %s", async (name, _, damage, message) => {
+  const node = await startStandalone();
+  await node.client.sadd(
+    "large",
+    Array.from({ length: 2000 }, (_, n) => n),
+  );
+  const { ask } = NodeConnection.prototype;
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(NodeConnection.prototype, "ask").mockImplementation(async function (...command) {
+    const reply = await ask.apply(this, command);
+    if (command[0] === name) damage(itemsOf(reply));
+    return reply;
+  });
+  await expect(exportFrom(node, newPath())).rejects.toThrow(message);
 });
 
 describe("an export that checks its file while it waits for the node", () => {
@@ -297,6 +535,14 @@ describe("SAVE", () => {
       expect(await importInto(server, path)).toMatch(/; not verified: the target does not offer/);
       await server.stop();
     }
+  });
+
+  it("fails if a temporary file has lost a record", async () => {
+    const node = await startStandalone({ dir: temporaryFolder() });
+    await runLines(node, "XADD stream 1-1 a b", `PEXPIREAT stream ${LATER}`);
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(Spool.prototype, "add").mockReturnValueOnce();
+    await expect(node.client.save()).rejects.toThrow("the temporary files have 0 of 1 records");
   });
 
   it("fails if the copy lacks a key, and leaves the earlier file", async () => {

@@ -46,7 +46,7 @@ const time = (ms: number): string => bytesOf(BigInt64Array.of(BigInt(ms))).slice
 const score = (value: number): string => bytesOf(Float64Array.of(value));
 
 /** The error must have the name of the key, or else `message`. */
-type Damage = readonly [name: string, key: string, edit: Edit, message?: string];
+type Damage = readonly [name: string, key: string, edit: Edit];
 
 const IN_EVERY_FORMAT: readonly Damage[] = [
   ["a changed string", "text", replacing("value-a", "value-b")],
@@ -64,8 +64,7 @@ const IN_BINARY_FORMATS: readonly Damage[] = [
 const IN_RDB: readonly Damage[] = [
   ...IN_EVERY_FORMAT,
   ...IN_BINARY_FORMATS,
-  // The digests of an RDB file have no names.
-  ["a missing key", "text", replacing("\x00\x04text\x07value-a", ""), "unknown name (missing)"],
+  ["a missing key", "text", replacing("\x00\x04text\x07value-a", "")],
   ["a missing element", "queue", replacing("\x02\x05job-1\x05job-2", "\x01\x05job-1")],
   ["a changed field expiry", "session", replacing(time(FIELD_EXPIRY), time(FIELD_EXPIRY + 1))],
 ];
@@ -167,11 +166,11 @@ describe.for(PAIRS)("from %s to %s", ([from, to]) => {
 
     it.for(damages.filter(([, key]) => isPossible(key)))(
       "reports %s",
-      async ([, key, edit, message = `"${key}"`], context) => {
+      async ([, key, edit], context) => {
         const { isChanged, code, stdout, stderr } = await importEdited(context, key, edit);
         expect(isChanged, "the edit has changed the file").toBe(true);
         expect(code, stdout).toBe(1);
-        expect(stderr).toContain(message);
+        expect(stderr).toContain(`"${key}"`);
       },
     );
   });

@@ -1,7 +1,7 @@
 /** Breaks the code of each sender. The backup must fail, and must leave the earlier file as it was. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, it, type TestContext, vi } from "vitest";
+import { afterAll, describe, expect, it, type TestContext } from "vitest";
 import { PartWriter } from "../../../src/migration/rdb/part-writer.ts";
 import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
 import { Spool } from "../../../src/migration/save/spool.ts";
@@ -13,6 +13,7 @@ import { TablePages } from "../../../src/store/replication/table-pages.ts";
 import { breadth } from "../../breadth.ts";
 import { askOnce, type Command, connected } from "./connection.ts";
 import { type Deployment, type Mode, PLAIN } from "./deployment.ts";
+import { edited, replace, textOf } from "./faults.ts";
 import { Pool } from "./pool.ts";
 import { adding, LATER, noise, range } from "./samples.ts";
 import { downloadTo, ringlet } from "./ways.ts";
@@ -28,26 +29,6 @@ const KEYS: readonly Command[] = [
     range(1100).map((at) => noise(1000, at)),
   ),
 ];
-
-// biome-ignore lint/suspicious/noExplicitAny: the faults replace methods of any signature
-type Method = (...args: any[]) => any;
-
-/** Replaces a method until the test ends. The replacement gets the original, bound to the object. */
-function replace<Instance extends object>(
-  { prototype }: { prototype: Instance },
-  name: keyof Instance,
-  replacement: (original: Method, ...args: Parameters<Method>) => unknown,
-): void {
-  const methods = prototype as Record<string, Method>;
-  const original = methods[name as string]!;
-  vi.spyOn(methods, name as string).mockImplementation(function (this: Instance, ...args) {
-    return replacement(original.bind(this), ...args);
-  });
-}
-
-const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
-const edited = (bytes: Uint8Array, from: string, to: string): Uint8Array =>
-  Buffer.from(textOf(bytes).replace(from, to), "latin1");
 
 /** Each fault has the key that the error must name, unless no name has reached the file. */
 const FAULTS = {

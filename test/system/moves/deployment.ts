@@ -159,6 +159,11 @@ export class Deployment {
 
   /** Starts a member that joins a rack, and waits until it has its keys. */
   async join(rack: string): Promise<void> {
+    await this.startJoining(rack);
+    await this.settled();
+  }
+
+  async startJoining(rack: string): Promise<Member> {
     const [peerPort] = await freePorts(1);
     const peerAddress = `${HOST}:${peerPort}`;
     const flags = [
@@ -167,8 +172,15 @@ export class Deployment {
       ...["--datacenter", "dc1", "--rack", rack, ...CLUSTERS[this.mode]!.flags],
       ...this.#flags,
     ];
-    await startMember(await this.#add(flags, { rack, peerAddress }));
-    await this.settled();
+    const member = await this.#add(flags, { rack, peerAddress });
+    await startMember(member);
+    return member;
+  }
+
+  /** Stops a member whose joining has been cancelled. */
+  async forget(member: Member): Promise<void> {
+    this.members.splice(this.members.indexOf(member), 1);
+    await stopMember(member);
   }
 
   /** Makes a member in this process hand over its keys, and waits until the change has ended. */

@@ -156,3 +156,11 @@ function testGroup(rows: readonly Row[], data: Data, sources: Pool, targets: Poo
 
 /** Short streams make a sender read the collections of the writers in many slices. */
 export const SMALL_DATA: Data = { samples: () => ALL_TYPES, flags: ["--entropy-stream", "8kb"] };
+
+/** Defines the tests of every way of moving data from a mode, to every mode for which it exists. */
+export function testPairsFrom(source: Mode): void {
+  testRows(
+    ALL_ROWS.filter(([, from]) => from === source),
+    SMALL_DATA,
+  );
+}

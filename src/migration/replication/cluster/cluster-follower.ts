@@ -59,6 +59,10 @@ export class ClusterFollower {
     return this.#shards.map(({ follower }) => follower);
   }
 
+  get firstPrimary(): ClusterPrimary | undefined {
+    return this.#shards[0]?.primary;
+  }
+
   /** True if slots have moved, and their shards are about to be copied again. */
   get isResharding(): boolean {
     return this.#isResharding && this.#watch.isCurrent;
@@ -214,6 +218,7 @@ export class ClusterFollower {
         connect: () => this.#connect(),
         resume: async () => target.resume?.(),
         adjust: (name, command) => target.adjust?.(name, command) ?? command,
+        noteCommand: (...noted) => target.noteCommand?.(...noted),
         shift: target.shift,
       },
       // Loading one snapshot after another lets each memory check see the earlier ones.

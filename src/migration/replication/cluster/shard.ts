@@ -25,7 +25,7 @@ import { Libraries } from "./libraries.ts";
 /** The dependencies that are common to all shards of one migration. */
 export interface ShardParts extends Pick<LinkParts, "codec" | "progress" | "retriesFirstAttempt"> {
   readonly seed: Source;
-  readonly target: Pick<Target, "connect" | "resume" | "adjust" | "shift">;
+  readonly target: Pick<Target, "connect" | "resume" | "adjust" | "noteCommand" | "shift">;
   /** Runs `load` when no other shard loads its snapshot. */
   inTurn<T>(load: () => Promise<T>): Promise<T>;
   /** Empties the target once. Resolves to true if it has no keys of `shard`. */
@@ -129,6 +129,10 @@ export class Shard implements Target, Part {
 
   adjust(name: string, command: Command): Command {
     return this.#parts.target.adjust?.(name, command) ?? command;
+  }
+
+  noteCommand(database: number, name: string, command: Command): void {
+    this.#parts.target.noteCommand?.(database, name, command);
   }
 
   replacing(work: () => Promise<void>): Promise<void> {

@@ -24,4 +24,8 @@ const rows = ALL_ROWS.filter(([way, from, to]) => {
   return REPEATING.includes(way) ? at === 0 : at >= 0;
 });
 
-testRows(rows, { samples: thresholds, flags: [] });
+/** Defines the tests of the rows with these sources. */
+export function testThresholdsFrom(...sources: readonly Mode[]): void {
+  const own = rows.filter(([, from]) => sources.includes(from));
+  testRows(own, { samples: thresholds, flags: [] });
+}

@@ -1,0 +1,3 @@
+import { testPairsFrom } from "../table.ts";
+
+testPairsFrom("members");

@@ -1,0 +1,3 @@
+import { testThresholdsFrom } from "../thresholds.ts";
+
+testThresholdsFrom("redis", "valkey");
