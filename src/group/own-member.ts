@@ -18,8 +18,9 @@ import type { Message } from "../raft/message.ts";
 import { type LogIndex, type NodeId, START } from "../raft/position.ts";
 import { Raft } from "../raft/raft.ts";
 import type { GroupLinks } from "./links/links.ts";
-import { encodePacket, type Packet, writePacket } from "./links/packets.ts";
+import { encodePacket, isUrgent, type Packet, writePacket } from "./links/packets.ts";
 import { Received, type States } from "./links/received.ts";
+import { LongWork } from "./long-work.ts";
 import { beginningOf } from "./membership/beginning.ts";
 import { Founding } from "./membership/founding.ts";
 import { membershipFor } from "./membership/keeper.ts";
@@ -101,6 +102,8 @@ export interface MemberOwner {
   greeted?(node: string): void;
   /** See ReceivedParts.isOutdated. If omitted, no node is outdated. */
   isOutdated?(node: string): boolean;
+  /** See ReceivedParts.isFull. If omitted, the log is never full. */
+  isFull?(): boolean;
   /**
    * Called when every member has lost the log, so the group restarts empty after the index `after`.
    */
@@ -126,6 +129,7 @@ const MAX_CACHED_NAMES = 256;
 
 export class OwnMember {
   readonly delays: VoterDelays;
+  readonly longWork: LongWork;
   readonly labelOf: MemberLabel;
   readonly #slowLeader: SlowLeader;
   readonly #stepDown: StepDown;
@@ -193,12 +197,13 @@ export class OwnMember {
       touch,
       present: () => founding.present,
     });
+    this.longWork = new LongWork(parts);
     const channel = channelOf(parts, DELAY_CHANNEL);
     this.delays = new VoterDelays({
       links,
       channel,
       runtime,
-      isOccupied: () => owner.isOccupied(),
+      isOccupied: () => owner.isOccupied() || this.longWork.isRecent,
     });
     this.#slowLeader = new SlowLeader(parts, this.delays);
     this.#stepDown = new StepDown({
@@ -228,6 +233,7 @@ export class OwnMember {
       append: (batch, from) => owner.append(batch, from),
       written: (entry) => owner.written?.(entry),
       isOutdated: (node) => owner.isOutdated?.(node) === true,
+      isFull: () => owner.isFull?.() === true,
       greeted: (node) => {
         owner.greeted?.(node);
         this.#beginOrFail();
@@ -266,7 +272,7 @@ export class OwnMember {
     );
     await this.#begin();
     store?.retries?.start(({ message: reason }) =>
-      log.warn("Could not write the Raft log. The node retries.", { group: name, reason }),
+      log.warn("Could not write or read the Raft log. The node retries.", { group: name, reason }),
     );
     return persisted !== undefined;
   }
@@ -424,7 +430,7 @@ export class OwnMember {
   send(to: string, packet: Packet): void {
     if (this.#diskError !== undefined) return;
     const { linkName, links } = this.#parts;
-    if (links.write !== undefined) links.write(to, linkName, packet, writePacket);
+    if (links.write !== undefined) links.write(to, linkName, packet, writePacket, isUrgent(packet));
     else links.send(to, linkName, encodePacket(packet, this.#writer.clear()));
   }
 
@@ -512,6 +518,7 @@ export class OwnMember {
 
   #tick(): void {
     this.#followDisk();
+    if (this.#raft !== undefined) this.longWork.tick(this.#raft, this.present.slice(1));
     this.#owner.ticks();
     const newLog = this.#standstill.tick();
     const raft = this.#raft;

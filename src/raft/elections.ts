@@ -73,6 +73,8 @@ export class Elections {
   readonly #timer: ElectionTimer;
   #term: Term;
   #vote: NodeId | undefined;
+  /** The latest term whose leader is known to have stepped down. */
+  #endedTerm: Term | undefined;
   #role: Role = { is: "follower", leader: undefined, leaderHolds: 0 };
 
   /** `state` is the last persisted state. */
@@ -216,6 +218,15 @@ export class Elections {
     this.#promise.renew();
   }
 
+  /** Postpones the election if `id` is the leader, whose heartbeats are delayed. */
+  noteBusy(id: NodeId): void {
+    if (this.#role.is !== "follower" || this.#role.leader !== id) return;
+    if (this.#endedTerm === this.#term) return;
+    this.#timer.heard();
+    // The leader gets no responses either, because it cannot know that its data is still arriving.
+    this.#member.send(id, { type: "alive", round: 0 });
+  }
+
   /** Handles the loss of the link to a member. If it was the leader, an election starts soon. */
   lost(id: NodeId): void {
     if (this.#role.is !== "follower" || this.#role.leader !== id) return;
@@ -230,6 +241,7 @@ export class Elections {
   meetsNewerTerm(message: Message): boolean {
     const { type, term, from } = message;
     if (type === "ask-vote") {
+      if (from === this.leader) this.#endedTerm = this.#term;
       // A member that still hears a leader does not help to depose it.
       if (!message.isForced && (this.#hearsLeader() || this.#promise.holds)) return false;
       if (message.isPre) {

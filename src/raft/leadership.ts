@@ -18,6 +18,7 @@ import { bytesOf, type Entry, sizeOf } from "./entry.ts";
 import { isQuorum } from "./invariants.ts";
 import type { LeadingMember, Proposed } from "./leading-member.ts";
 import { Lease } from "./lease.ts";
+import { LARGE_ENTRY_BYTES } from "./limits.ts";
 import { COMMIT_NOTICE, type Message } from "./message.ts";
 import type { LogIndex, NodeId, Position } from "./position.ts";
 import { Progress } from "./progress.ts";
@@ -237,6 +238,12 @@ export class Leadership {
     this.#progress.get(id)?.lost();
   }
 
+  /** Counts a member for the next quorum check. It extends no lease, and confirms no read. */
+  noteBusy(id: NodeId): void {
+    const progress = this.#progress.get(id);
+    if (progress !== undefined) progress.isActive = true;
+  }
+
   snapshotFailed(id: NodeId): void {
     this.#progress.get(id)?.snapshotFailed();
   }
@@ -351,7 +358,9 @@ export class Leadership {
       this.#holdsEntries ||= progress.unsentBytes !== 0;
       return;
     }
-    while (!progress.isPaused && progress.allowedBytes > 0) {
+    // An empty append follows the large entry, and is rejected if that entry is lost.
+    const isCheck = always && progress.isPaused && progress.awaitsLarge;
+    while (isCheck || (!progress.isPaused && progress.allowedBytes > 0)) {
       const previous = progress.next - 1;
       const term = log.termAt(previous);
       if (term === undefined) {
@@ -361,7 +370,7 @@ export class Leadership {
         this.#member.send(id, { type: "snapshot", snapshot });
         return;
       }
-      const entries = log.slice(progress.next, progress.allowedBytes);
+      const entries = isCheck ? [] : this.#entriesFor(progress);
       const committed = this.#newsFor(progress);
       const isProbe = progress.state === "probe" && progress.matches < log.last.index;
       const mayWait = this.#hasSilentCommits && !this.#sendsAll;
@@ -382,6 +391,12 @@ export class Leadership {
       });
       if (entries.length === 0) return;
     }
+  }
+
+  /** Returns the entries of the next append. A probe may be repeated, so it has no large entry. */
+  #entriesFor({ next, allowedBytes, state }: Progress): readonly Entry[] {
+    const entries = this.#member.log.slice(next, allowedBytes);
+    return state === "probe" && bytesOf(entries) > LARGE_ENTRY_BYTES ? [] : entries;
   }
 
   /**

@@ -27,6 +27,12 @@ export interface RaftLimits {
   readonly maxHeldBytes: number;
 }
 
+/**
+ * A larger entry takes long to reach a member. The leader sends it only when it knows that the
+ * member's log matches, and only once unless it is lost.
+ */
+export const LARGE_ENTRY_BYTES = 1024 * 1024;
+
 export const DEFAULT_RAFT_LIMITS: RaftLimits = {
   electionTicks: 10,
   heartbeatTicks: 1,

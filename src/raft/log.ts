@@ -5,6 +5,7 @@
 import type { Configuration } from "./configuration.ts";
 import { type Entry, type Snapshot, sizeOf } from "./entry.ts";
 import { RaftError } from "./error.ts";
+import { LARGE_ENTRY_BYTES } from "./limits.ts";
 import type { LogIndex, Position, Term } from "./position.ts";
 
 /** The last index of a pending disk write. The index is lowered if the log is truncated. */
@@ -28,6 +29,7 @@ export class Log {
   /** The entries from #start.index + 1 onwards. */
   #entries: Entry[];
   #bytes = 0;
+  #lastLarge: LogIndex = 0;
   #start: Position;
   /** The configuration changes, oldest first. The first is the configuration at #start. */
   #configurations: { readonly from: LogIndex; readonly configuration: Configuration }[];
@@ -81,6 +83,11 @@ export class Log {
   /** The size of all entries in memory. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** No entry after this index is larger than LARGE_ENTRY_BYTES. */
+  get lastLarge(): LogIndex {
+    return this.#lastLarge;
   }
 
   get committed(): LogIndex {
@@ -252,6 +259,7 @@ export class Log {
     this.#start = at;
     this.#entries = [];
     this.#bytes = 0;
+    this.#lastLarge = 0;
     this.#memory?.forget();
     this.#configurations = [{ from: at.index, configuration }];
     this.#committed = at.index;
@@ -265,6 +273,7 @@ export class Log {
     for (const entry of entries) {
       this.#entries.push(memory === undefined ? entry : withStoredCommand(entry, memory));
       this.#bytes += sizeOf(entry);
+      if (sizeOf(entry) > LARGE_ENTRY_BYTES) this.#lastLarge = entry.index;
       if (entry.kind !== "configuration") continue;
       this.#configurations.push({ from: entry.index, configuration: entry.configuration });
     }
@@ -277,6 +286,7 @@ export class Log {
     this.#entries.length = from - this.#start.index - 1;
     this.#configurations = this.#configurations.filter((change) => change.from < from);
     this.#durable = Math.min(this.#durable, from - 1);
+    this.#lastLarge = Math.min(this.#lastLarge, from - 1);
     this.#written = Math.min(this.#written, from - 1);
     for (const mark of this.#marks) mark.index = Math.min(mark.index, from - 1);
   }

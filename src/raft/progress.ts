@@ -8,7 +8,7 @@
  * In "probe" the leader sends one append at a time. In "replicate" it pipelines appends without
  * waiting for responses. In "snapshot" it sends none until the snapshot is installed.
  */
-import type { RaftLimits } from "./limits.ts";
+import { LARGE_ENTRY_BYTES, type RaftLimits } from "./limits.ts";
 import { Pace } from "./pace.ts";
 import type { LogIndex } from "./position.ts";
 
@@ -49,6 +49,8 @@ export class Progress {
   /** The unacknowledged appends: the last index of each, and the total bytes sent before it. */
   #inFlight: { readonly last: LogIndex; readonly bytesBefore: number }[] = [];
   #sentBytes = 0;
+  /** The index of the last large entry that was sent. */
+  #lastLarge: LogIndex = 0;
   /** The index of the snapshot that the follower is installing. */
   #snapshot: LogIndex = 0;
   readonly #limits: WindowLimits;
@@ -73,6 +75,11 @@ export class Progress {
     const { maxAppendsInFlight, maxBytesInFlight } = this.#limits;
     const bytes = this.#sentBytes - this.#inFlight[0]!.bytesBefore;
     return length >= maxAppendsInFlight || bytes >= maxBytesInFlight;
+  }
+
+  /** Whether a large entry is on its way, or the follower is still storing it. */
+  get awaitsLarge(): boolean {
+    return this.#state === "replicate" && this.#lastLarge > this.matches;
   }
 
   /**
@@ -139,6 +146,7 @@ export class Progress {
     this.next = last + 1;
     this.#inFlight.push({ last, bytesBefore: this.#sentBytes });
     this.#sentBytes += bytes;
+    if (bytes > LARGE_ENTRY_BYTES) this.#lastLarge = last;
     if (this.unsentBytes === Number.POSITIVE_INFINITY) this.pace.sent(bytes);
   }
 
@@ -174,7 +182,8 @@ export class Progress {
     this.isActive = true;
     this.#isWaiting = false;
     // Free one slot. If all appends in flight were lost, the next append detects that.
-    if (this.#state === "replicate" && this.isPaused) this.#inFlight.shift();
+    // Responses to heartbeats overtake a large entry, so they do not suggest that it is lost.
+    if (this.#state === "replicate" && this.isPaused && !this.awaitsLarge) this.#inFlight.shift();
   }
 
   /** Falls back to probing, because appends in flight may have been lost. */
@@ -198,6 +207,7 @@ export class Progress {
     this.#state = "probe";
     this.#isWaiting = false;
     this.#inFlight = [];
+    this.#lastLarge = 0;
     this.next = next;
   }
 }

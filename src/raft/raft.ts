@@ -276,6 +276,15 @@ export class Raft {
   }
 
   /**
+   * Reports that a member has shown since the last tick that it is alive, but that long work or a
+   * long transfer delays its messages. This postpones an election or a failed quorum check.
+   */
+  noteBusy(id: NodeId): void {
+    this.#leadership()?.noteBusy(id);
+    this.#elections.noteBusy(id);
+  }
+
+  /**
    * Registers a snapshot of applied state that other members can copy, and compacts the log. The
    * log retains `trailing` entries before the snapshot, so that a member that lags only slightly
    * does not need the whole snapshot.

@@ -19,9 +19,29 @@ export interface DirectoryWatch {
   readonly defersElections: boolean;
 }
 
+/** The large transfers and long commands of this node and others. Times are Runtime.monotonic(). */
+export interface LinkLoad {
+  /** The latest time at which this node was running a long command, and its duration in ms. */
+  readonly own: { readonly workedAt: number; readonly workedMs: number };
+  /** Returns when a node last showed that it is alive, although its packets may be delayed. */
+  busyAt(name: string): number;
+  /** Returns true if a node's long command, or a large transfer with it, has lasted beyond `since`. */
+  isDelaying(name: string, since: number): boolean;
+  /** Returns true if a large packet for a node is waiting for the link. */
+  isSending(name: string): boolean;
+  /** Announces a silence to the other nodes, if copying this many bytes may take long. */
+  beforeCopy(bytes: number): void;
+  /**
+   * Keep-alive frames can be sent only on empty links. If too few links are empty for work that may
+   * be long, this method stops large transfers, calls `task` within a moment, and returns true.
+   * Otherwise it returns false. With `isLarge`, all links should be empty.
+   */
+  clearFor(task: () => void, isLarge: boolean): boolean;
+}
+
 /**
  * Connects a group to other nodes by name, with one link per node. Packets arrive in order or not
- * at all.
+ * at all, except that urgent packets may overtake others.
  */
 export interface GroupLinks {
   /** The name of this node. */
@@ -32,6 +52,8 @@ export interface GroupLinks {
   readonly up: readonly string[];
   /** Undefined on a standalone node. */
   readonly directory?: DirectoryWatch | undefined;
+  /** Undefined if the links do not report their load. */
+  readonly load?: LinkLoad | undefined;
   /** Returns a collision-resistant hash that is the same on all nodes. */
   hash(bytes: Uint8Array): Uint8Array;
   /**
@@ -41,10 +63,16 @@ export interface GroupLinks {
   send(to: string, group: string, packet: Uint8Array): void;
   /**
    * Like send(), but encodes the packet directly into the link's output buffer. Omitted if there is
-   * no such buffer.
+   * no such buffer. An urgent packet does not wait for large packets.
    */
   readonly write?:
-    | (<Packet>(to: string, group: string, packet: Packet, write: WritePacket<Packet>) => void)
+    | (<Packet>(
+        to: string,
+        group: string,
+        packet: Packet,
+        write: WritePacket<Packet>,
+        isUrgent?: boolean,
+      ) => void)
     | undefined;
   /** Sends all queued packets. */
   flush(): void;

@@ -24,8 +24,8 @@ export class OwnLinks implements GroupLinks {
     this.#refreshed = who().members;
     this.write =
       links.write &&
-      ((to, _, packet, write) => {
-        if (this.#isMember(to)) links.write!(to, fullName, packet, write);
+      ((to, _, packet, write, isUrgent) => {
+        if (this.#isMember(to)) links.write!(to, fullName, packet, write, isUrgent);
       });
   }
 
@@ -35,6 +35,10 @@ export class OwnLinks implements GroupLinks {
 
   get directory(): GroupLinks["directory"] {
     return this.#links.directory;
+  }
+
+  get load(): GroupLinks["load"] {
+    return this.#links.load;
   }
 
   get members(): readonly string[] {

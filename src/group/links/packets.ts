@@ -75,6 +75,13 @@ const MESSAGE_TYPES = [
 const LACKS_VOTERS = 4;
 const ENTRY_KINDS = ["command", "configuration", "empty"] as const;
 
+/** Returns true for the short Raft messages that need not follow the entries sent before them. */
+export function isUrgent(packet: Packet): boolean {
+  if (packet.type !== "raft") return false;
+  const { type } = packet.message;
+  return type !== "append" && type !== "snapshot" && type !== "take-over";
+}
+
 /** Encodes a packet. `writer` must be empty, and the result is a view into its buffer. */
 export function encodePacket(packet: Packet, writer = new FieldWriter()): Uint8Array {
   writePacket(writer, packet);

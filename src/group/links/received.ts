@@ -44,6 +44,8 @@ export interface ReceivedParts {
    * nor write.
    */
   isOutdated(node: string): boolean;
+  /** Returns true while the log must not grow. To the leader, its appends are then lost. */
+  isFull(): boolean;
   /** Called after a hello from another node, which may allow the group to start. */
   greeted(node: string): void;
   touch(): void;
@@ -133,6 +135,7 @@ export class Received {
     if (isOfElection(message)) standstill.heard(message);
     if (message.to !== founding.id || raft === undefined) return;
     this.#parts.leaderLog.heard(message);
+    if (message.type === "append" && this.#parts.isFull()) return;
     if (message.type !== "snapshot") {
       raft.step(message);
       return;

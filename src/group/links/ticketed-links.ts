@@ -97,6 +97,10 @@ export class TicketedLinks implements GroupLinks {
     return this.#parts.links.directory;
   }
 
+  get load(): GroupLinks["load"] {
+    return this.#parts.links.load;
+  }
+
   get members(): readonly string[] {
     return this.#parts.links.members;
   }

@@ -87,6 +87,7 @@ export class Standstill {
       othersLackVoters: this.#holders.lackVoters,
       followsMembers: who().followsMembers,
       isPiloted: who().isPiloted,
+      hasDiskFailure: who().hasDiskFailure,
     };
   }
 

@@ -27,6 +27,8 @@ export interface GroupPlaces {
   readonly haveChanged?: boolean | undefined;
   /** True if the autopilot replaces the nodes. */
   readonly isPiloted?: boolean | undefined;
+  /** Returns true if a node is connected, and reports that it cannot write to its disk. */
+  readonly hasDiskFailure?: ((node: string) => boolean) | undefined;
 }
 
 /** Returns a node's name for messages, with the address at which an operator reaches the node. */
@@ -45,6 +47,7 @@ export interface GroupMembership {
   /** True if the leader automatically replaces voters that leave. */
   readonly followsMembers: boolean;
   readonly isPiloted?: boolean | undefined;
+  readonly hasDiskFailure?: GroupPlaces["hasDiskFailure"];
   /** Returns true if a joining node would be allowed to vote. */
   mayVote(node: string): boolean;
 }
@@ -55,9 +58,10 @@ export type WhoNow = () => GroupMembership;
 /** Computes the membership of a group. `settings` must include the group's overrides. */
 export function whoIsIn(
   { options }: Pick<GroupDefinition, "options">,
-  { self, order, coming = [], going = [], haveChanged = false, isWaiting, isPiloted }: GroupPlaces,
+  places: GroupPlaces,
   settings: GroupSettings,
 ): GroupMembership {
+  const { self, order, coming = [], going = [], haveChanged = false, isWaiting } = places;
   // A standalone node is the only member, whichever members the application has specified.
   if (order.length === 1 && order[0] === self) return onlyWith([self], haveChanged);
   const members =
@@ -75,7 +79,8 @@ export function whoIsIn(
     candidates,
     founders,
     followsMembers: haveChanged,
-    isPiloted,
+    isPiloted: places.isPiloted,
+    hasDiskFailure: places.hasDiskFailure,
     isChanging: founders.join("\n") !== before.join("\n"),
     mayVote: (node) =>
       (options.members === undefined || isNamed(node, options.members)) && !isNamed(node, reading),

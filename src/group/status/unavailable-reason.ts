@@ -31,6 +31,8 @@ export interface GroupView {
   readonly followsMembers?: boolean;
   /** True if the members are owners under the autopilot. */
   readonly isPiloted?: boolean | undefined;
+  /** Returns true if an absent member is running, but has left the group because of its disk. */
+  readonly hasDiskFailure?: ((node: string) => boolean) | undefined;
 }
 
 /** Returns the reason why the group is unavailable, or undefined if it is available. */
@@ -100,29 +102,39 @@ function votesOf({ holders, absent, othersLackVoters }: GroupView, status: Group
   return { present: status.votes.present + restarted.length - returned.length, returned };
 }
 
-function waitsForLeader({ name, absent, labelOf }: GroupView): string {
-  const waits = `this member is waiting to hear from a leader of the group ${name}`;
-  return absent.length === 0
-    ? waits
-    : `${waits}, and is not connected to ${listOf(absent.map(labelOf))}`;
+function waitsForLeader(view: GroupView): string {
+  const waits = `this member is waiting to hear from a leader of the group ${view.name}`;
+  const reasons = absences(view, (names) => `is not connected to ${names}`);
+  return [waits, ...reasons].join(", and ");
 }
 
-function recoveryAdvice({
-  name,
-  holders: [newest],
-  absent,
-  followsMembers,
-  isPiloted,
-  labelOf,
-}: GroupView): string {
+/** Returns a clause for the disconnected members, worded by `unlinked`, and one for failed disks. */
+function absences(
+  { absent, labelOf, hasDiskFailure }: GroupView,
+  unlinked: (names: string) => string,
+): string[] {
+  const failed = absent.filter((node) => hasDiskFailure?.(node));
+  const others = absent.filter((node) => !failed.includes(node));
+  const disks = failed.length === 1 ? "its disk" : "their disks";
+  return [
+    others.length > 0 && unlinked(listOf(others.map(labelOf))),
+    failed.length > 0 &&
+      `${listOf(failed.map(labelOf))} cannot write to ${disks}: free disk space there, or repair ${disks}`,
+  ].filter((clause) => clause !== false);
+}
+
+function recoveryAdvice(view: GroupView): string {
+  const { name, absent, followsMembers, isPiloted, labelOf } = view;
+  const [newest] = view.holders;
+  const sentences = (unlinked: (names: string) => string) => absences(view, unlinked).join(". ");
   if (isPiloted && absent.length > 0) {
-    return `There is no link to ${listOf(absent.map(labelOf))}. If these owners are lost for good, run \`ringlet recover --lost ${absent.map(labelOf).join()}\``;
+    return `${sentences((names) => `There is no link to ${names}`)}. If these owners are lost for good, run \`ringlet recover --lost ${absent.map(labelOf).join()}\``;
   }
   const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${shellWord(commandNameOf(name))}`}\``;
   if (newest === undefined) {
     return absent.length === 0
       ? "No member has the log. The group will start again empty in a moment"
-      : `Start ${listOf(absent.map(labelOf))}, which may have the log. Only if the log is permanently lost, run ${recover} at any other member: the group then starts again empty`;
+      : `${sentences((names) => `Start ${names}, which may have the log`)}. Only if the log is permanently lost, run ${recover} at any other member: the group then starts again empty`;
   }
   const others =
     followsMembers === true
@@ -130,7 +142,7 @@ function recoveryAdvice({
       : "it then becomes the only voter until you add others with `ringlet group add`";
   return absent.length === 0
     ? `Run ${recover} at ${labelOf(newest)}, which has the newest log: ${others}`
-    : `Start or reconnect ${listOf(absent.map(labelOf))}. Only if the data there is permanently lost, run ${recover} at ${labelOf(newest)}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}. If whole machines are permanently lost, \`ringlet recover --lost <hosts>\` removes them and recovers all groups`;
+    : `${sentences((names) => `Start or reconnect ${names}`)}. Only if the data there is permanently lost, run ${recover} at ${labelOf(newest)}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}. If whole machines are permanently lost, \`ringlet recover --lost <hosts>\` removes them and recovers all groups`;
 }
 
 /** The start of every text of failureOf(). */

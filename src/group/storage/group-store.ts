@@ -14,7 +14,7 @@ import type { Configuration } from "../../raft/configuration.ts";
 import type { Entry, Snapshot } from "../../raft/entry.ts";
 import { type LogIndex, type NodeId, START } from "../../raft/position.ts";
 import type { HardState, Persist } from "../../raft/ready.ts";
-import { DataDamage } from "../../store/disk/damage.ts";
+import { DataDamage, isDiskError } from "../../store/disk/damage.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
 import { isSealed, isSound, sealed } from "../../store/sealed.ts";
 import {
@@ -108,7 +108,8 @@ export class GroupStore {
       this.#last = last;
       return { ...persisted, state: hardState };
     } catch (cause) {
-      if (cause instanceof DataDamage || !(cause instanceof RingletError)) throw cause;
+      const isUndecodable = cause instanceof RingletError && !(cause instanceof DataDamage);
+      if (!isUndecodable || isDiskError(cause)) throw cause;
       throw this.#damage("an unreadable record");
     }
   }
@@ -134,7 +135,8 @@ export class GroupStore {
       ];
       await this.#write(changes, true);
       return { ...persisted, state };
-    } catch {
+    } catch (error) {
+      if (isDiskError(error)) throw error;
       await this.forget();
       return undefined;
     }

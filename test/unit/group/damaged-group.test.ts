@@ -2,7 +2,8 @@
  * Tests that a member's stored group data is either read back intact or reported as corrupt,
  * whichever record is changed, moved or removed.
  */
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
+import { RingletError } from "../../../src/base/errors.ts";
 import { GroupStore, type PersistedGroup } from "../../../src/group/storage/group-store.ts";
 import type { Entry } from "../../../src/raft/entry.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
@@ -95,4 +96,13 @@ test("a member that stopped right after initialization loads its state, with or 
     await new GroupStore(persistence, "g").begin("me", SELF, state);
     expect(await load()).toMatchObject({ id: "me", state: { committed: index }, snapshot });
   }
+});
+
+test("a failed read is not taken for damage, and a salvage deletes nothing for it", async () => {
+  const failure = new RingletError("TOO_MANY_OPEN_FILES", "no descriptors");
+  const scan = vi.spyOn(persistence, "scan").mockRejectedValue(failure);
+  await expect(load()).rejects.toBe(failure);
+  await expect(store.salvage()).rejects.toBe(failure);
+  scan.mockRestore();
+  expect(await load()).toEqual(before);
 });
