@@ -5,7 +5,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { tooLongForLink } from "../base/link-size-texts.ts";
-import { UNKNOWN } from "../base/outcome-texts.ts";
+import { ABANDONED, UNKNOWN } from "../base/outcome-texts.ts";
 
 export class StrictError extends RingletError {}
 
@@ -21,6 +21,9 @@ export const notAnswered = (why: string, writes: boolean): StrictError =>
   writes
     ? new StrictError("STRICT_OUTCOME_UNKNOWN", `UNKNOWN CLUSTERDOWN ${why}${UNKNOWN}`)
     : new StrictError("STRICT_OFFLINE", `CLUSTERDOWN ${why}; nothing was changed`);
+
+/** The error for a command that was never sent, because its client had given up on it. */
+export const abandoned = (): StrictError => new StrictError("STRICT_OFFLINE", ABANDONED);
 
 /** The error for a proposal that does not fit into a message between members. */
 export const tooLong = (bytes: number, limitBytes: number): StrictError =>

@@ -47,7 +47,9 @@ import { requireLogVersion } from "./log/command-version.ts";
 import type { Proposal } from "./log/entry.ts";
 import { decodeReplies, type StrictTransaction } from "./log/transaction.ts";
 import type { StrictMachine } from "./machine/machine.ts";
+import { followStrictCompaction } from "./machine/memory-limits.ts";
 import { TAKE_RECORDS } from "./machine/records.ts";
+import type { SlowRunLog } from "./machine/run-timer.ts";
 import { type WaiterId, WaitingLines } from "./machine/waiting-lines.ts";
 import type { StrictMember } from "./member.ts";
 import { addStrictMetrics } from "./metrics.ts";
@@ -181,8 +183,10 @@ export class StrictKeyspace implements Keyspace {
     machine.onError = this.counters.countError;
     const setReplyLimit = followReplyLimit(settings, () => machine.store);
     const setAccessTracking = followAccessTracking(settings, () => machine.store);
+    const setCompaction = followStrictCompaction(settings, () => machine.store);
     machine.onStore((store) => {
       setReplyLimit();
+      setCompaction();
       setAccessTracking();
       this.#lines.moveTo(store);
       this.changes.moveTo(store);
@@ -280,9 +284,11 @@ export class StrictKeyspace implements Keyspace {
     const client = { ...NOBODY, database: database! };
     const words = [new TextEncoder().encode(TAKE_RECORDS), frames];
     this.#router?.requireOwnRecords(frames);
-    const reply = this.#proposals.hasFreeMemory(frames.length)
-      ? latin1(await this.#proposals.perform(proposalOf(client, encodeRequest(words), false)))
-      : "-OOM used memory > 'maxmemory'";
+    const memoryError = this.#proposals.memoryError(frames.length);
+    const reply =
+      memoryError === undefined
+        ? latin1(await this.#proposals.perform(proposalOf(client, encodeRequest(words), false)))
+        : `-${memoryError.slice(0, -1)}`;
     const counts = /^\*2\r\n:(\d+)\r\n:(\d+)/.exec(reply);
     if (counts !== null) return { applied: Number(counts[1]), refused: Number(counts[2]) };
     throw new EntropyError(
@@ -339,12 +345,9 @@ export class StrictKeyspace implements Keyspace {
     if (this.#parts.disk?.isLost && (queued?.writes ?? row.write)) {
       throw new CommandError(DIRECTORY_LOST);
     }
-    if (
-      (queued ?? row).denyOom &&
-      !this.#proposals.hasFreeMemory(queued?.bytes ?? args.totalBytes)
-    ) {
-      throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
-    }
+    if (!(queued ?? row).denyOom) return;
+    const memoryError = this.#proposals.memoryError(queued?.bytes ?? args.totalBytes);
+    if (memoryError !== undefined) throw new CommandError(memoryError);
   }
 
   /**
@@ -447,6 +450,13 @@ export class StrictKeyspace implements Keyspace {
     this.#watch = watch;
     const { store } = this.#parts.machine;
     if (store !== undefined) store.watch = watch;
+  }
+
+  /** Reports the commands that run slowly on this member's table, unless it is catching up. */
+  reportSlowRuns(log: SlowRunLog): void {
+    const { timer } = this.#parts.machine;
+    timer.log = log;
+    timer.isCurrent = () => this.group.appliesNewEntry;
   }
 
   /** Must be called before the first command. */

@@ -1,7 +1,9 @@
 /** Messages of a member of the strict databases. `name` is the display name of the group. */
 export const memberTexts = (name: string) => ({
   begins: (founders: readonly string[]) =>
-    `Founded the ${name} with members ${founders.join(", ")}.`,
+    founders.length === 1
+      ? `Founded the ${name} with this node as the only member.`
+      : `Founded the ${name} with members ${founders.join(", ")}.`,
   foreign: (node: string) =>
     `This node ignores ${node}, which has the strict databases of another cluster. Either two clusters were joined, or one of the two nodes still has data from another cluster.`,
 });

@@ -22,10 +22,14 @@ import type { GroupStatus } from "../group/status/status.ts";
 import type { TimeOffset } from "../group/status/time-offset.ts";
 import type { PersistedGroup } from "../group/storage/group-store.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
+import type { NodeId } from "../raft/position.ts";
 import type { Raft } from "../raft/raft.ts";
 import { DataChecks } from "./checks/data-checks.ts";
 import { KnownLeader } from "./clients/known-leader.ts";
+import { RefusedBatches } from "./clients/refused-batches.ts";
 import { StrictRequests } from "./clients/requests.ts";
+import { type Stored, storedOf } from "./disk/found-log.ts";
+import type { StoredEntries } from "./disk/stored-entries.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
 import { busy, notRun, type StrictError } from "./error.ts";
 import { ClockSync } from "./log/clock-sync.ts";
@@ -59,6 +63,11 @@ import { StateStream } from "./transfer/state-stream.ts";
 const READY_MS = 20;
 /** The timeout of each read index request while a new member waits for the state, in ms. */
 const CATCH_UP_MS = 1000;
+/**
+ * The speed of the clock for client timeouts while large entries or long commands delay the log. It
+ * does not stop, because a lost batch must be sent again even if other clients' large entries never end.
+ */
+const DELAYED_SPEED = 1 / 20;
 
 export class StrictMember {
   readonly #parts: MemberParts;
@@ -73,16 +82,22 @@ export class StrictMember {
   readonly #sync: ClockSync;
   readonly #time: TimeWatch;
   readonly #requests: StrictRequests;
-  readonly #memory = new LogMemory();
+  readonly #memory: LogMemory;
   readonly #limits: LogLimits;
   readonly #reads = new ReadRequests();
   readonly #scripts = new ScriptWrites();
   readonly #scriptEntries: ScriptEntries;
   readonly #slices: EntrySlices;
-  /** The clock for client timeouts. It is paused while clients wait for a long entry or a replay. */
+  /**
+   * The clock for client timeouts, and for sending batches again. It is paused or slow while clients
+   * wait for a large entry, a long command or a replay.
+   */
   readonly #requestClock = { monotonic: () => this.#now() - this.#pausedMs };
   #pausedMs = 0;
   #tickedAt = 0;
+  readonly #refused = new RefusedBatches(
+    (raft, batch) => this.splits?.holds(batch) === true || this.#writer.append(raft, batch),
+  );
   readonly #leader: KnownLeader;
   readonly #stream: StateStream;
   /** Undefined until this node has joined the group. */
@@ -102,7 +117,9 @@ export class StrictMember {
   /**
    * The state from the disk, while --accept-data-loss may have to replay the log without an entry.
    */
-  #persistedState: Pick<PersistedGroup, "snapshot" | "parts"> | undefined;
+  #persistedState: Stored | undefined;
+  /** The entries on the disk that precede the Raft log of this member's latest start. */
+  #storedEntries: StoredEntries | undefined;
   /** The index after which the log restarts empty, because all members have lost it. */
   #emptyAfter: number | undefined;
   /** The last index that this member's log shares with another shard's, if it has forked here. */
@@ -116,6 +133,7 @@ export class StrictMember {
   constructor(parts: MemberParts) {
     const { runtime, settings, machine } = parts;
     this.#parts = parts;
+    this.#memory = new LogMemory(runtime.buffers);
     this.#leader = new KnownLeader(runtime.monotonic());
     const follow = followFakeTime(runtime);
     this.#clock = new LogClock({
@@ -126,6 +144,9 @@ export class StrictMember {
     this.#limits = new LogLimits({
       dataBytes: () => machine.store?.counter("usedBytes") ?? 0,
       rewriteMinBytes: () => settings.get("rewriteMinBytes"),
+      mayBeLong: () =>
+        machine.logVersion >= LOG_VERSION.longLogs && parts.store?.copyOf === undefined,
+      freeDiskBytes: () => parts.store?.freeBytes ?? 0,
       maxLogBytes: parts.maxLogBytes,
     });
     this.#versions = new LogVersions(parts);
@@ -146,7 +167,9 @@ export class StrictMember {
         maxProposalBytes: () => this.maxProposalBytes,
       },
       () => runtime.randomBytes(8),
+      runtime.buffers,
     );
+    this.#requests.onReady = () => this.#touch();
     machine.timeLimit.now = () => runtime.monotonic();
     machine.timeLimit.thresholdMs = () => settings.get("busyReplyMs");
     this.#scriptEntries = new ScriptEntries(parts, {
@@ -166,6 +189,7 @@ export class StrictMember {
     this.#stream = new StateStream({
       machine,
       runtime,
+      logger: parts.log,
       peers: () =>
         this.#leader
           .leaderLast(this.own.present.slice(1))
@@ -205,18 +229,18 @@ export class StrictMember {
         resume: (persisted) => this.#resume(persisted),
         joined: (raft) => this.#joined(raft),
         append: (batch, from) => {
-          // The sender is waiting for the commit, so notify it without delay.
           const raft = this.#raft();
-          if (raft !== undefined && this.#append(raft, batch)) raft.hurry(from);
+          if (raft !== undefined) this.#append(raft, batch, from);
         },
         written: (entry) => this.#scripts.heard(entry),
         greeted: (node) => this.#versions.greetedBy(node),
         isOutdated: (node) => this.#versions.isOutdated(node),
+        isFull: () => this.#host?.isFull === true,
         beginEmpty: (after) => {
           this.#emptyAfter = after;
         },
         isOccupied: () =>
-          this.#isHeldUp ||
+          this.isHeldUp ||
           this.isImporting ||
           this.#stream.isTaking ||
           !this.hasState ||
@@ -288,6 +312,7 @@ export class StrictMember {
    * Returns an error instead if the proposal is refused immediately.
    */
   order(proposal: Proposal, requester: Requester, timeoutMs: number): StrictError | undefined {
+    this.#beforeCopy(proposal.bytes);
     const refusal =
       this.busy ??
       this.#requests.add(this.#forLog(proposal), requester, this.#requestClock, timeoutMs);
@@ -376,19 +401,43 @@ export class StrictMember {
 
   /** Whether this member is between two slices of the log that it has loaded from disk. */
   get #isReplaying(): boolean {
+    if (this.#host?.isReadingDisk === true) return true;
     return this.#host?.isResting === true && this.#parts.machine.index < this.#persistedUntil;
   }
 
   /** Whether clients are waiting for a long entry or a replay. */
-  get #isHeldUp(): boolean {
+  get isHeldUp(): boolean {
     return (
       this.#scriptEntries.longEntry !== undefined || this.#slices.isPaused || this.#isReplaying
     );
   }
 
+  /** See StrictRequests.progress. */
+  get progress(): StrictRequests["progress"] {
+    return this.#requests.progress;
+  }
+
+  /** True if the commands of this member's clients are waiting for longer than their own run time. */
+  get isStuck(): boolean {
+    return this.#requests.isStuck || (this.isHeldUp && this.#requests.hasUnsent);
+  }
+
+  /** The speed of the clock for client timeouts, between 0 and 1. */
+  get #requestSpeed(): number {
+    const { name } = this.#leader;
+    if (name === undefined) return 1;
+    if (this.isHeldUp || this.#parts.links.load?.isSending(name) === true) return 0;
+    return this.own.longWork.isDelaying ? DELAYED_SPEED : 1;
+  }
+
   /** The age of the last applied entry, in ms. */
   get age(): number {
     return this.#clock.age;
+  }
+
+  /** The time that a new entry would show to commands, in ms since the epoch, if it is known. */
+  get time(): number | undefined {
+    return this.#clock.isSet ? this.#clock.read() - this.#parts.machine.rewoundMs : undefined;
   }
 
   /** Resolves when this member can serve clients, or has been closed. */
@@ -599,21 +648,28 @@ export class StrictMember {
 
   // ---- Startup ----
 
-  async #prepare({ snapshot, parts, entries }: PersistedGroup): Promise<void> {
+  async #prepare(persisted: PersistedGroup): Promise<void> {
     const { runtime, machine } = this.#parts;
+    const { snapshot, parts, keyCounts, entries } = storedOf(persisted);
     // The entries are applied only after the start, when a failure no longer stops the node.
-    for (const entry of entries) if (entry.kind === "command") requireKnownVersion(entry.command);
-    this.#installPrepared = await runInSlices(runtime, machine.load(parts, snapshot.at.index));
+    for (const command of entries?.versionCommands ?? []) requireKnownVersion(command);
+    const loading = machine.load(parts, snapshot.at.index, keyCounts);
+    this.#installPrepared = await runInSlices(runtime, loading);
   }
 
-  #resume({ snapshot, parts, entries }: PersistedGroup): void {
-    const { index } = snapshot.at;
+  #resume(persisted: PersistedGroup): void {
+    const stored = storedOf(persisted);
+    this.#storedEntries = stored.entries;
     if (this.#forkedAt !== undefined) return;
-    if (this.#installPrepared === undefined) this.#parts.machine.resume(parts, index);
+    if (this.#installPrepared === undefined) this.#load(stored);
     else this.#installPrepared();
     this.#installPrepared = undefined;
-    this.#persistedUntil = entries.at(-1)?.index ?? index;
-    if (this.#parts.settings.get("acceptDataLoss")) this.#persistedState = { snapshot, parts };
+    this.#persistedUntil = (persisted.entries.at(-1) ?? persisted.snapshot.at).index;
+    if (this.#parts.settings.get("acceptDataLoss")) this.#persistedState = stored;
+  }
+
+  #load({ parts, snapshot, keyCounts }: Stored): void {
+    this.#parts.machine.resume(parts, snapshot.at.index, keyCounts);
   }
 
   #joined(raft: Raft): void {
@@ -623,6 +679,7 @@ export class StrictMember {
       machine,
       runtime,
       store,
+      stored: this.#storedEntries,
       diskDelay: this.own.delays.disk,
       limits: this.#limits,
       scheduler: this.#requests.scheduler,
@@ -634,10 +691,12 @@ export class StrictMember {
         this.#scripts.send(this.own, message);
       },
       flush: () => links.flush(),
+      load: links.load,
       settled: () => this.#memory.settle(),
       begin: () => this.#sendToLeader(raft),
       committed: (entry) => this.#scriptEntries.committed(entry),
       apply: (entry) => this.#apply(entry),
+      needsLaterEntries: () => this.#scriptEntries.awaitsOutcome,
       workMs: () => this.#slices.totalMs,
       applied: () => this.#reads.applied(machine.index),
       answerReads: (reads) => this.#reads.answered(reads),
@@ -663,8 +722,7 @@ export class StrictMember {
     const { outageReason } = this;
     const { machine } = this.#parts;
     const { longEntry } = this.#scriptEntries;
-    if (this.#isHeldUp && this.#leader.id !== undefined)
-      this.#pausedMs += this.#now() - this.#tickedAt;
+    this.#pausedMs += (1 - this.#requestSpeed) * (this.#now() - this.#tickedAt);
     this.#tickedAt = this.#now();
     const now = this.#requestClock.monotonic();
     const refusal = this.busy;
@@ -695,6 +753,7 @@ export class StrictMember {
       this.#leader.changed(raft, this.#now(), () => {
         // Requests sent to the previous leader may be lost.
         this.#requests.sendAgain();
+        this.#refused.clear();
         this.#reads.askAgain();
         this.#scriptEntries.leaderChanged();
         this.#writer.takeWaiting();
@@ -706,6 +765,7 @@ export class StrictMember {
     this.splits?.step(raft);
     if (leader === undefined) return;
     this.#reads.ask(raft);
+    this.#refused.retry(raft);
     if (this.#requests.isEmpty || (leader === raft.id && !this.#clock.isSet)) return;
     // Hold batches back during a long script, so that they can still be refused with BUSY.
     if (this.#scriptEntries.longEntry !== undefined) return;
@@ -718,8 +778,10 @@ export class StrictMember {
       const isAgreed = leader === raft.id && raft.log.committed === raft.log.last.index;
       const batch = this.#requests.next(machine.index, isAgreed);
       if (batch === undefined) return;
-      if (leader !== raft.id) this.own.sendTo(leader, { type: "propose", batch });
-      else if (!this.#append(raft, batch)) {
+      if (leader !== raft.id) {
+        this.#beforeCopy(batch);
+        this.own.sendTo(leader, { type: "propose", batch });
+      } else if (!this.#append(raft, batch, raft.id)) {
         // Retry in the next turn.
         this.#requests.notTaken();
         return;
@@ -737,8 +799,13 @@ export class StrictMember {
     if (waiting !== undefined) this.appendHeld(waiting);
   }
 
-  #append(raft: Raft, batch: Uint8Array): boolean {
-    return this.splits?.holds(batch) === true || this.#writer.append(raft, batch);
+  #append(raft: Raft, batch: Uint8Array, from: NodeId): boolean {
+    this.#beforeCopy(batch);
+    return this.#refused.offer(raft, batch, from);
+  }
+
+  #beforeCopy({ length }: Uint8Array): void {
+    this.#parts.links.load?.beforeCopy(length);
   }
 
   /** Returns false if the entry is not finished. */
@@ -791,7 +858,7 @@ export class StrictMember {
    * without the entry.
    */
   #entryFailed(entry: Entry, error: unknown): void {
-    const { machine, store, traps } = this.#parts;
+    const { store, traps } = this.#parts;
     const isEndless = error instanceof RingletError && error.code === "STRICT_ENDLESS_SCRIPT";
     if (!isEndless && !(error instanceof WebAssembly.RuntimeError)) throw error;
     store?.failedEntries.note(entry);
@@ -808,9 +875,7 @@ export class StrictMember {
     const persisted = this.#persistedState;
     if (store !== undefined && persisted !== undefined) {
       store.failedEntries.load(true);
-      this.#host!.repair(persisted.snapshot, () =>
-        machine.resume(persisted.parts, persisted.snapshot.at.index),
-      );
+      this.#host!.repair(persisted.snapshot, () => this.#load(persisted), persisted.entries);
       return;
     }
     const failure = new RingletError(
@@ -839,6 +904,8 @@ export class StrictMember {
     const { machine, log } = this.#parts;
     this.#scriptEntries.reset();
     this.#slices.reset();
+    // The files of that state are about to be replaced.
+    this.#persistedState = undefined;
     if (snapshot.at.index === this.#emptyAfter) {
       machine.beginAt(snapshot.at.index);
       this.#clock.reset();

@@ -29,7 +29,9 @@ import { Eviction } from "./machine/eviction.ts";
 import { StrictMachine } from "./machine/machine.ts";
 import { kernelLimit } from "./machine/memory-limits.ts";
 import { takeRecords } from "./machine/records.ts";
+import { SharedAccesses } from "./machine/shared-accesses.ts";
 import { StrictMember } from "./member.ts";
+import { ReadScripts } from "./scripts/read-scripts.ts";
 import { ScriptMessages } from "./scripts/script-messages.ts";
 import {
   addLogScripts,
@@ -104,9 +106,13 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     log,
     ceilingBytes,
     maxBulkBytes,
+    buffers: runtime.buffers,
     addSearch: (store) => parts.addSearch?.(store),
-    addScripts: (store) => {
+    prepare: (store) => {
       store.valueFormat = node.store.valueFormat;
+      store.trackAccessesFor(settings.get("maxMemoryPolicy"));
+    },
+    addScripts: (store) => {
       const publish: PublishMessage = (...message) => {
         messages.note();
         opened?.publish(...message);
@@ -118,11 +124,12 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   // The leader of a shard sends the messages of scripts over the links, like all other messages.
   if (shards === undefined) node.messages?.follow(messages);
   const store = storeOf(parts, fullName, !isSpare && isSoleFounder({ links, who }));
+  const group = shards?.memberParts ?? { fullName, who, links: new OwnLinks(links, fullName, who) };
   const member = new StrictMember({
     name: NAME,
     labelOf,
     maxFrameBytes: settings.get("maxFrameBytes"),
-    ...(shards?.memberParts ?? { fullName, who, links: new OwnLinks(links, fullName, who) }),
+    ...group,
     runtime,
     log,
     settings,
@@ -168,6 +175,8 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     store: () => machine.store,
   });
   member.onApplied = eviction.look;
+  const accesses = new SharedAccesses({ ...group, runtime, settings, machine, member });
+  const readScripts = new ReadScripts(machine, all.order);
   const rest = node.ring?.rest;
   if (rest !== undefined) {
     member.onLeader(rest.interrupt);
@@ -179,6 +188,8 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   node.onTick(() => {
     member.runMaintenance();
     freshness.tick();
+    accesses.tick();
+    readScripts.tick();
     eviction.look();
     // Preload Lua. Otherwise the first script's client would wait while every member loads it.
     const now = runtime.monotonic();

@@ -154,8 +154,11 @@ export class ClientTransactions {
   ): Promise<Done> {
     const bytes = encodeTransaction(transaction);
     const runsLua = transaction.commands?.some(({ request }) => isLuaRequest(request)) === true;
+    // Entries that clean up after a client are needed most when that client is gone.
+    const hasCommands = (transaction.commands?.length ?? 0) !== 0;
     return this.#parts.proposals.propose({
       ...proposalOf(session, bytes, false, false, runsLua),
+      origin: hasCommands ? session.origin : undefined,
       isTransaction: true,
       slot,
     });

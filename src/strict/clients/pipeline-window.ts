@@ -4,7 +4,8 @@
  * it enters the log. The window counts costly commands: those whose run time or reply can be far
  * larger than the request. It follows the cost of the client's previous proposal.
  */
-import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
+import { valueBytes } from "../../engine/command-costs.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { SLICE_MS, SLICE_REPLY_BYTES } from "../machine/entry-slices.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 
@@ -51,17 +52,5 @@ export class PipelineWindow {
     const load = Math.max(replyBytes / SLICE_REPLY_BYTES, entryMs / SLICE_MS);
     const grown = Math.max(this.#commands, commands * GROWTH);
     this.#commands = Math.max(1, Math.min(grown, Math.floor(commands / load)));
-  }
-}
-
-/** Returns the size of the value at a key, or 0 if there is none or no memory for the lookup. */
-export function valueBytes(store: EmbeddedStore, database: number, key: Uint8Array): number {
-  const table = store.databases[database]!;
-  try {
-    const entry = table.peek(store.place(key));
-    return entry === 0 ? 0 : table.length(entry) + table.objectBytes(entry);
-  } catch (error) {
-    if (error instanceof OutOfMemory) return 0;
-    throw error;
   }
 }

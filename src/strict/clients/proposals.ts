@@ -4,13 +4,15 @@
  */
 
 import { Copies } from "../../base/copies.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { inNextTurn, nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { concat } from "../../codec/concat.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
-import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { ceilingError } from "../../store/capacity.ts";
+import { type EmbeddedStore, OOM_ERROR } from "../../store/embedded-store.ts";
 import { mayEvict } from "../../store/fullness.ts";
 import { MAX_REPLY_BYTES } from "../../store/reply.ts";
 import { Slicer } from "../../store/slices/slicer.ts";
@@ -50,7 +52,7 @@ export interface ProposalsParts {
   readonly machine: StrictMachine;
   readonly settings: Settings;
   /** Used to yield to other clients during a long read. If omitted, a long read blocks them. */
-  readonly runtime?: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
+  readonly runtime?: Pick<Runtime, "after" | "buffers" | "monotonic" | "nextTurn">;
   /** Undefined without shards. */
   readonly router?:
     | Pick<SlotRouter, "slots" | "owns" | "whenOwned" | "isForwarded" | "divide">
@@ -83,7 +85,7 @@ const NOTHING = new Uint8Array(0);
 export class Proposals implements ProposalTaker {
   readonly #parts: ProposalsParts;
   /** The replies of the last local read. #long is set if the read is unfinished. */
-  readonly #replies = new Replies();
+  readonly #replies: Replies;
   #long: LongRead | undefined;
   /** The slice for the table that was read last. */
   #slice: (ReadSlice & { readonly store: EmbeddedStore }) | undefined;
@@ -98,6 +100,7 @@ export class Proposals implements ProposalTaker {
 
   constructor(parts: ProposalsParts) {
     this.#parts = parts;
+    this.#replies = new Replies(parts.runtime?.buffers);
     this.#distantExpiry = new DistantExpiry(parts.machine);
     const { settings } = parts;
     const of = (name: (typeof LIMITS)[number]) => settings.get(name);
@@ -155,15 +158,27 @@ export class Proposals implements ProposalTaker {
 
   /** Returns true if there is enough free memory for a write of this size. */
   hasFreeMemory(bytes: number): boolean {
-    const { store } = this.#parts.machine;
-    if (store === undefined) return true;
-    const { maxMemoryBytes, ceilingBytes } = this.#limits;
-    // The request is copied into the kernel's memory, and its data is stored from there.
-    if (store.kernel.shrinkTo(admissionLimit(ceilingBytes) - 2 * bytes) === 0) return false;
-    if (maxMemoryBytes === 0) return true;
+    return this.memoryError(bytes) === undefined;
+  }
+
+  /** Returns the error with which a write of this size is refused, or undefined if it fits. */
+  memoryError(bytes: number): string | undefined {
+    const { machine, settings } = this.#parts;
+    const { store } = machine;
+    if (store === undefined) return undefined;
+    if (!this.#fitsBelowCeiling(store, bytes)) return ceilingError(settings, store.advice);
+    const { maxMemoryBytes } = this.#limits;
+    if (maxMemoryBytes === 0) return undefined;
     const most = store.tableLimit(maxMemoryBytes);
     const used = usedAfterFreeing(store, most - bytes) + bytes;
-    return used <= most || this.#isEvicted(store, bytes, used - most);
+    return used <= most || this.#isEvicted(store, bytes, used - most) ? undefined : OOM_ERROR;
+  }
+
+  #fitsBelowCeiling(store: EmbeddedStore, bytes: number): boolean {
+    const { ceilingBytes } = this.#limits;
+    if (store.kernel.shrinkTo(admissionLimit(ceilingBytes, bytes, false)) !== 0) return true;
+    if (!mayEvict(store, this.#parts.settings.get("maxMemoryPolicy"))) return false;
+    return store.kernel.shrinkTo(admissionLimit(ceilingBytes, bytes, true)) !== 0;
   }
 
   /**
@@ -240,7 +255,12 @@ export class Proposals implements ProposalTaker {
     // A leader with a lease lacks only the time, so its reads can share an earlier entry.
     if (isRecent && member.isLinearizable) return pending.applied;
     // Only a cheap read enters the log and supplies the time, because an entry cannot stop early.
-    const applied = this.propose({ ...read, bytes: this.#barrier, runsLua: false });
+    const applied = this.propose({
+      ...read,
+      bytes: this.#barrier,
+      runsLua: false,
+      origin: undefined,
+    });
     this.#timeRead = { at, routedBy, applied };
     return applied;
   }
@@ -438,15 +458,13 @@ export class Proposals implements ProposalTaker {
     const { outageReason } = member;
     if (outageReason !== undefined) return Promise.reject(notRun(outageReason));
     return new Promise((resolve, fail) => {
+      const mayGrow = !proposal.isRead && proposal.isEviction !== true;
+      const memoryError = mayGrow ? this.memoryError(proposal.bytes.length) : undefined;
       const answer = (replies: Uint8Array, waitRequest: WaitRequest | undefined): void =>
-        resolve({ replies: replies.slice(), waitRequest });
+        resolve({ replies: withMemoryError(replies, memoryError), waitRequest });
       const requester = { writes: !proposal.isRead, answer, fail };
-      const isFull =
-        !proposal.isRead &&
-        proposal.isEviction !== true &&
-        !this.hasFreeMemory(proposal.bytes.length);
       const refusal = member.order(
-        { ...proposal, isFull },
+        { ...proposal, isFull: memoryError !== undefined },
         requester,
         this.#limits.requestTimeoutMs,
       );
@@ -490,16 +508,16 @@ export class Proposals implements ProposalTaker {
     const { member, machine } = this.#parts;
     let long: LongRead | undefined;
     const read = () => {
-      const copy = this.#copies.of(this.#read(proposal, this.#sliceNow()));
+      const view = this.#read(proposal, this.#sliceNow());
       long = this.#long;
-      return copy;
+      return view;
     };
     let replies: Uint8Array;
     try {
       await recent;
       replies = machine.isSettled
         ? read()
-        : await member.whenSettled(read, this.#limits.requestTimeoutMs);
+        : await member.whenSettled(() => read().slice(), this.#limits.requestTimeoutMs);
     } catch (error) {
       if (!(error instanceof NeedsLog)) this.#answerFailed(client, count, error, proposal);
       else if (this.#order(client, throughLog(proposal, error), count)) client.answer(NOTHING);
@@ -536,6 +554,7 @@ export class Proposals implements ProposalTaker {
     this.#sliceAt = undefined;
     this.#long = undefined;
     const outcome = machine.read(proposal, this.#replies.take, slice);
+    this.#replies.releaseSoon();
     if (outcome === undefined) return this.#replies.all;
     const { consumed, later } = outcome;
     if (later !== undefined) this.#long = { consumed, later, hasReply: true };
@@ -616,6 +635,18 @@ export class Proposals implements ProposalTaker {
 function throughLog(proposal: Proposal, error: unknown): Proposal {
   if (error instanceof NeedsLog) return { ...proposal, reads: "logged" };
   throw error;
+}
+
+/**
+ * Returns a copy of the replies in which a script's OOM error names the limit of this member. The script
+ * itself gets Redis's text, which is the same on all members.
+ */
+function withMemoryError(replies: Uint8Array, error: string | undefined): Uint8Array {
+  const length = OOM_ERROR.length + 1;
+  if (error === undefined || latin1(replies.subarray(0, length)) !== `-${OOM_ERROR}`) {
+    return replies.slice();
+  }
+  return concat([fromLatin1(`-${error}`), replies.subarray(length)]);
 }
 
 const mayRouteAgain = ({ slot }: Proposal, error: unknown): boolean =>

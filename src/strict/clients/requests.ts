@@ -3,9 +3,13 @@
  * are numbered, so each is applied once however often it is sent. Every member applies the log, so
  * the replies are produced locally and need not be sent between members.
  */
+import type { QueueProgress } from "../../base/bottlenecks.ts";
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { Origin } from "../../engine/origin.ts";
 import type { LogIndex } from "../../raft/position.ts";
 import {
+  abandoned,
   notAnswered,
   notRun,
   queuedAfterScript,
@@ -14,7 +18,13 @@ import {
   slotsMoved,
   tooLong,
 } from "../error.ts";
-import { type BatchPlace, BatchWriter, type Proposal, placeBatch } from "../log/entry.ts";
+import {
+  type BatchPlace,
+  BatchWriter,
+  type Proposal,
+  placeBatch,
+  withoutProposals,
+} from "../log/entry.ts";
 import type { Applied, RepliesWanted } from "../machine/machine.ts";
 import { Replies, type Requester } from "../machine/replies.ts";
 import { BatchScheduler } from "./batch-scheduler.ts";
@@ -23,6 +33,8 @@ interface Sealed {
   readonly number: number;
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly requesters: readonly Requester[];
+  /** The connection of each requester, if it is that of a network client. */
+  readonly origins: readonly (Origin | undefined)[];
   /** The time at which the batch times out, in ms of Runtime.monotonic(). */
   readonly deadline: number;
   readonly routedBy: number | undefined;
@@ -35,6 +47,10 @@ const MAX_BATCH_BYTES = 256 * 1024;
 const FULL_BYTES = 64 * 1024;
 /** All pending batches are sent again after this many ms without progress. */
 const RESEND_MS = 1000;
+/** The pending batches count as stuck after this many ms without progress. */
+const STUCK_MS = 500;
+
+const CLOSED_WHILE_WAITING = "the connection was closed while this member was stalled or cut off";
 
 export interface RequestLimits {
   /** The maximum bytes waiting for the log. A single larger proposal is still accepted. */
@@ -44,17 +60,20 @@ export interface RequestLimits {
 }
 
 export class StrictRequests implements RepliesWanted {
+  /** Called when next() may return a batch that it has held back. */
+  onReady = (): void => {};
   readonly #limits: RequestLimits;
   readonly #random: () => Uint8Array;
   #session: bigint;
-  readonly #writer = new BatchWriter();
-  readonly #replies = new Replies();
+  readonly #writer: BatchWriter;
+  readonly #replies: Replies;
   readonly scheduler = new BatchScheduler(
     () =>
       this.#waiting.size === 0 && this.#requesters.length !== 0 && this.#writer.length < FULL_BYTES,
   );
   /** The senders of the proposals in the open batch. */
   #requesters: Requester[] = [];
+  #origins: (Origin | undefined)[] = [];
   #deadline = 0;
   /** Proposal.routedBy of the open batch. */
   #routedBy: number | undefined;
@@ -71,9 +90,16 @@ export class StrictRequests implements RepliesWanted {
    */
   #since: LogIndex | undefined;
   #progressAt = 0;
+  #isStuck = false;
+  #proposals = 0;
+  #timeouts = 0;
+  /** True while the next batch waits for the check of a client's connection. */
+  #awaitsCheck = false;
 
   /** `random` must return eight new random bytes on each call. */
-  constructor(limits: RequestLimits, random: () => Uint8Array) {
+  constructor(limits: RequestLimits, random: () => Uint8Array, pool?: BufferPool) {
+    this.#writer = new BatchWriter(pool);
+    this.#replies = new Replies(pool);
     this.#limits = limits;
     this.#random = random;
     this.#session = this.#newSession();
@@ -82,6 +108,22 @@ export class StrictRequests implements RepliesWanted {
   /** Whether no proposal is waiting for the log. */
   get isEmpty(): boolean {
     return this.#waiting.size === 0 && this.#requesters.length === 0;
+  }
+
+  /** True if the pending batches have made no progress for a while. */
+  get isStuck(): boolean {
+    return this.#isStuck && !this.isEmpty;
+  }
+
+  /** Counts the proposals, and the batches that have timed out. */
+  get progress(): QueueProgress & { readonly timeouts: number } {
+    let ended = this.#proposals - this.#requesters.length;
+    for (const { requesters } of this.#waiting.values()) ended -= requesters.length;
+    return { begun: this.#proposals, ended, timeouts: this.#timeouts };
+  }
+
+  get hasUnsent(): boolean {
+    return this.#requesters.length !== 0 || this.#toSend < this.#nextNumber;
   }
 
   /**
@@ -130,6 +172,7 @@ export class StrictRequests implements RepliesWanted {
     if (length > limitBytes) return tooLong(length, limitBytes);
     if (this.isEmpty) {
       this.#waitingBytes = 0;
+      this.#isStuck = false;
       this.#progressAt = clock.monotonic();
       // No batch is pending, so it is safe to restart a session that the group has evicted.
       this.#since = undefined;
@@ -144,7 +187,9 @@ export class StrictRequests implements RepliesWanted {
     if (this.#requesters.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
     this.#writer.add(proposal);
     this.#waitingBytes += length;
+    this.#proposals++;
     this.#requesters.push(requester);
+    this.#origins.push(proposal.origin);
     this.scheduler.clientArrived();
     return undefined;
   }
@@ -157,8 +202,7 @@ export class StrictRequests implements RepliesWanted {
   next(applied: LogIndex, isAgreed = false): Uint8Array | undefined {
     if (!this.#isReady(isAgreed)) return undefined;
     this.#seal();
-    while (this.#toSend < this.#nextNumber && !this.#waiting.has(this.#toSend)) this.#toSend++;
-    const batch = this.#waiting.get(this.#toSend);
+    const batch = this.#nextWanted();
     if (batch === undefined) return undefined;
     this.#since ??= applied;
     batch.wasSent = true;
@@ -167,6 +211,50 @@ export class StrictRequests implements RepliesWanted {
     placeBatch(bytes, { session: this.#session, since: this.#since, number, floor });
     this.#toSend++;
     return bytes;
+  }
+
+  /** Returns the next batch to send, without the commands of clients that have given up on them. */
+  #nextWanted(): Sealed | undefined {
+    while (!this.#awaitsCheck) {
+      while (this.#toSend < this.#nextNumber && !this.#waiting.has(this.#toSend)) this.#toSend++;
+      const batch = this.#waiting.get(this.#toSend);
+      if (batch === undefined) break;
+      let gone = 0;
+      for (const origin of batch.origins) {
+        const checked = origin?.untilChecked();
+        if (checked !== undefined) return void this.#awaitCheck(checked);
+        if (origin?.isGone === true) gone++;
+      }
+      // Any copy of a sent batch may be applied, and its replies are positional, so it cannot change.
+      if (gone === 0 || (batch.wasSent && gone < batch.origins.length)) return batch;
+      if (batch.wasSent) this.#giveUp(batch.number, true, CLOSED_WHILE_WAITING);
+      else this.#dropGone(batch);
+    }
+    return undefined;
+  }
+
+  async #awaitCheck(checked: Promise<void>): Promise<void> {
+    this.#awaitsCheck = true;
+    await checked;
+    this.#awaitsCheck = false;
+    this.onReady();
+  }
+
+  /** Removes the proposals of clients that are gone from a batch that has never been sent. */
+  #dropGone(batch: Sealed): void {
+    const isGone = batch.origins.map((origin) => origin?.isGone === true);
+    const isWanted = (_: unknown, index: number) => !isGone[index];
+    const dropped = batch.requesters.filter((_, index) => isGone[index]);
+    if (dropped.length === isGone.length) this.#take(batch.number);
+    else {
+      const bytes = withoutProposals(batch.bytes, isGone);
+      const requesters = batch.requesters.filter(isWanted);
+      const origins = batch.origins.filter(isWanted);
+      this.#waiting.set(batch.number, { ...batch, bytes, requesters, origins });
+      this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length + bytes.length);
+      this.scheduler.clientsAnswered(dropped.length);
+    }
+    for (const requester of dropped) requester.fail(abandoned());
   }
 
   /** Requeues the last batch, because the leader cannot accept it now. */
@@ -191,6 +279,7 @@ export class StrictRequests implements RepliesWanted {
   applied({ batch, turn, isStale }: Applied, now: number): void {
     if (batch?.session !== this.#session) return;
     this.#progressAt = now;
+    this.#isStuck = false;
     switch (turn) {
       case "now": {
         const requesters = this.#take(batch.number);
@@ -236,8 +325,10 @@ export class StrictRequests implements RepliesWanted {
     if (this.#requesters.length !== 0 && this.#deadline <= now) this.#seal();
     for (const [number, { deadline, wasSent }] of this.#waiting) {
       if (deadline > now) break;
+      this.#timeouts++;
       this.#giveUp(number, wasSent, why());
     }
+    this.#isStuck ||= now - this.#progressAt > STUCK_MS;
     if (now - this.#progressAt <= RESEND_MS) return;
     this.#progressAt = now;
     this.sendAgain();
@@ -272,11 +363,17 @@ export class StrictRequests implements RepliesWanted {
     const number = this.#nextNumber++;
     // next() fills in the session and the numbers when it sends the batch.
     const bytes = this.#writer.seal();
-    const requesters = this.#requesters;
-    const deadline = this.#deadline;
-    const routedBy = this.#routedBy;
-    this.#waiting.set(number, { number, bytes, requesters, deadline, routedBy, wasSent: false });
+    this.#waiting.set(number, {
+      number,
+      bytes,
+      requesters: this.#requesters,
+      origins: this.#origins,
+      deadline: this.#deadline,
+      routedBy: this.#routedBy,
+      wasSent: false,
+    });
     this.#requesters = [];
+    this.#origins = [];
     this.scheduler.batchClosed();
   }
 

@@ -80,11 +80,11 @@ export interface LongRead {
 /** The client settings that a proposal carries. */
 export type ProposalClient = Pick<
   Client,
-  "database" | "protocol" | "noTouch" | "reads" | "isEncrypted" | "onSlotsMoved"
+  "database" | "protocol" | "noTouch" | "reads" | "isEncrypted" | "onSlotsMoved" | "origin"
 >;
 
 export const proposalOf = (
-  { database, protocol, noTouch, reads, isEncrypted }: ProposalClient,
+  { database, protocol, noTouch, reads, isEncrypted, origin }: ProposalClient,
   bytes: Uint8Array,
   isRead: boolean,
   readsClock = false,
@@ -100,6 +100,7 @@ export const proposalOf = (
   runsLua,
   reads,
   isEncrypted,
+  origin,
   // Copies that set these fields keep the shape of the object, which V8 needs for fast access.
   isFull: false,
   slot: undefined,
@@ -204,6 +205,7 @@ export class StrictDriver implements RequestDriver {
         scanner.readsClock,
         scanner.runsLua,
       );
+      session.observer?.starting(proposal.bytes);
       const served = databases.serve(client, proposal, count, share);
       // The requests after a long read will be fed again, so do not count them now.
       if (typeof served === "object") {
@@ -301,6 +303,7 @@ export class StrictDriver implements RequestDriver {
     const proposal = watched
       ? proposalOf(session, this.#copies.of(watched), false, false, runsLua, true)
       : proposalOf(session, run.body, this.#isRead(session), readsClock, runsLua);
+    session.observer?.starting(run.requestsFrom(0));
     const isAnswered = this.#framed!.serve(client, run, proposal, share, track?.());
     return { end: run.inputEnd, isAnswered };
   }

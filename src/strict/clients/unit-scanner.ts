@@ -3,13 +3,13 @@
 import { keySlot } from "../../base/key-slot.ts";
 import { requestWords } from "../../codec/resp-lengths.ts";
 import type { Client, KeyTracker } from "../../engine/client.ts";
+import { valueBytes } from "../../engine/command-costs.ts";
 import { allowsTransactions } from "../../engine/permissions/fast-rules.ts";
 import type { WatchedKey } from "../../engine/transaction.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import { EncodedRequest } from "./encoded-request.ts";
 import { EXEC, MULTI, type Unit } from "./framed-run.ts";
-import { valueBytes } from "./pipeline-window.ts";
 import { type RequestScanner, type SlotFilter, scanModeOf } from "./request-scanner.ts";
 
 /** More commands between two transactions form a proposal of their own, which can be divided. */

@@ -1,5 +1,9 @@
-/** Reads and validates a member's log and state files at startup, without modifying them. */
+/**
+ * Validates a member's log and state files at startup, without modifying them. Only the newest
+ * entries are loaded. The state and the older entries are read again when they are applied.
+ */
 
+import type { Crc32 } from "../../base/crc32.ts";
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Pausable } from "../../base/pausable.ts";
 import {
@@ -11,12 +15,15 @@ import {
 } from "../../group/links/packets.ts";
 import type { PersistedGroup } from "../../group/storage/group-store.ts";
 import type { Configuration } from "../../raft/configuration.ts";
-import type { Entry, Snapshot } from "../../raft/entry.ts";
+import type { Snapshot } from "../../raft/entry.ts";
 import type { LogIndex, NodeId } from "../../raft/position.ts";
 import type { HardState } from "../../raft/ready.ts";
 import { damaged } from "../../store/disk/damage.ts";
 import type { Disk } from "../../store/disk/disk.ts";
-import { RECORD, RecordReader, type StrictFile, strictFiles } from "./records.ts";
+import { FileRecords } from "./file-records.ts";
+import { RECORD, readHardState, type StrictFile, strictFiles, writeHardState } from "./records.ts";
+import { StoredEntries } from "./stored-entries.ts";
+import { findState, type StoredState } from "./stored-state.ts";
 
 /** The first record of a log file. */
 export interface LogBegin {
@@ -45,7 +52,14 @@ export interface NotedLog {
   readonly synced: number;
 }
 
+/** The state on the disk, and the committed entries after it that were not loaded. */
+export interface Stored extends StoredState {
+  readonly entries?: StoredEntries;
+}
+
+/** `snapshot` is the position at which `stored` ends, and `parts` is empty. */
 export interface FoundLog extends PersistedGroup, Pick<LogBegin, "base"> {
+  readonly stored: Required<Stored>;
   /** The log files in use, each with the highest index ever written to it. */
   readonly logs: readonly { readonly number: number; readonly last: LogIndex }[];
   /** The valid length of the last log file, in bytes. */
@@ -54,22 +68,24 @@ export interface FoundLog extends PersistedGroup, Pick<LogBegin, "base"> {
   readonly mayLack: boolean;
 }
 
-const NO_VOTE = "";
-/** The bytes that are read from a file, and parsed from a log, between two chances to pause. */
-const READ_BYTES = 2 * 1024 * 1024;
+export interface ReadingParts {
+  readonly disk: Disk;
+  readonly checksum: Crc32;
+  readonly noted: NotedLog | undefined;
+  /** Whether to cut the log before its first unreadable record. */
+  readonly isLenient: boolean;
+  /** Returns the limit for the entries to load, given the size of all files, in bytes. */
+  maxLoadedBytes(filesBytes: number): number;
+}
+
+/** The bytes that are parsed from a log between two chances to pause. */
 const STEP_BYTES = 64 * 1024;
 
-export function writeHardState(writer: FieldWriter, { term, vote, committed }: HardState): void {
-  writer
-    .integer(term)
-    .text(vote ?? NO_VOTE)
-    .integer(committed);
-}
-
-function readHardState(fields: FieldReader): HardState {
-  const [term, vote, committed] = [fields.integer(), fields.text(), fields.integer()];
-  return { term, vote: vote === NO_VOTE ? undefined : vote, committed };
-}
+/** Returns the state with which a member resumes, and the entries to apply before the loaded ones. */
+export const storedOf = (persisted: PersistedGroup | FoundLog): Stored =>
+  "stored" in persisted
+    ? persisted.stored
+    : { snapshot: persisted.snapshot, parts: persisted.parts, keyCounts: [] };
 
 export function writeBegin(writer: FieldWriter, begin: LogBegin): void {
   writer.text(begin.id);
@@ -90,44 +106,36 @@ function readBegin(fields: FieldReader): LogBegin {
 }
 
 /**
- * Reads the log and the state. Returns undefined if the member has none. With `isLenient`, the log
- * is cut before the first unreadable record.
+ * Reads the log and the state. Returns undefined if the member has none.
  * Throws DataDamage if data is missing or corrupt, and RingletError DISK_FAILED.
  */
-export function* readLog(
-  disk: Disk,
-  noted: NotedLog | undefined,
-  isLenient: boolean,
-): Pausable<FoundLog | undefined> {
+export function* readLog(parts: ReadingParts): Pausable<FoundLog | undefined> {
+  const { disk, noted } = parts;
   const files = strictFiles(disk.names());
   if (files.length === 0 && (noted === undefined || noted.number === 0)) return undefined;
-  return yield* new LogFiles(disk, noted, isLenient).read(files);
+  return yield* new LogFiles(parts).read(files);
 }
 
 interface BegunLog extends StrictFile {
-  readonly bytes: Uint8Array;
   readonly begin: LogBegin;
 }
 
 class LogFiles {
-  readonly #disk: Disk;
-  readonly #noted: NotedLog | undefined;
-  readonly #isLenient: boolean;
-  #snapshot!: Snapshot;
+  readonly #parts: ReadingParts;
   #state!: HardState;
-  #entries: Entry[] = [];
+  #entries!: StoredEntries;
+  #replayable: LogIndex = 0;
   #isSafe = false;
   #isEnded = false;
 
-  constructor(disk: Disk, noted: NotedLog | undefined, isLenient: boolean) {
-    this.#disk = disk;
-    this.#noted = noted;
-    this.#isLenient = isLenient;
+  constructor(parts: ReadingParts) {
+    this.#parts = parts;
   }
 
   *read(files: readonly StrictFile[]): Pausable<FoundLog> {
+    const { disk, checksum, noted, maxLoadedBytes } = this.#parts;
     const newest = files.findLast(({ kind }) => kind === "state");
-    const state = newest && (yield* this.#readState(newest));
+    const state = newest && (yield* findState(disk, newest.name, checksum));
     const all = yield* this.#begun(files.filter(({ kind }) => kind === "log"));
     const logs = all.filter(({ number }) => state === undefined || number >= state.since);
     const [first] = logs;
@@ -135,11 +143,13 @@ class LogFiles {
       first !== undefined &&
       (state === undefined ? first.begin.previous === 0 : first.number === state.since);
     if (!isWhole) throw this.#damage("a log of the strict databases is missing");
-    if ((this.#noted?.number ?? 0) > logs.at(-1)!.number) {
+    if ((noted?.number ?? 0) > logs.at(-1)!.number) {
       throw this.#damage("the last log of the strict databases is missing");
     }
     const { id, founders, base } = first.begin;
-    this.#snapshot = state?.snapshot ?? base;
+    const { snapshot = base, parts = [], keyCounts = [] } = state ?? {};
+    const filesBytes = files.reduce((sum, { name }) => sum + disk.size(name), 0);
+    this.#entries = new StoredEntries(disk, checksum, snapshot, maxLoadedBytes(filesBytes));
     let length = 0;
     const ends: { number: number; last: LogIndex }[] = [];
     for (const [index, log] of logs.entries()) {
@@ -157,9 +167,9 @@ class LogFiles {
       founders,
       base,
       state: this.#state,
-      snapshot: this.#snapshot,
-      parts: state?.parts ?? [],
-      entries: this.#entries,
+      ...(yield* this.#entries.takeNewest(Math.min(this.#replayable, this.#state.committed))),
+      parts: [],
+      stored: { snapshot, parts, keyCounts, entries: this.#entries },
       logs: ends,
       length,
       mayLack: !hadPower && !this.#isSafe && !this.#isEnded,
@@ -174,13 +184,13 @@ class LogFiles {
     const logs: BegunLog[] = [];
     let unused: StrictFile | undefined;
     for (const file of files) {
-      const bytes = yield* this.#bytesOf(file);
-      const reader = new RecordReader(bytes);
+      const reader = new FileRecords(this.#parts.disk, file.name, this.#parts.checksum);
       const record = reader.hasHead ? reader.next() : undefined;
       if (record?.type !== RECORD.begin) unused ??= file;
       else if (unused !== undefined)
         throw this.#damage(`${unused.name} is damaged at its beginning`);
-      else logs.push({ ...file, bytes, begin: readBegin(record.fields) });
+      else logs.push({ ...file, begin: readBegin(record.fields) });
+      yield;
     }
     if (unused !== undefined && this.#requiredOf(unused, true) > 0) {
       throw this.#damage(`${unused.name} is damaged at its beginning`);
@@ -188,11 +198,12 @@ class LogFiles {
     return logs;
   }
 
-  /** Reads the entries of a log file. `end` is the valid length of the file, if known. */
+  /** Adds the entries of a log file to the index. `end` is the valid length of the file, if known. */
   *#readEntries(log: BegunLog, end?: number): Pausable<{ length: number; index: LogIndex }> {
-    const { bytes, begin } = log;
-    if (end !== undefined && end > bytes.length) throw this.#damage(`${log.name} is too short`);
-    const reader = new RecordReader(bytes, end);
+    const { disk, checksum, isLenient } = this.#parts;
+    const { name, begin } = log;
+    if (end !== undefined && end > disk.size(name)) throw this.#damage(`${name} is too short`);
+    const reader = new FileRecords(disk, name, checksum, end);
     reader.next();
     this.#state = begin.state;
     this.#isSafe = begin.isSafe;
@@ -200,42 +211,34 @@ class LogFiles {
     this.#isEnded = false;
     let index = 0;
     let pausedAt = 0;
-    for (let record = reader.next(); record !== undefined; record = reader.next()) {
+    for (;;) {
+      const from = reader.at;
+      const record = reader.next();
+      if (record === undefined) break;
       const { type, fields } = record;
       this.#isEnded = type === RECORD.end;
       if (type === RECORD.mode) this.#isSafe = fields.u8() === 1;
       if (type !== RECORD.write) continue;
       this.#state = readHardState(fields);
+      const place = { name, from, to: reader.at };
       for (let left = fields.u32(); left > 0; left--) {
         const entry = readEntry(fields);
         index = Math.max(index, entry.index);
-        this.#take(entry, log);
+        if (this.#entries.add(entry, place) || isLenient) continue;
+        throw this.#damage(`${name} is missing the entry before ${entry.index}`);
       }
+      const replayable = fields.isAtEnd ? this.#state.committed : fields.integer();
+      this.#replayable = Math.max(this.#replayable, replayable);
       if (reader.at - pausedAt < STEP_BYTES) continue;
       pausedAt = reader.at;
       yield;
     }
-    if (!reader.isAtEnd && !this.#isLenient) this.#requireTorn(log, reader, end !== undefined);
+    if (!reader.isAtEnd && !isLenient) this.#requireTorn(log, reader, end !== undefined);
     return { length: reader.at, index };
   }
 
-  #take(entry: Entry, { name }: StrictFile): void {
-    const at = entry.index - this.#snapshot.at.index - 1;
-    if (at < 0) {
-      // The snapshot covers this entry, but the entry still replaces all later entries read so far.
-      this.#entries.length = 0;
-      return;
-    }
-    if (at > this.#entries.length) {
-      if (this.#isLenient) return;
-      throw this.#damage(`${name} is missing the entry before ${entry.index}`);
-    }
-    this.#entries.length = at;
-    this.#entries.push(entry);
-  }
-
   /** Throws unless the unreadable tail can be a torn write from a crash or a power loss. */
-  #requireTorn(log: BegunLog, reader: RecordReader, isComplete: boolean): void {
+  #requireTorn(log: BegunLog, reader: FileRecords, isComplete: boolean): void {
     const hadPower = this.#hadPower(log);
     const isTorn = reader.at >= this.#requiredOf(log, hadPower) && (!hadPower || reader.isCutOff);
     if (isComplete || !isTorn) {
@@ -245,44 +248,14 @@ class LogFiles {
 
   /** Returns the minimum number of bytes that a log file must have. */
   #requiredOf({ number }: StrictFile, hadPower: boolean): number {
-    const noted = this.#noted;
+    const { noted } = this.#parts;
     if (noted?.number !== number) return 0;
     return hadPower ? noted.written : noted.synced;
   }
 
   #hadPower({ begin: { power } }: BegunLog): boolean {
-    return power !== undefined && power === this.#disk.power;
+    return power !== undefined && power === this.#parts.disk.power;
   }
 
-  *#readState(file: StrictFile) {
-    const reader = new RecordReader(yield* this.#bytesOf(file));
-    const found = { [RECORD.head]: [], [RECORD.part]: [], [RECORD.change]: [] } as Record<
-      number,
-      Uint8Array[]
-    >;
-    let state: FieldReader | undefined;
-    let record = reader.hasHead ? reader.next() : undefined;
-    for (; record !== undefined && record.type !== RECORD.end; record = reader.next()) {
-      if (record.type === RECORD.state) state = record.fields;
-      else found[record.type]?.push(record.fields.bytes());
-      yield;
-    }
-    const parts = [RECORD.head, RECORD.part, RECORD.change].flatMap((type) => found[type]!);
-    const isWhole = record?.fields.u32() === parts.length && reader.isAtEnd;
-    if (state === undefined || !isWhole) {
-      throw this.#damage(`${file.name} is damaged from byte ${reader.at} on`);
-    }
-    return { snapshot: readSnapshot(state), since: state.integer(), parts };
-  }
-
-  *#bytesOf({ name }: StrictFile): Pausable<Uint8Array> {
-    const bytes = new Uint8Array(this.#disk.size(name));
-    for (let at = 0; ; at += READ_BYTES) {
-      const length = this.#disk.read(name, at, bytes.subarray(at, at + READ_BYTES));
-      if (length < READ_BYTES) return bytes.subarray(0, at + length);
-      yield;
-    }
-  }
-
-  #damage = (what: string) => damaged(this.#disk, what);
+  #damage = (what: string) => damaged(this.#parts.disk, what);
 }

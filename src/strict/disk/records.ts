@@ -7,10 +7,14 @@
  * Each file starts with HEAD, followed by records. A record is the u32 length of its body, the u32
  * CRC-32 of its body, and the body: a u8 type (RECORD) and the fields of that type.
  */
-import { crc32 } from "../../base/crc32.ts";
+
+import type { BufferPool } from "../../base/buffer-pool.ts";
+import { type Crc32, crc32 } from "../../base/crc32.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { setU32 } from "../../base/little-endian.ts";
+import type { HardState } from "../../raft/ready.ts";
 
 export const HEAD = fromLatin1("ringlet strict 1\n");
 
@@ -19,6 +23,8 @@ export const RECORD = {
   begin: 1,
   /**
    * Term, vote, commit index and entries. The entries replace the log from their first index on.
+   * The last field, which earlier releases neither write nor read, is the replayable index: a restart
+   * can apply the log up to it without other members.
    */
   write: 2,
   /** A u8 that says whether later writes are synced before the member acknowledges them. */
@@ -35,7 +41,23 @@ export const RECORD = {
   head: 8,
 } as const;
 
-const RECORD_HEAD_BYTES = 8;
+export const RECORD_HEAD_BYTES = 8;
+const NO_VOTE = "";
+
+export const hasHead = (bytes: Uint8Array): boolean =>
+  latin1(bytes.subarray(0, HEAD.length)) === latin1(HEAD);
+
+export function writeHardState(writer: FieldWriter, { term, vote, committed }: HardState): void {
+  writer
+    .integer(term)
+    .text(vote ?? NO_VOTE)
+    .integer(committed);
+}
+
+export function readHardState(fields: FieldReader): HardState {
+  const [term, vote, committed] = [fields.integer(), fields.text(), fields.integer()];
+  return { term, vote: vote === NO_VOTE ? undefined : vote, committed };
+}
 
 export interface StrictFile {
   readonly kind: "log" | "state";
@@ -65,43 +87,54 @@ export function strictFiles(names: readonly string[]): StrictFile[] {
 
 /** Encodes one record at a time in a reused buffer. */
 export class RecordWriter {
-  readonly #fields = new FieldWriter();
+  readonly #fields: FieldWriter;
+  readonly #checksum: Crc32;
+
+  constructor(checksum: Crc32 = crc32, pool?: BufferPool) {
+    this.#fields = new FieldWriter(new GrowingBytes(undefined, undefined, pool));
+    this.#checksum = checksum;
+  }
 
   /** Starts a record and returns the writer for its fields. */
   begin(type: number): FieldWriter {
     return this.#fields.clear().u32(0).u32(0).u8(type);
   }
 
-  /** Returns the encoded record, which is valid until the next begin(). */
+  /** Returns the encoded record, which is valid until the next begin() or release(). */
   done(): Uint8Array {
     const bytes = this.#fields.done();
     setU32(bytes, 0, bytes.length - RECORD_HEAD_BYTES);
-    setU32(bytes, 4, crc32(bytes.subarray(RECORD_HEAD_BYTES)));
+    setU32(bytes, 4, this.#checksum(bytes.subarray(RECORD_HEAD_BYTES)));
     return bytes;
+  }
+
+  /** Gives up the memory of a long record. */
+  release(): void {
+    this.#fields.release();
   }
 }
 
 export interface FoundRecord {
   readonly type: number;
-  /** Byte fields that are read from it are views of the file's buffer. */
+  /** Byte fields that are read from it are views of the reader's buffer. */
   readonly fields: FieldReader;
 }
 
+/** Reads records that are in memory. */
 export class RecordReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #end: number;
-  #at = HEAD.length;
+  readonly #checksum: Crc32;
+  #at: number;
 
-  /** `end` is the valid length of the file. */
-  constructor(bytes: Uint8Array, end = bytes.length) {
+  /** The records are between the offsets `at` and `end`. */
+  constructor(bytes: Uint8Array, end = bytes.length, checksum: Crc32 = crc32, at = HEAD.length) {
+    this.#at = at;
+    this.#checksum = checksum;
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#end = end;
-  }
-
-  get hasHead(): boolean {
-    return latin1(this.#bytes.subarray(0, HEAD.length)) === latin1(HEAD);
   }
 
   /** The offset of the next record. */
@@ -109,8 +142,13 @@ export class RecordReader {
     return this.#at;
   }
 
-  get isAtEnd(): boolean {
-    return this.#at === this.#end;
+  /** The length that the next record claims to have, with its header. */
+  get nextBytes(): number {
+    return this.#stop - this.#at;
+  }
+
+  get nextChecksum(): number {
+    return this.#view.getUint32(this.#at + 4, true);
   }
 
   /** Whether the next record extends past the end of the file, as after a crash during a write. */
@@ -124,7 +162,7 @@ export class RecordReader {
     const start = this.#at + RECORD_HEAD_BYTES;
     if (stop > this.#end || stop === start) return undefined;
     const body = this.#bytes.subarray(start, stop);
-    if (crc32(body) !== this.#view.getUint32(this.#at + 4, true)) return undefined;
+    if (this.#checksum(body) !== this.nextChecksum) return undefined;
     this.#at = stop;
     const fields = new FieldReader(body);
     return { type: fields.u8(), fields };

@@ -4,15 +4,13 @@
  * --fsync. Once the member has started, operations wait for a failing disk instead of rejecting.
  */
 
+import { type Crc32, crc32With } from "../../base/crc32.ts";
 import type { Logger } from "../../base/logger.ts";
 import { runInSlices } from "../../base/pausable.ts";
+import type { Runtime } from "../../base/runtime.ts";
 import { writeEntry, writeSnapshot } from "../../group/links/packets.ts";
 import { DiskRetries } from "../../group/storage/disk-retries.ts";
-import {
-  GroupStore,
-  type PersistedGroup,
-  type PersistedState,
-} from "../../group/storage/group-store.ts";
+import { GroupStore, type PersistedState } from "../../group/storage/group-store.ts";
 import type { MemberStore } from "../../group/storage/persisted-group.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import type { Snapshot } from "../../raft/entry.ts";
@@ -23,10 +21,11 @@ import type { Disk, DiskFile } from "../../store/disk/disk.ts";
 import { abandonFile, recreateFile, removeIfPresent } from "../../store/disk/leftovers.ts";
 import type { FsyncMode } from "../../store/disk/persisted-table.ts";
 import type { Persistence } from "../../store/persistence.ts";
+import { retainedBytesFor } from "../log/log-limits.ts";
 import type { StatePart } from "../transfer/moving-state.ts";
 import { Slices, type SlicesRuntime } from "../transfer/slices.ts";
 import { FailedEntries } from "./failed-entries.ts";
-import { type FoundLog, readLog, writeBegin, writeHardState } from "./found-log.ts";
+import { type FoundLog, readLog, writeBegin } from "./found-log.ts";
 import { type SnapshotSource, standing } from "./going-state.ts";
 import { LogFile } from "./log-file.ts";
 import { NotedLogs } from "./noted-logs.ts";
@@ -38,6 +37,7 @@ import {
   RecordWriter,
   strictFiles,
   strictName,
+  writeHardState,
 } from "./records.ts";
 
 export interface StrictStoreParts {
@@ -45,17 +45,21 @@ export interface StrictStoreParts {
   /** Stores the recorded length of the log. Earlier releases stored the whole log here. */
   readonly persistence: Persistence;
   readonly fullName: string;
-  readonly runtime: SlicesRuntime;
+  readonly runtime: SlicesRuntime & Pick<Runtime, "buffers" | "crc32">;
   readonly log: Logger;
   readonly fsync: () => FsyncMode;
   /** Whether this node is the only founder, so that no other member may have the log. */
   readonly isSoleFounder: boolean;
   /** Whether to continue with the data on disk even if some may be missing (--accept-data-loss). */
   readonly acceptsLoss: boolean;
+  /** Replaces the limit for the entries that are loaded into memory at startup. For tests. */
+  readonly maxLoadedBytes?: number | undefined;
 }
 
 /** The sync interval of "everysec", in ms. */
 const SYNC_MS = 1000;
+/** The interval between two measurements of the free space, in ms. */
+const FREE_SPACE_MS = 1000;
 /**
  * A state file is synced after this many bytes. The log is synced concurrently, and its syncs would
  * otherwise wait for all unsynced data of the state file.
@@ -74,7 +78,8 @@ export class StrictStore implements MemberStore {
   readonly retries: DiskRetries;
   readonly failedEntries: FailedEntries;
   readonly #noted: NotedLogs;
-  readonly #records = new RecordWriter();
+  readonly #checksum: Crc32;
+  readonly #records: RecordWriter;
   #who: { id: NodeId; founders: Configuration; base: Snapshot } | undefined;
   #state: HardState = { term: START.term, vote: undefined, committed: START.index };
   #log: LogFile | undefined;
@@ -90,11 +95,14 @@ export class StrictStore implements MemberStore {
   #held: Uint8Array[] | undefined;
   #turned: Promise<void> | undefined;
   #syncAt = 0;
+  #free = { bytes: 0, until: Number.NEGATIVE_INFINITY };
   #hasSetAsideFiles: boolean;
   #copyOf: number | undefined;
 
   constructor(parts: StrictStoreParts) {
     this.#parts = parts;
+    this.#checksum = crc32With(parts.runtime.crc32);
+    this.#records = new RecordWriter(this.#checksum, parts.runtime.buffers);
     this.retries = new DiskRetries(parts.runtime);
     this.failedEntries = new FailedEntries(parts.disk, this.retries);
     this.#noted = new NotedLogs(parts.persistence, parts.fullName);
@@ -111,18 +119,17 @@ export class StrictStore implements MemberStore {
    * rejoin as a new member because it may have lost acknowledged entries.
    * Throws DataDamage, or RingletError DISK_FAILED or DISK_FULL.
    */
-  load(): Promise<PersistedGroup | undefined> {
+  load(): Promise<FoundLog | undefined> {
     return this.retries.run(() => this.#load());
   }
 
-  async #load(): Promise<PersistedGroup | undefined> {
+  async #load(): Promise<FoundLog | undefined> {
     const { disk, log, isSoleFounder, acceptsLoss } = this.#parts;
     // Remove files that were still being written when the node stopped.
     for (const name of disk.names()) if (isDraft(name)) disk.remove(name);
     this.failedEntries.load(acceptsLoss);
     if (acceptsLoss) await this.#takeBack();
-    const earlier = await this.#loadEarlier();
-    if (earlier !== undefined) return earlier;
+    if (await this.#migrateEarlier()) return this.#read(false);
     const found = await this.#read(false);
     if (found === undefined) return undefined;
     if (found.mayLack && !isSoleFounder && !acceptsLoss) {
@@ -142,7 +149,7 @@ export class StrictStore implements MemberStore {
   }
 
   /** Loads the readable part of damaged files. Returns undefined if nothing can be recovered. */
-  async salvage(): Promise<PersistedGroup | undefined> {
+  async salvage(): Promise<FoundLog | undefined> {
     try {
       const found = await this.#read(true);
       if (found !== undefined) await this.#goOn(found);
@@ -156,8 +163,14 @@ export class StrictStore implements MemberStore {
   }
 
   async #read(isLenient: boolean): Promise<FoundLog | undefined> {
-    const { disk, runtime } = this.#parts;
-    return runInSlices(runtime, readLog(disk, await this.#noted.read(), isLenient));
+    const { disk, runtime, maxLoadedBytes: fixed } = this.#parts;
+    // A copy is forked at an entry that must be in the Raft log, even if later ones are committed.
+    const maxLoadedBytes = (filesBytes: number) =>
+      this.#copyOf === undefined
+        ? (fixed ?? retainedBytesFor(filesBytes))
+        : Number.POSITIVE_INFINITY;
+    const [noted, checksum] = [await this.#noted.read(), this.#checksum];
+    return runInSlices(runtime, readLog({ disk, checksum, noted, isLenient, maxLoadedBytes }));
   }
 
   async forget(): Promise<void> {
@@ -194,11 +207,14 @@ export class StrictStore implements MemberStore {
     await this.#beginLog(length);
   }
 
-  /** Migrates a log that an earlier release stored in Persistence to log and state files. */
-  async #loadEarlier(): Promise<PersistedGroup | undefined> {
+  /**
+   * Migrates a log that an earlier release stored in Persistence to log and state files. Returns
+   * false if there is none.
+   */
+  async #migrateEarlier(): Promise<boolean> {
     const { persistence, fullName, log } = this.#parts;
     const earlier = new GroupStore(persistence, fullName);
-    if (await earlier.isStray()) return undefined;
+    if (await earlier.isStray()) return false;
     const persisted = (await earlier.load())!;
     // An earlier migration may have been interrupted, so start over.
     const { disk } = this.#parts;
@@ -217,7 +233,7 @@ export class StrictStore implements MemberStore {
     await this.#noted.clear();
     await this.#noteLength();
     log.info("Migrated the Raft log of the strict databases to separate files.");
-    return persisted;
+    return true;
   }
 
   // ---- Members that may have lost entries ----
@@ -299,9 +315,9 @@ export class StrictStore implements MemberStore {
 
   /**
    * Writes Raft state and entries. Returns true if the caller must await sync() before it
-   * acknowledges them.
+   * acknowledges them. For `replayable`, see RECORD.write. The highest value so far counts.
    */
-  append({ state, entries }: Persist): boolean {
+  append({ state, entries }: Persist, replayable: LogIndex = 0): boolean {
     const log = this.#log!;
     const isSafe = this.#syncsAlways();
     const isHeld = this.#held !== undefined;
@@ -315,9 +331,11 @@ export class StrictStore implements MemberStore {
     writeHardState(record, state);
     record.u32(entries.length);
     for (const entry of entries) writeEntry(record, entry);
+    record.integer(replayable);
     const bytes = this.#records.done();
     if (this.#held === undefined) log.append(bytes);
     else this.#held.push(bytes.slice());
+    this.#records.release();
     const { term, vote } = this.#state;
     this.#state = state;
     this.#last = Math.max(this.#last, entries.at(-1)?.index ?? 0);
@@ -343,6 +361,19 @@ export class StrictStore implements MemberStore {
   /** See Disk.isLost. */
   get isLost(): boolean {
     return this.#parts.disk.isLost === true;
+  }
+
+  /** The approximate free space of the disk, in bytes. It is 0 if the disk does not report it. */
+  get freeBytes(): number {
+    const now = this.#parts.runtime.monotonic();
+    if (now < this.#free.until) return this.#free.bytes;
+    this.#free = { bytes: 0, until: now + FREE_SPACE_MS };
+    try {
+      this.#free.bytes = this.#parts.disk.freeBytes();
+    } catch (error) {
+      ignoreDiskError(error);
+    }
+    return this.#free.bytes;
   }
 
   /** Must be called several times per second. Rejects like sync(). */
@@ -487,7 +518,7 @@ export class StrictStore implements MemberStore {
     const { number } = this.#log!;
     const name = strictName("state", number);
     const draft = `${name}${DRAFT_END}`;
-    const records = new RecordWriter();
+    const records = new RecordWriter(this.#checksum, runtime.buffers);
     // An earlier attempt may have been unable to remove its draft.
     for (const old of disk.names())
       if (isDraft(old) && old.startsWith("strict-state-")) disk.remove(old);
@@ -540,6 +571,7 @@ export class StrictStore implements MemberStore {
       abandonFile(disk, draft, file);
       throw error;
     } finally {
+      records.release();
       file.close();
     }
     await disk.syncNames();

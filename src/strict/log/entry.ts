@@ -22,10 +22,13 @@
  * "route". It is not run, and holds a u32: Proposal.routedBy of the other proposals.
  */
 
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { RingletError } from "../../base/errors.ts";
 import { setU32, u32At } from "../../base/little-endian.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../../base/log-version.ts";
+import { concat } from "../../codec/concat.ts";
 import type { ReadsFrom } from "../../engine/client.ts";
+import type { Origin } from "../../engine/origin.ts";
 import { view } from "../../link/frame.ts";
 import type { ReadableKeys } from "../../store/search/index-reader.ts";
 import { MOST_ENDS } from "../machine/reply-marks.ts";
@@ -63,6 +66,8 @@ export interface Proposal {
   readonly slot?: number | undefined;
   /** Whether a MOVED reply must name a TLS port. Not stored in the log. */
   readonly isEncrypted?: boolean | undefined;
+  /** The client's connection. The proposal is not sent once the client is gone. Not stored in the log. */
+  readonly origin?: Origin | undefined;
   /** In a shard, the version of the slots against which the keys were checked. */
   routedBy?: number | undefined;
   readonly bytes: Uint8Array;
@@ -147,6 +152,8 @@ const FIRST_BYTES = 16 * 1024;
 /** The maximum number of buffers cached for reuse, and the maximum size of each. */
 const MAX_SPARE = 8;
 const MAX_SPARE_BYTES = 1024 * 1024;
+/** A buffer doubles, but grows by at most this much, because a long proposal ends its batch. */
+const MAX_GROWTH_BYTES = 256 * 1024;
 
 const FLAG = {
   resp3: 1,
@@ -167,6 +174,12 @@ export class BatchWriter {
   /** Two numbers per proposal: its flags combined with its database, and its length. */
   #heads: number[] = [];
   readonly #spare: Uint8Array<ArrayBuffer>[] = [];
+  readonly #pool: BufferPool | undefined;
+
+  /** Buffers that are too long to be cached here are borrowed from `pool`. */
+  constructor(pool?: BufferPool) {
+    this.#pool = pool;
+  }
 
   /** The size of the open batch in bytes. */
   get length(): number {
@@ -208,8 +221,8 @@ export class BatchWriter {
   /** Takes back the buffer of a batch that is no longer needed. */
   reuse(batch: Uint8Array<ArrayBuffer>): void {
     const { buffer } = batch;
-    if (this.#spare.length === MAX_SPARE || buffer.byteLength > MAX_SPARE_BYTES) return;
-    this.#spare.push(new Uint8Array(buffer));
+    if (buffer.byteLength > MAX_SPARE_BYTES) this.#pool?.give(batch);
+    else if (this.#spare.length < MAX_SPARE) this.#spare.push(new Uint8Array(buffer));
   }
 
   #begin(routedBy: number | undefined): void {
@@ -225,12 +238,39 @@ export class BatchWriter {
     const at = this.#length;
     this.#length += bytes;
     if (this.#length > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(FIRST_BYTES, this.#length * 2));
+      const size = Math.max(FIRST_BYTES, this.#length + Math.min(this.#length, MAX_GROWTH_BYTES));
+      const pool = size > MAX_SPARE_BYTES ? this.#pool : undefined;
+      const grown = pool?.take(size) ?? new Uint8Array(size);
       grown.set(this.#bytes.subarray(0, at));
+      if (pool !== undefined && at !== 0) this.reuse(this.#bytes);
       this.#bytes = grown;
     }
     return at;
   }
+}
+
+/** Returns a copy of a sealed batch without the proposals at whose index `isDropped` is true. */
+export function withoutProposals(
+  batch: Uint8Array,
+  isDropped: readonly boolean[],
+): Uint8Array<ArrayBuffer> {
+  const count = u32At(batch, batch.length - COUNT_BYTES);
+  const headsAt = batch.length - COUNT_BYTES - count * PROPOSAL_HEAD_BYTES;
+  // The proposal with the flag "route" comes first, and has no requester.
+  const firstIndex = count - isDropped.length;
+  const bodies = [batch.subarray(0, START)];
+  const heads: Uint8Array[] = [];
+  for (let index = 0, at = START; index < count; index++) {
+    const headAt = headsAt + index * PROPOSAL_HEAD_BYTES;
+    const start = at;
+    at += u32At(batch, headAt + 2);
+    if (isDropped[index - firstIndex] === true) continue;
+    bodies.push(batch.subarray(start, at));
+    heads.push(batch.subarray(headAt, headAt + PROPOSAL_HEAD_BYTES));
+  }
+  const kept = concat([...bodies, ...heads, new Uint8Array(COUNT_BYTES)]);
+  setU32(kept, kept.length - COUNT_BYTES, heads.length);
+  return kept;
 }
 
 /** Writes the session and the sequence numbers into a batch before it is sent. */
@@ -270,10 +310,15 @@ export function knownLogVersion(version: number): number {
 
 /** Throws RingletError DATA_NEWER if the entry selects a version that this release does not know. */
 export function requireKnownVersion(entry: Uint8Array): void {
-  const kind = KINDS[entry[0]!];
-  if (kind !== "version" && kind !== "begin") return;
-  const at = kind === "version" ? HEAD_BYTES : BEGIN_BYTES;
+  if (!namesVersion(entry)) return;
+  const at = KINDS[entry[0]!] === "version" ? HEAD_BYTES : BEGIN_BYTES;
   if (entry.length >= at + 4) knownLogVersion(u32At(entry, at));
+}
+
+/** Returns true for the kinds of entries that can set the log version. */
+export function namesVersion(entry: Uint8Array): boolean {
+  const kind = KINDS[entry[0]!];
+  return kind === "version" || kind === "begin";
 }
 
 export function encodeTime(time: number, of: StateDigest): Uint8Array {

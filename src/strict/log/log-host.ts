@@ -6,26 +6,33 @@
 import { inNextTurn } from "../../base/next-turn.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { LogCounters } from "../../engine/group-view.ts";
+import type { LinkLoad } from "../../group/links/links.ts";
 import type { DiskDelay } from "../../group/slowness/disk-delay.ts";
-import { type Entry, type Snapshot, sizeOf } from "../../raft/entry.ts";
+import { bytesOf, type Entry, type Snapshot, sizeOf } from "../../raft/entry.ts";
+import { LARGE_ENTRY_BYTES } from "../../raft/limits.ts";
 import type { DurableMark } from "../../raft/log.ts";
 import type { Message } from "../../raft/message.ts";
 import type { LogIndex, Term } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { Ready, ReadyRead } from "../../raft/ready.ts";
+import { isDiskError } from "../../store/disk/damage.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { BatchScheduler } from "../clients/batch-scheduler.ts";
+import type { StoredEntries } from "../disk/stored-entries.ts";
 import type { StrictStore } from "../disk/strict-store.ts";
 import { SLICE_MS } from "../machine/entry-slices.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 import type { StatePart } from "../transfer/moving-state.ts";
-import { type LogLimits, MAX_LOG_BYTES } from "./log-limits.ts";
+import { ApplyQueue } from "./apply-queue.ts";
+import { ENTRY_OBJECT_BYTES, type LogLimits, MAX_LOG_BYTES } from "./log-limits.ts";
 
 export interface LogHostParts {
   readonly raft: Raft;
   readonly machine: StrictMachine;
   /** Undefined if nothing is persisted. */
   readonly store: StrictStore | undefined;
+  /** The entries between the machine's state and the start of the Raft log, after a restart. */
+  readonly stored: StoredEntries | undefined;
   readonly diskDelay: DiskDelay;
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
   readonly limits: LogLimits;
@@ -33,6 +40,7 @@ export interface LogHostParts {
   send(message: Message): void;
   /** Sends the buffered messages now. */
   flush(): void;
+  readonly load: LinkLoad | undefined;
   /** Called when the Raft member has nothing more to send, persist or apply. */
   settled(): void;
   /** Called before Raft.ready(). This is the last chance to pass input to Raft in this turn. */
@@ -41,6 +49,8 @@ export interface LogHostParts {
   committed(entry: Entry): void;
   /** Returns false if the entry cannot be finished now. It is offered again after each touch(). */
   apply(entry: Entry): boolean;
+  /** Returns true if the entry that apply() has refused needs later entries. */
+  needsLaterEntries(): boolean;
   /** Returns the total run time of all entries so far, in ms. */
   workMs(): number;
   /** Called when all entries that can be applied now have been applied. */
@@ -68,11 +78,6 @@ const MOST_SILENCES = 4;
  * sendDeferred().
  */
 export const LIMITS = { maxHeldBytes: 192 * 1024 };
-/**
- * The approximate memory of an entry's JavaScript objects, in bytes. It counts against the limits of
- * the log, because it exceeds the size of a short command.
- */
-const ENTRY_OBJECT_BYTES = 160;
 /** The log in memory is trimmed to this fraction of its limit, so that not every tick trims it. */
 const TRIMMED_FRACTION = 7 / 8;
 /** The delay before retrying a snapshot that was cancelled or failed, in ms. */
@@ -89,11 +94,12 @@ interface Waiting {
 const isFree = ({ type }: Message): boolean =>
   type === "alive" || type === "ask-read" || type === "read";
 
+const isLarge = (entry: Entry | undefined): boolean =>
+  entry !== undefined && sizeOf(entry) > LARGE_ENTRY_BYTES;
+
 export class LogHost {
   readonly #parts: LogHostParts;
-  /** Committed entries. Those from #next on have not been applied yet. */
-  #queue: Entry[] = [];
-  #next = 0;
+  readonly #queue: ApplyQueue;
   #isWriting = false;
   /** Writes that have not been synced yet, with their replies. */
   #waiting: Waiting[] = [];
@@ -127,12 +133,15 @@ export class LogHost {
     const { raft } = parts;
     this.#schedule = parts.scheduler.scheduling(parts.runtime, this.#runGuarded);
     this.#syncedTerm = raft.term;
-    this.#savedIndex = raft.snapshot.at.index;
+    this.#queue = new ApplyQueue(parts.committed);
+    this.#queue.reset(parts.stored);
+    this.#savedIndex = parts.machine.index;
     this.#loadedIndex = raft.log.last.index;
   }
 
   /**
-   * The snapshot metadata of the local state. Undefined if a newer snapshot is about to replace it.
+   * The snapshot metadata of the local state. Undefined if a newer snapshot is about to replace it,
+   * or if a replay from the disk has not reached the Raft log yet.
    */
   get position(): Snapshot | undefined {
     return this.#snapshotAt(this.#parts.machine.index);
@@ -164,7 +173,23 @@ export class LogHost {
 
   /** Whether a committed entry is waiting to be applied. */
   get isBehind(): boolean {
-    return this.#next < this.#queue.length;
+    return !this.#queue.isEmpty;
+  }
+
+  /** Whether entries from before the restart have yet to be read from the disk. */
+  get isReadingDisk(): boolean {
+    return this.#queue.isOnDisk;
+  }
+
+  /**
+   * Whether the Raft log must take no more entries for now. Nothing can be discarded from it during
+   * a replay from the disk. The leader sends the entries again, or offers a snapshot.
+   */
+  get isFull(): boolean {
+    if (!this.isReadingDisk) return false;
+    const { bytes, start, last } = this.#parts.raft.log;
+    const objectsBytes = (last.index - start.index) * ENTRY_OBJECT_BYTES;
+    return bytes + objectsBytes > this.#parts.limits.catchUpBytes;
   }
 
   get term(): Term {
@@ -246,14 +271,21 @@ export class LogHost {
   }
 
   #doWhatIsReady(): void {
-    const { raft, store } = this.#parts;
+    const { raft, store, load } = this.#parts;
     while (!this.#isWriting && !this.#isClosed) {
       const ready = raft.ready();
       if (ready === undefined) {
         this.#parts.settled();
         return;
       }
-      for (const message of ready.messages) this.#parts.send(message);
+      for (const message of ready.messages) {
+        if (message.type === "append" && isLarge(message.entries[0]))
+          load?.beforeCopy(bytesOf(message.entries));
+        this.#parts.send(message);
+      }
+      // The record is copied, checksummed and written.
+      if (store !== undefined && ready.persist?.entries.some(isLarge) === true)
+        load?.beforeCopy(2 * bytesOf(ready.persist.entries));
       if (ready.snapshot !== undefined) {
         if (store === undefined) this.#takeOver(ready, ready.snapshot);
         else this.#persistSnapshot(store, ready, ready.snapshot);
@@ -280,7 +312,7 @@ export class LogHost {
   #persistReady(store: StrictStore, { persist, replies }: Ready): void {
     const { raft, send } = this.#parts;
     // A change of only the commit index is not written, because the leader announces it again.
-    const isToSync = persist?.isOptional === false && store.append(persist);
+    const isToSync = persist?.isOptional === false && store.append(persist, this.#replayable);
     if (isToSync || this.#isSyncing) {
       const mark = raft.log.beginDurable();
       const mayLeave = (message: Message) => isFree(message) && message.term <= this.#syncedTerm;
@@ -293,6 +325,12 @@ export class LogHost {
     }
     for (const message of replies) send(message);
     raft.advance();
+  }
+
+  /** The index up to which all entries are applied, and the outcomes of their scripts committed. */
+  get #replayable(): LogIndex {
+    const { index, unlogged } = this.#parts.machine;
+    return Math.min(index, unlogged.firstIndex - 1);
   }
 
   /**
@@ -333,7 +371,7 @@ export class LogHost {
       await this.#compacting;
       this.#install(snapshot);
       this.#saved(snapshot.at.index);
-      const parts = { [Symbol.iterator]: () => machine.parts() };
+      const parts = { [Symbol.iterator]: () => this.#announced(machine.parts()) };
       await store.replace(ready.persist!, { snapshot, parts });
     };
     this.#written = write().then(
@@ -349,14 +387,18 @@ export class LogHost {
     );
   }
 
-  /** Replaces a wrong state by calling `install`, and applies the log after the snapshot again. */
-  repair({ at }: Snapshot, install: () => void): void {
+  /**
+   * Replaces a wrong state by calling `install`, and applies the log after the snapshot again.
+   * `stored` has the entries between that snapshot and the start of the Raft log.
+   */
+  repair({ at }: Snapshot, install: () => void, stored?: StoredEntries): void {
     const { log } = this.#parts.raft;
     install();
-    this.#clearQueue();
+    this.#queue.reset(stored);
     // The snapshot on disk derives from the wrong state, so force a new snapshot.
     this.#unsavedBytes = Number.POSITIVE_INFINITY;
-    this.#applyLater(log.slice(at.index + 1, Number.POSITIVE_INFINITY, log.applied));
+    const after = Math.max(at.index, log.start.index);
+    this.#applyLater(log.slice(after + 1, Number.POSITIVE_INFINITY, log.applied));
   }
 
   #takeOver(ready: Ready, snapshot: Snapshot): void {
@@ -373,47 +415,80 @@ export class LogHost {
   }
 
   #install(snapshot: Snapshot): void {
-    this.#clearQueue();
+    this.#queue.reset();
     this.#parts.install(snapshot);
   }
 
-  #clearQueue(): void {
-    this.#queue = [];
-    this.#next = 0;
-  }
-
   #applyLater(entries: readonly Entry[]): void {
-    for (const entry of entries) {
-      this.#queue.push(entry);
-      this.#parts.committed(entry);
-    }
+    this.#queue.add(entries);
     this.#applyAll();
   }
 
-  #applyAll(): void {
+  #applyAll(areLinksClear = false): void {
     const { machine, workMs } = this.#parts;
     const sliceEnd = workMs() + SLICE_MS;
     while (this.isBehind) {
       if (workMs() >= sliceEnd && !this.#isFarBehind) this.rest();
       if (this.#isResting) break;
-      const entry = this.#queue[this.#next]!;
+      const entry = this.#queue.first;
+      if (entry === undefined) {
+        this.#readPiece();
+        this.rest();
+        break;
+      }
       // An installed snapshot may already cover this entry.
       if (entry.index > machine.index) {
-        if (!this.#parts.apply(entry)) break;
+        if (!areLinksClear && this.#waitsForLinks(entry)) break;
+        if (machine.isSettled) this.#parts.load?.beforeCopy(sizeOf(entry));
+        if (!this.#parts.apply(entry)) {
+          if (!this.isReadingDisk || !this.#parts.needsLaterEntries()) break;
+          this.#readPiece();
+          continue;
+        }
         this.#unsavedBytes += sizeOf(entry) + ENTRY_OBJECT_BYTES;
       }
-      this.#next++;
-    }
-    if (this.#next * 2 > this.#queue.length) {
-      this.#queue = this.#queue.slice(this.#next);
-      this.#next = 0;
+      this.#queue.removeFirst();
     }
     this.#parts.applied();
   }
 
+  /** Reads more entries from the disk. If the disk fails, applying rests until it works again. */
+  #readPiece(): void {
+    const { store, failed } = this.#parts;
+    try {
+      this.#queue.readPiece();
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      this.#isResting = true;
+      const retry = async () => (this.#isClosed ? undefined : this.#queue.readPiece());
+      store!.retries.run(retry).then(() => {
+        this.#isResting = false;
+        this.rest();
+      }, failed);
+    }
+  }
+
+  /** Returns true if applying must wait until the links can carry keep-alive frames. */
+  #waitsForLinks(entry: Entry): boolean {
+    const { load, machine } = this.#parts;
+    if (load === undefined || !machine.isSettled) return false;
+    this.#isResting = load.clearFor(this.#applyOnClearLinks, isLarge(entry));
+    return this.#isResting;
+  }
+
+  readonly #applyOnClearLinks = (): void => {
+    this.#isResting = false;
+    if (this.#isClosed) return;
+    this.#parts.guard(() => {
+      this.#applyAll(true);
+      this.#run();
+    });
+  };
+
   /** Whether so many received entries await applying that more would exceed the log's limit. */
   get #isFarBehind(): boolean {
     const { raft, limits, machine } = this.#parts;
+    if (this.isReadingDisk) return false;
     const { log } = raft;
     const after = Math.max(machine.index, log.start.index, this.#loadedIndex);
     return after < log.last.index && log.bytesBetween(after, log.last.index) > limits.catchUpBytes;
@@ -530,18 +605,28 @@ export class LogHost {
     }
     try {
       return await store.compact({
-        parts: parts(),
+        parts: this.#announced(parts()),
         delay: () => (machine.isSettled || isCancelled() ? undefined : machine.nextChance()),
         end: () => {
           const snapshot = isCancelled() ? undefined : this.position;
           const last = snapshot && state.end();
           if (snapshot === undefined || last === undefined) return undefined;
           this.#saved(snapshot.at.index);
+          this.#parts.load?.beforeCopy(2 * last.reduce((sum, part) => sum + part.bytes.length, 0));
           return { parts: last, snapshot };
         },
       });
     } finally {
       state.close();
+    }
+  }
+
+  /** Yields the parts of a snapshot, each of which the caller copies and writes to the disk at once. */
+  *#announced<Part extends StatePart | Uint8Array>(parts: Iterable<Part>): Generator<Part> {
+    for (const part of parts) {
+      const one: StatePart | Uint8Array = part;
+      this.#parts.load?.beforeCopy(2 * (one instanceof Uint8Array ? one : one.bytes).length);
+      yield part;
     }
   }
 

@@ -16,18 +16,35 @@ const MAX_RETAINED_BYTES = 128 * MIB;
 const CATCH_UP_FACTOR = 3;
 /** The log in memory never exceeds this size for the sake of a lagging member. */
 export const MAX_LOG_BYTES = 512 * MIB;
-/** Larger data does not lengthen the log on disk, because a restart reads that log into memory. */
-const MAX_REPLAYED_BYTES = 256 * MIB;
+/** The log on disk follows the data up to this size, and beyond it only if it may be long. */
+const SHORT_LOG_BYTES = 256 * MIB;
+/**
+ * A long log leaves this multiple of the data free on the disk, for the next snapshot and the writes
+ * during it. It also leaves its own size free, because it is copied after a failed sync.
+ */
+const FREE_SPACE_FACTOR = 2;
+/**
+ * The approximate memory of an entry's JavaScript objects, in bytes. It counts against the limits of
+ * the log, because it exceeds the size of a short command.
+ */
+export const ENTRY_OBJECT_BYTES = 160;
 /** The least run time of the entries at which the log is compacted, in ms. */
 const MIN_REPLAY_MS = 2000;
 /** That time grows with the data, so that it remains several times the cost of a snapshot. */
 const REPLAY_MS_PER_MIB = 20;
+
+/** Returns the limit of the log in memory while no member needs older entries. */
+export const retainedBytesFor = (dataBytes: number): number =>
+  Math.max(MIN_RETAINED_BYTES, Math.min(dataBytes / 2, MAX_RETAINED_BYTES));
 
 export interface LogLimitsParts {
   /** Returns the memory that the keys and values use, in bytes. */
   dataBytes(): number;
   /** Returns --rewrite-min. */
   rewriteMinBytes(): number;
+  /** Returns false if a restart, possibly of an earlier release, would read the whole log into memory. */
+  mayBeLong(): boolean;
+  freeDiskBytes(): number;
   /** Replaces the limits that follow from the data and --rewrite-min. For tests. */
   readonly maxLogBytes: number | undefined;
 }
@@ -44,8 +61,12 @@ export class LogLimits {
 
   /** The size of the log on disk at which a snapshot replaces it. */
   get diskBytes(): number {
-    const { dataBytes, rewriteMinBytes, maxLogBytes } = this.#parts;
-    return maxLogBytes ?? Math.max(rewriteMinBytes(), Math.min(dataBytes(), MAX_REPLAYED_BYTES));
+    const { dataBytes, rewriteMinBytes, mayBeLong, freeDiskBytes, maxLogBytes } = this.#parts;
+    if (maxLogBytes !== undefined) return maxLogBytes;
+    const data = dataBytes();
+    const short = Math.max(rewriteMinBytes(), Math.min(data, SHORT_LOG_BYTES));
+    if (data <= short || !mayBeLong()) return short;
+    return Math.max(short, Math.min(data, freeDiskBytes() - FREE_SPACE_FACTOR * data));
   }
 
   /** The run time of the entries after which the log is compacted, however small it is, in ms. */
@@ -56,9 +77,7 @@ export class LogLimits {
   /** The limit of the log in memory while no member needs older entries. */
   get retainedBytes(): number {
     const { dataBytes, maxLogBytes } = this.#parts;
-    return (
-      maxLogBytes ?? Math.max(MIN_RETAINED_BYTES, Math.min(dataBytes() / 2, MAX_RETAINED_BYTES))
-    );
+    return maxLogBytes ?? retainedBytesFor(dataBytes());
   }
 
   /** The limit of the log in memory while a member lags or copies a snapshot. */

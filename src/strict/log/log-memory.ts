@@ -3,6 +3,7 @@
  * all their entries are compacted. A separate buffer per entry would make the members spend a third
  * of their time in garbage collection.
  */
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { EntryMemory } from "../../raft/log.ts";
 import type { LogIndex } from "../../raft/position.ts";
 
@@ -29,10 +30,18 @@ export class LogMemory implements EntryMemory {
   #left: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
   #unused = new Uint8Array(0);
+  readonly #pool: BufferPool | undefined;
+  /** The borrowed buffers of long commands: those in the log, and those that it has released. */
+  #long: Block[] = [];
+  #longLeft: Uint8Array[] = [];
+
+  constructor(pool?: BufferPool) {
+    this.#pool = pool;
+  }
 
   keep(command: Uint8Array, index: LogIndex): Uint8Array {
     const { length } = command;
-    if (length > MAX_SHARED_BYTES) return command.slice();
+    if (length > MAX_SHARED_BYTES) return this.#keepLong(command, index);
     let block = this.#blocks.at(-1);
     if (block === undefined || this.#filled + length > BLOCK_BYTES) {
       block = { bytes: this.#spare.pop() ?? this.#newBlock(), last: index };
@@ -44,6 +53,13 @@ export class LogMemory implements EntryMemory {
     block.bytes.set(command, at);
     block.last = Math.max(block.last, index);
     return block.bytes.subarray(at, this.#filled);
+  }
+
+  #keepLong(command: Uint8Array, index: LogIndex): Uint8Array {
+    if (this.#pool === undefined) return command.slice();
+    const bytes = this.#pool.copy(command);
+    this.#long.push({ bytes, last: index });
+    return bytes;
   }
 
   /**
@@ -63,6 +79,8 @@ export class LogMemory implements EntryMemory {
   }
 
   free(index: LogIndex): void {
+    for (const { bytes, last } of this.#long) if (last <= index) this.#longLeft.push(bytes);
+    this.#long = this.#long.filter(({ last }) => last > index);
     const used = this.#blocks.findIndex(({ last }) => last > index);
     // Never release the block that is being filled.
     const count = used === -1 ? this.#blocks.length - 1 : Math.min(used, this.#blocks.length - 1);
@@ -72,11 +90,14 @@ export class LogMemory implements EntryMemory {
 
   forget(): void {
     this.#blocks = [];
+    this.#long = [];
+    this.#longLeft = [];
     this.#left = [];
   }
 
   /** Makes released blocks reusable. Call it when all messages created so far have been sent. */
   settle(): void {
+    while (this.#longLeft.length !== 0) this.#pool!.give(this.#longLeft.pop()!);
     if (this.#left.length === 0) return;
     for (const bytes of this.#left) if (this.#spare.length < MAX_SPARE) this.#spare.push(bytes);
     this.#left = [];

@@ -1,10 +1,11 @@
 /**
  * Implements --maxmemory-policy for strict databases. The leader chooses the keys and deletes them
- * through the Raft log, so that all members evict the same keys. Eviction starts slightly below the
- * limit, because the deletions take time to commit.
+ * through the Raft log, so that all members evict the same keys. Eviction starts below --maxmemory and
+ * the memory ceiling (store/capacity.ts), because the deletions take time to commit.
  */
 import type { Settings } from "../../base/settings/settings.ts";
 import { encodeRequest } from "../../engine/kernel-driver.ts";
+import { capacityOf } from "../../store/capacity.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { mayEvict } from "../../store/fullness.ts";
 import { type MaxMemoryPolicy, POLICIES, RECORD } from "../../store/kernel/kernel.ts";
@@ -19,8 +20,6 @@ export interface EvictionParts {
   order(proposal: Proposal): Promise<unknown>;
 }
 
-/** The fraction of the memory limit at which eviction starts. */
-const FULL = 0.95;
 /**
  * The number of keys per round beyond those that offset new writes. This lets eviction catch up
  * without blocking clients for long.
@@ -54,13 +53,13 @@ export class Eviction {
   /** The expected memory use after the last round if nothing had been written since, in bytes. */
   #leftBytes = Number.POSITIVE_INFINITY;
   /** A cached copy of the setting, which is read after every entry. */
-  #maxBytes: number;
+  #policy: MaxMemoryPolicy;
 
   constructor(parts: EvictionParts) {
     this.#parts = parts;
-    this.#maxBytes = parts.settings.get("maxMemoryBytes");
-    parts.settings.onChange("maxMemoryBytes", (bytes) => {
-      this.#maxBytes = bytes;
+    this.#policy = parts.settings.get("maxMemoryPolicy");
+    parts.settings.onChange("maxMemoryPolicy", (policy) => {
+      this.#policy = policy;
     });
   }
 
@@ -71,13 +70,13 @@ export class Eviction {
   readonly look = (): void => {
     const { settings, member } = this.#parts;
     if (this.#isDeleting) return;
-    const store = this.#maxBytes !== 0 && member.leads ? this.#parts.store() : undefined;
-    const limit = store?.tableLimit(this.#maxBytes * FULL) ?? 0;
+    const policy = this.#policy;
+    const store = policy !== "noeviction" && member.leads ? this.#parts.store() : undefined;
+    const limit = store === undefined ? 0 : capacityOf(store, settings, true).bytes;
     const isFull = store !== undefined && usedAfterFreeing(store, limit) > limit;
     // After a split, the deletion of the other shard's keys is already freeing memory.
-    const isNeeded = isFull && store.hidden === undefined;
-    const policy = isNeeded ? settings.get("maxMemoryPolicy") : "noeviction";
-    if (isFull && mayEvict(store, policy)) void this.#delete(this.#choose(store, policy, limit));
+    const isNeeded = isFull && store.hidden === undefined && mayEvict(store, policy);
+    if (isNeeded) void this.#delete(this.#choose(store, policy, limit));
     else this.#leftBytes = Number.POSITIVE_INFINITY;
   };
 

@@ -10,6 +10,7 @@ import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Pausable } from "../../base/pausable.ts";
+import { concat } from "../../codec/concat.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import type { FeedOutcome } from "../../engine/kernel-driver.ts";
 import { DedupTable, type Turn } from "../../group/requests/dedup-table.ts";
@@ -38,10 +39,11 @@ import type { LogScripts } from "../scripts/scripts.ts";
 import { UnloggedOutcomes } from "../scripts/unlogged-outcomes.ts";
 import { OwnedSlots } from "../shards/owned-slots.ts";
 import { MovingState } from "../transfer/moving-state.ts";
-import { keysIn, makeRoomFor } from "../transfer/room-for-keys.ts";
+import { makeRoomFor } from "../transfer/room-for-keys.ts";
 import { type StateLoader, takeFrames } from "../transfer/state-taker.ts";
 import { ProposalRunner, type ReadSlice, type TakeReply } from "./proposal-runner.ts";
 import type { Replies } from "./replies.ts";
+import { RunTimer } from "./run-timer.ts";
 import type { Waiting } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
@@ -50,8 +52,11 @@ export interface MachineParts {
   makeKernel(): KernelExports;
   readonly table: CommandTable;
   readonly log: Logger;
+  readonly buffers?: EmbeddedStore["buffers"];
   /** Adds scripting to a table. If omitted, the table cannot run scripts. */
   readonly addScripts?: (store: EmbeddedStore) => void;
+  /** Configures a new table, before any key is loaded into it. */
+  readonly prepare?: (store: EmbeddedStore) => void;
   /** Adds search to a table that has been loaded. If omitted, the table has no indexes. */
   readonly addSearch?: (store: EmbeddedStore) => void;
   readonly ceilingBytes: number;
@@ -121,6 +126,7 @@ export class StrictMachine {
   /** See ProposalRunner.onError. */
   onError: ProposalRunner["onError"] = () => {};
   readonly timeLimit = new ScriptTimeLimit();
+  readonly timer = new RunTimer();
   readonly unlogged = new UnloggedOutcomes();
   /** The number of entries applied since startup, except those that only advance the time. */
   changes = 0;
@@ -319,7 +325,7 @@ export class StrictMachine {
     let turn: Turn = "now";
     if (entry.kind === "begin" && this.#live === undefined) {
       const live = this.#begin(entry.secret);
-      live.store.logVersion = entry.shard?.logVersion ?? LOG_VERSION.initial;
+      setLogVersion(live.store, entry.shard?.logVersion ?? LOG_VERSION.initial);
       this.#replace(live);
       this.slots = entry.shard?.slots;
       this.#announce(live.store);
@@ -362,7 +368,7 @@ export class StrictMachine {
 
   #switchTo(version: number): void {
     if (this.#live === undefined || version <= this.logVersion) return;
-    this.#live.store.logVersion = version;
+    setLogVersion(this.#live.store, version);
     this.#parts.log.info(`The strict databases use log version ${version} from here on.`, {
       entry: this.#index + 1,
     });
@@ -465,20 +471,27 @@ export class StrictMachine {
     if (store.logVersion >= LOG_VERSION.offlineDevices) head.list(devicesOf(store).snapshot());
     if (store.logVersion >= LOG_VERSION.jsonAndSearch) head.list(catalogOf(store).snapshot());
     if (store.logVersion >= LOG_VERSION.rewinds) head.integer(this.#rewoundMs);
+    if (store.logVersion >= LOG_VERSION.loadedScripts) head.u32(scripts?.cache.loadedSize ?? 0);
     if (this.#slots !== undefined) head.bytes(this.#slots.encode());
     if (this.splits !== undefined) head.bytes(this.splits.encode());
     return head.done();
   }
 
-  /** Loads a persisted state. Without parts, the state at `index` is empty. */
-  resume(parts: readonly Uint8Array[], index: LogIndex): void {
-    resultOf(this.load(parts, index))();
+  /**
+   * Loads a persisted state. Without parts, the state at `index` is empty. For `counts`, see
+   * restore().
+   */
+  resume(parts: Iterable<Uint8Array>, index: LogIndex, counts?: readonly number[]): void {
+    resultOf(this.load(parts, index, counts))();
   }
 
   /** Like resume(), but the current state stays until the returned function is called. */
-  *load(parts: readonly Uint8Array[], index: LogIndex): Pausable<() => void> {
-    if (parts.length === 0) return () => this.beginAt(index);
-    const taker = this.restore(yield* keysIn(parts.slice(1)));
+  *load(
+    parts: Iterable<Uint8Array>,
+    index: LogIndex,
+    counts?: readonly number[],
+  ): Pausable<() => void> {
+    const taker = this.restore(counts);
     for (const part of parts) {
       taker.take(part);
       yield;
@@ -494,7 +507,7 @@ export class StrictMachine {
     let hasHead = false;
     const changes: Uint8Array[] = [];
     const copies = new Copies(CHANGES_BLOCK_BYTES);
-    let lastHead: Uint8Array | undefined;
+    const headPieces: Uint8Array[] = [];
     let live: Live | undefined;
     let time = 0;
     let rewoundMs = 0;
@@ -505,6 +518,8 @@ export class StrictMachine {
     let unlogged: Uint8Array[] = [];
     let slots: OwnedSlots | undefined;
     let splits: Uint8Array | undefined;
+    let remembered: Uint8Array[] = [];
+    let loadedScripts: number | undefined;
     const takeHead = (part: Uint8Array): void => {
       hasHead = true;
       // Copy the part, because views of it are retained.
@@ -519,8 +534,7 @@ export class StrictMachine {
       stamp = head.u64();
       watches = head.bytes().slice();
       const scripts = scriptsOf(live.store);
-      const remembered = head.list();
-      scripts?.remember(remembered);
+      remembered = head.list();
       // The header of an earlier release ends before functions and numbered writes.
       if (head.isAtEnd) return;
       const libraries = head.list();
@@ -534,13 +548,18 @@ export class StrictMachine {
       if (head.isAtEnd) return;
       for (const frame of head.list()) catalogOf(live.store).load(frame);
       if (live.store.logVersion >= LOG_VERSION.rewinds) rewoundMs = head.integer();
+      if (live.store.logVersion >= LOG_VERSION.loadedScripts) loadedScripts = head.u32();
       if (!head.isAtEnd) slots = OwnedSlots.decode(head.bytes());
       if (!head.isAtEnd) splits = head.bytes();
     };
     return {
+      get store() {
+        return live?.store;
+      },
       take: (part) => {
-        if (hasHead) takeFrames(live!.store, part);
-        else takeHead(part);
+        if (hasHead) return takeFrames(live!.store, part);
+        takeHead(part);
+        live?.store.types.accessesLoading();
       },
       begin: (beginning) => {
         const reader = new FieldReader(beginning);
@@ -552,20 +571,22 @@ export class StrictMachine {
         live = this.#begin(secret, sizes);
         if (!reader.isAtEnd) live.store.logVersion = knownLogVersion(reader.integer());
         live.store.setNow(time);
+        live.store.types.accessesLoading();
       },
       takeMoving: ({ kind, bytes }) => {
         if (kind === "page") takeFrames(live!.store, bytes);
         else if (kind === "change") changes.push(copies.of(bytes));
-        else lastHead = bytes.slice();
+        else headPieces.push(bytes.slice());
       },
       takeChange: () => {
         const change = changes.shift();
-        if (change === undefined) takeHead(lastHead!);
+        if (change === undefined) takeHead(concat(headPieces));
         else takeFrames(live!.store, change);
         return change !== undefined;
       },
       finish: (index) => {
         live?.store.types.followStamp(stamp);
+        if (live !== undefined) scriptsOf(live.store)?.remember(remembered, loadedScripts);
         // Restore watches last, so that loading the keys does not count as creating them.
         if (watches.length !== 0) live?.runner.watches.restore(watches);
         this.#replace(live);
@@ -590,8 +611,8 @@ export class StrictMachine {
   }
 
   #begin(secret: Uint8Array, counts: readonly number[] = []): Live {
-    const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
-    const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
+    const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts, buffers } = this.#parts;
+    const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes, buffers });
     store.logVersion = LOG_VERSION.initial;
     // Only a bucket needs these frames. A MovingState has devices and definitions in its header.
     const journal = (frame: Uint8Array) => store.changes.record(frame);
@@ -603,10 +624,12 @@ export class StrictMachine {
     store.types.randomSeed(0n);
     void store.walker;
     makeRoomFor(store, counts);
+    this.#parts.prepare?.(store);
     addScripts?.(store);
     const scripts = scriptsOf(store);
     if (scripts !== undefined) scripts.supervisor.limit = this.timeLimit;
     const runner = new ProposalRunner(store, table, log);
+    runner.timer = this.timer;
     runner.onAttempt = (waiter, wanted) => this.waiting?.hear(waiter, wanted);
     runner.onError = (line, command) => this.onError(line, command);
     return { secret, store, runner, isMoving: false };
@@ -642,7 +665,10 @@ export class StrictMachine {
     // unblocks. A limit on the replies also applies to each proposal.
     const mayJoin = store.waits.isEmpty && replies?.hasLimits !== true;
     const form = replies === undefined ? "writes" : mayJoin ? "joined" : "each";
+    const runsScripts = scripts?.run !== undefined && scripts.run.id !== 0;
     for (const proposal of batch.proposals(form)) {
+      // The other members need a report only of the accesses that they do not make themselves.
+      store.types.accessesPause(Number(!proposal.isRead && !runsScripts));
       // Other members skip reads, so a read must not change the random state for later commands.
       const drawn = proposal.isRead ? store.types.randomState() : undefined;
       timeLimit.begin(proposal.isRead ? "read" : "entry");
@@ -653,6 +679,7 @@ export class StrictMachine {
       if (drawn !== undefined) store.types.randomSeed(drawn);
     }
     runner.setScripts(undefined);
+    store.types.accessesPause(0);
     // Stamps count writes, so a member whose writes have differed generates different stamps.
     this.#digest = mixed(this.#digest, Number(live.store.kernel.lastStampSeen() & 0xffffffffn));
   }
@@ -676,6 +703,12 @@ const mayExpire = ({ volatileSize, withFieldsSize }: Database): boolean =>
 
 const scriptsOf = ({ scripts }: EmbeddedStore): LogScripts | undefined =>
   scripts as LogScripts | undefined;
+
+function setLogVersion(store: EmbeddedStore, version: number): void {
+  store.logVersion = version;
+  const cache = scriptsOf(store)?.cache;
+  if (version >= LOG_VERSION.loadedScripts && cache?.isDivided === false) cache.divide();
+}
 
 const mixed = (digest: number, word: number): number => {
   const product = Math.imul(digest ^ word, 0x9e3779b1);

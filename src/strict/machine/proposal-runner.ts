@@ -14,7 +14,7 @@ import { runCommand, runHandedCommand } from "../../engine/run-command.ts";
 import { SlicedReply } from "../../engine/sliced-reply.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { devicesOf } from "../../store/changes/devices.ts";
-import { CommandError, wrongArity } from "../../store/command.ts";
+import { wrongArity } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { CONNECTION } from "../../store/kernel/kernel.ts";
 import { MAX_REPLY_BYTES, replyTooLong } from "../../store/reply.ts";
@@ -35,6 +35,7 @@ import type { HearError } from "../table-counters.ts";
 import { NumberedWrites } from "./numbered-writes.ts";
 import { mayStopEarly, ReplyCollector } from "./reply-limit.ts";
 import { countTaken, setMarks, takeMarks } from "./reply-marks.ts";
+import { RunTimer } from "./run-timer.ts";
 import type { Waiting, Wanted } from "./waiting-lines.ts";
 import { type PlacedKey, Watches } from "./watches.ts";
 
@@ -82,6 +83,7 @@ export class ProposalRunner {
   onAttempt: Waiting["hear"] = () => {};
   /** Called for each error reply that the host produces for a local client. */
   onError: HearError = () => {};
+  timer = new RunTimer();
   /** Whether a local client is waiting for the replies of the running proposal. */
   #isHeard = false;
   /**
@@ -128,7 +130,7 @@ export class ProposalRunner {
       mustWait: false,
       mayReplyMuch: () => false,
       execute: (args: Arguments, reply: RespWriter) =>
-        this.#execute(args, reply) ?? this.#interruption(reply),
+        this.#executeTimed(args, reply) ?? this.#interruption(reply),
       giveBack: () => this.#runsObserved(),
       send: IGNORED,
     };
@@ -312,7 +314,7 @@ export class ProposalRunner {
         const unfinished = this.#unfinished;
         if (unfinished === undefined) return;
         this.#unfinished = undefined;
-        let reply = yield* unfinished.steps;
+        let reply = yield* this.timer.resume(unfinished.steps);
         if (reply.length > this.#leftBytes()) {
           reply = TEXT.encode(
             `-${this.#errorTextOf(tooLong(this.#leftBytes()), unfinished.name)}\r\n`,
@@ -351,8 +353,11 @@ export class ProposalRunner {
     client.database = database;
     client.noTouch = noTouch;
     client.send = take;
+    this.timer.begin(requests, this.#isHeard);
     try {
-      return this.#driver.feed(client, [requests], requests.length);
+      const outcome = this.#driver.feed(client, [requests], requests.length);
+      this.timer.end(outcome.consumed);
+      return outcome;
     } finally {
       client.send = IGNORED;
     }
@@ -367,6 +372,15 @@ export class ProposalRunner {
     return (
       row !== undefined && runHandedCommand(this.#store, row, this.#driver, this.#client.database)
     );
+  }
+
+  #executeTimed(args: Arguments, reply: RespWriter): LaterReply | undefined {
+    this.timer.beforeCommand(this.#driver.bytesAfterCommand);
+    const later = this.#execute(args, reply);
+    this.timer.afterCommand(
+      later === undefined ? "done" : later === INTERRUPTED ? "paused" : "sliced",
+    );
+    return later;
   }
 
   #execute(args: Arguments, reply: RespWriter): LaterReply | undefined {
@@ -458,7 +472,7 @@ export class ProposalRunner {
     reply: RespWriter,
   ): LaterReply | undefined {
     const { fullName: name } = row;
-    if (name === "eval") this.#remember(args);
+    this.#lua()?.noteUse(name, args);
     const { protocol, database } = this.#client;
     const steps = run.perform({
       protocol,
@@ -481,16 +495,6 @@ export class ProposalRunner {
     // A transaction may have to remember its replies even if no local client is waiting for them.
     if (this.#isHeard || this.#collector !== undefined) reply.raw(result);
     return undefined;
-  }
-
-  /** Caches the script of an EVAL. Every member does so, whether or not it runs the script. */
-  #remember(args: Arguments): void {
-    try {
-      this.#lua()?.load(args, 1);
-    } catch (error) {
-      // The runner will hit the same error and reply with it.
-      if (!(error instanceof CommandError)) throw error;
-    }
   }
 
   /** See LuaCommand.execute(). */

@@ -1,4 +1,5 @@
 /** The internal command that imports the records of a snapshot file through the Raft log. */
+import { LOG_VERSION } from "../../base/log-version.ts";
 import { frameHead } from "../../link/frame.ts";
 import { type Command, NO_KEYS } from "../../store/command.ts";
 import { applyFrame } from "../../store/replication/apply.ts";
@@ -19,6 +20,11 @@ export const takeRecords: Command = {
   run({ store, args, reply }) {
     const frames = args.bytes(1);
     let [applied, refused] = [0, 0];
+    // A member loses its floors when it restarts or copies the state, so no entry may depend on them.
+    const forgetFloors = () => {
+      if (store.logVersion >= LOG_VERSION.forgetsFloors) store.kernel.forgetFloors();
+    };
+    forgetFloors();
     // An import must restore its records, no matter how long ago a key was deleted.
     store.kernel.trustRecords(1);
     try {
@@ -32,6 +38,7 @@ export const takeRecords: Command = {
       }
     } finally {
       store.kernel.trustRecords(0);
+      forgetFloors();
     }
     reply.array(2);
     reply.integer(applied);

@@ -2,6 +2,7 @@
  * Collects the replies to the proposals of one batch in a reused buffer, until the whole batch has
  * been applied.
  */
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import type { WaitRequest } from "../../store/waits/wait-request.ts";
 import type { StrictError } from "../error.ts";
@@ -25,11 +26,9 @@ export interface Requester {
 }
 
 const FIRST_BYTES = 64 * 1024;
-/** The largest buffer that is retained for the next batch. */
-const MAX_RETAINED_BYTES = 4 * 1024 * 1024;
 
 export class Replies {
-  #buffer = new GrowingBytes(FIRST_BYTES);
+  readonly #buffer: GrowingBytes;
   /** The end offset of each proposal's replies. */
   #ends: number[] = [];
   /** By proposal index: its wait request, and the promise that delays its replies. */
@@ -44,6 +43,10 @@ export class Replies {
   readonly #cut = new Set<number>();
   /** The number of further bytes that the running proposal may append. */
   #leftBytes = Number.POSITIVE_INFINITY;
+
+  constructor(pool?: BufferPool) {
+    this.#buffer = new GrowingBytes(FIRST_BYTES, undefined, pool);
+  }
 
   /** Appends reply bytes of the running proposal. The bytes are copied. */
   readonly take = (bytes: Uint8Array): void => {
@@ -98,7 +101,7 @@ export class Replies {
     return this.#buffer.taken;
   }
 
-  /** Passes each proposal's replies to its sender, in order. */
+  /** Passes each proposal's replies to its sender, in order. Long replies are then cleared. */
   deliver(requesters: readonly Requester[]): void {
     let from = 0;
     for (let index = 0; index < requesters.length; index++) {
@@ -111,10 +114,16 @@ export class Replies {
       else waits.held.then(requester.answer.bind(requester, replies.slice(), waits.waitRequest));
       from = end;
     }
+    if (this.#buffer.isLong) this.clear();
+  }
+
+  /** Gives up the memory of long replies once the running code has returned to the event loop. */
+  releaseSoon(): void {
+    if (this.#buffer.isLong) void Promise.resolve().then(() => this.clear());
   }
 
   clear(): void {
-    this.#buffer.length = 0;
+    this.#buffer.release();
     this.#limited = undefined;
     this.#leftBytes = Number.POSITIVE_INFINITY;
     if (this.#ends.length !== 0) {
@@ -122,7 +131,5 @@ export class Replies {
       if (this.#waits.size !== 0) this.#waits.clear();
       if (this.#cut.size !== 0) this.#cut.clear();
     }
-    if (this.#buffer.bytes.length > MAX_RETAINED_BYTES)
-      this.#buffer = new GrowingBytes(FIRST_BYTES);
   }
 }

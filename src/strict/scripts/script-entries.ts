@@ -88,6 +88,7 @@ export class ScriptEntries {
   readonly #told = new Map<NodeId, { committed: LogIndex; early: LogIndex }>();
   /** The next entry to apply, while it is unfinished or has no outcome. */
   #next: CommandEntry | undefined;
+  #nextSince = 0;
   #run: { readonly run: ScriptRun; readonly steps: RunSteps<Applied> } | undefined;
   /** Whether applying is paused to let the event loop run. */
   #isResting = false;
@@ -154,6 +155,7 @@ export class ScriptEntries {
    * Applies an entry with scripts as far as possible. Returns undefined if it must be called again.
    */
   apply(entry: CommandEntry): Applied | undefined {
+    if (this.#next !== entry) this.#nextSince = this.#context.now();
     this.#next = entry;
     if (this.#isResting) return undefined;
     const isResumed = this.#run !== undefined;
@@ -168,6 +170,7 @@ export class ScriptEntries {
     }
     this.#run = undefined;
     this.#next = undefined;
+    this.#parts.machine.timer.endScripts();
     this.#forget(entry.index);
     if (isResumed) {
       this.#owner.hurry();
@@ -177,6 +180,11 @@ export class ScriptEntries {
     return step.value;
   }
 
+  /** Whether apply() cannot start its entry before more of the log is committed. */
+  get awaitsOutcome(): boolean {
+    return this.#next !== undefined && this.#run === undefined && !this.#isResting;
+  }
+
   /**
    * Discards all progress, because the state is being replaced and later entries will be replayed.
    */
@@ -184,6 +192,7 @@ export class ScriptEntries {
     this.#run?.steps.return(undefined as never);
     this.#run = undefined;
     this.#next = undefined;
+    this.#parts.machine.timer.endScripts();
     this.#logged.clear();
     this.#forwarded.clear();
     this.#early.clear();
@@ -201,6 +210,9 @@ export class ScriptEntries {
       machine.unlogged.add(early, this.#context.now());
     } else if (this.#mayRun(entry)) source = ++this.#runId;
     else return undefined;
+    // An outcome has several parts if the runner has needed several slices.
+    if (typeof source !== "number" && source.length > 1)
+      machine.timer.waitedForScripts(entry.command, this.#context.now() - this.#nextSince);
     const at = { index: entry.index, term: entry.term };
     const run = new ScriptRun(this.#context, machine.store!, at, source);
     return { run, steps: machine.steps(entry.command, entry.index, this.#owner.wanted, { run }) };

@@ -1,7 +1,7 @@
 /**
- * Ensures that a message published by a script is delivered before any client's response to it.
- * Script messages travel in the Raft log, while other messages travel over the links between
- * members. A response can therefore reach a member that has not applied the script yet, and is held
+ * Ensures that a script's message or a keyspace notification is delivered before any client's
+ * response to it. Both travel in the Raft log, while other messages travel over the links between
+ * members. A response can therefore reach a member that has not applied the entry yet, and is held
  * back there until it has.
  */
 import type { Runtime } from "../../base/runtime.ts";
@@ -20,6 +20,8 @@ export class ScriptMessages implements OwnMessages {
   readonly #runtime: Pick<Runtime, "after" | "monotonic">;
   readonly #isReady: () => boolean;
   #lastPublished = 0;
+  /** The last position that was not reached in time. */
+  #missed = 0;
 
   constructor(
     machine: Pick<StrictMachine, "index">,
@@ -41,14 +43,24 @@ export class ScriptMessages implements OwnMessages {
     return this.#lastPublished;
   }
 
+  get applied(): number {
+    return this.#machine.index;
+  }
+
   reach(place: number): Promise<void> | undefined {
-    if (this.#machine.index >= place) return undefined;
+    const { index } = this.#machine;
+    // A member that is catching up would otherwise wait again for each message.
+    if (index >= place || index < this.#missed) return undefined;
     const since = this.#runtime.monotonic();
     return new Promise((resolve) => {
       const look = (): void => {
         const until = since + (this.#isReady() ? LONGEST_MS : LONGEST_UNREADY_MS);
-        if (this.#machine.index >= place || this.#runtime.monotonic() >= until) resolve();
-        else this.#runtime.after(LOOK_MS, look);
+        if (this.#machine.index >= place) resolve();
+        else if (this.#runtime.monotonic() < until) this.#runtime.after(LOOK_MS, look);
+        else {
+          this.#missed = place;
+          resolve();
+        }
       };
       look();
     });

@@ -5,7 +5,7 @@
  * the log.
  */
 
-import { fromLatin1 } from "../../base/latin1.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { COLLECTION } from "../../base/layouts/collections.ts";
 import { tooLongForLink } from "../../base/link-size-texts.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
@@ -38,14 +38,16 @@ import {
 } from "../../scripts/function-actions.ts";
 import type { LuaModules } from "../../scripts/lua-instance.ts";
 import { SCRIPT_ACTIONS, type ScriptAction } from "../../scripts/script-actions.ts";
+import type { KnownScript } from "../../scripts/script-cache.ts";
 import type { ScriptConnection, ScriptHost } from "../../scripts/script-host.ts";
 import type { LogSupervisor } from "../../scripts/script-timer.ts";
-import { Scripts } from "../../scripts/scripts.ts";
+import { keyCount, Scripts } from "../../scripts/scripts.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { requireLogVersion } from "../log/command-version.ts";
 import type { ScriptSlot } from "../shards/script-slot.ts";
+import { LogScriptCache } from "./log-script-cache.ts";
 import { isRepeatable, LISTS_HASH } from "./lua-commands.ts";
 
 /** The instruction limit of a script in log version 1, about a second. The same on all members. */
@@ -128,6 +130,7 @@ class Supervisor implements LogSupervisor {
 
 export class LogScripts extends Scripts {
   readonly supervisor: Supervisor;
+  readonly cache: LogScriptCache;
   readonly #store: EmbeddedStore;
   readonly #publish: PublishMessage;
 
@@ -140,7 +143,9 @@ export class LogScripts extends Scripts {
     slot?: ScriptSlot,
   ) {
     const supervisor = new Supervisor(store);
+    const cache = new LogScriptCache((script) => this.forget(script));
     super({
+      cache,
       store,
       log,
       modules,
@@ -155,9 +160,106 @@ export class LogScripts extends Scripts {
     });
     supervisor.flushWrites = () => this.lua.flushWrites();
     this.supervisor = supervisor;
+    this.cache = cache;
     this.#store = store;
     this.#publish = publish;
   }
+
+  // ---- The script cache ----
+
+  /**
+   * Updates the cache for a command in the log that runs Lua. Every member calls it, whether or not
+   * it runs the script.
+   */
+  noteUse(command: string, args: Arguments): void {
+    const { cache } = this;
+    if (cache.isDivided && command.startsWith("evalsha")) {
+      const script = cache.find(this.#store.memory.bytes, args.pointer(1), args.size(1));
+      if (script !== undefined) cache.refresh(script);
+    }
+    if (command !== "eval") return;
+    try {
+      if (cache.isDivided) keyCount(args);
+      this.#cacheText(args, 1, false);
+    } catch (error) {
+      // The runner will hit the same error and reply with it.
+      if (!(error instanceof CommandError)) throw error;
+    }
+  }
+
+  override load(args: Arguments, index: number): string {
+    const script = this.#cacheText(args, index, this.cache.isDivided);
+    if (this.cache.isDivided) this.referenceOf(script);
+    return script.digest;
+  }
+
+  /**
+   * From log version 9 on, a script is cached even if it does not compile, because compiling can run
+   * out of time or memory on one member only. Lookups ignore such a script.
+   */
+  #cacheText(args: Arguments, index: number, isLoaded: boolean): KnownScript {
+    return this.byText(args, index, isLoaded, this.cache, !this.cache.isDivided);
+  }
+
+  protected override digestOf(args: Arguments, index: number): string {
+    try {
+      return super.digestOf(args, index);
+    } catch (error) {
+      if (!(error instanceof CommandError) || !this.cache.isDivided) throw error;
+      // This member's Lua was out of memory, and has been replaced.
+      return super.digestOf(args, index);
+    }
+  }
+
+  override has(digest: string): boolean {
+    return this.show(digest) !== undefined;
+  }
+
+  override show(digest: string): Uint8Array | undefined {
+    return this.#ifCompiles(this.cache.get(digest))?.code;
+  }
+
+  protected override findUsable(
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+    isRead: boolean,
+  ): KnownScript | undefined {
+    const script = this.#ifCompiles(this.cache.find(bytes, start, length));
+    if (isRead && script !== undefined) this.cache.noteRead(script);
+    return script;
+  }
+
+  #ifCompiles(script: KnownScript | undefined): KnownScript | undefined {
+    // Lua cannot compile while a script is suspended.
+    if (script === undefined || !this.cache.isDivided || this.busyText !== undefined) return script;
+    try {
+      this.referenceOf(script);
+      return script;
+    } catch (error) {
+      if (error instanceof CommandError) return undefined;
+      throw error;
+    }
+  }
+
+  /** All cached scripts as alternating digests and code, for remember() on another member. */
+  get remembered(): readonly Uint8Array[] {
+    return [...this.cache].flatMap(({ digest, code }) => [fromLatin1(digest), code]);
+  }
+
+  /**
+   * Restores cached scripts, which are compiled on first use. `loaded` is the cache's `loadedSize`,
+   * or undefined before log version 9.
+   */
+  remember(all: readonly Uint8Array[], loaded: number | undefined): void {
+    this.cache.isDivided = loaded !== undefined;
+    for (let at = 0; at + 1 < all.length; at += 2) {
+      const isLoaded = at < 2 * (loaded ?? 0);
+      this.addUncompiled({ digest: latin1(all[at]!), code: all[at + 1]!, isLoaded });
+    }
+  }
+
+  // ---- Effects ----
 
   beginRecording(recorder: ScriptRecorder): void {
     this.supervisor.recorder = recorder;
@@ -206,6 +308,23 @@ const publishWith = (
   args: Arguments,
 ): void => publish(name === "publish" ? "channel" : "shard", args.view(1), args.view(2));
 
+/** The subcommand of SCRIPT with which ReadScripts reports digests. Clients cannot send it. */
+export const REFRESH_ACTION = "refresh";
+
+const refreshAll: ScriptAction = (scripts, args, reply) => {
+  const { cache } = scripts as LogScripts;
+  for (let at = 2; cache.isDivided && at < args.length; at++) {
+    const script = cache.get(args.text(at));
+    if (script !== undefined) cache.refresh(script);
+  }
+  reply.ok();
+};
+
+const ACTIONS_IN_LOG: Readonly<Record<string, ScriptAction>> = {
+  ...SCRIPT_ACTIONS,
+  [REFRESH_ACTION]: refreshAll,
+};
+
 /**
  * SCRIPT as it runs from the log, so that every member knows the scripts loaded on any member. The
  * arguments have already been validated.
@@ -220,8 +339,7 @@ export const scriptInLog: Command = {
   complexity: "Depends on subcommand.",
   summary: "Manages the script cache that all members share.",
   run({ store, args, reply }) {
-    const action = (SCRIPT_ACTIONS as Readonly<Record<string, ScriptAction>>)[args.word(1)]!;
-    action(store.scripts as Scripts, args as Arguments, reply);
+    ACTIONS_IN_LOG[args.word(1)]!(store.scripts as Scripts, args as Arguments, reply);
   },
 };
 

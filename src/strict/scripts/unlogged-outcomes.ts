@@ -28,6 +28,11 @@ export class UnloggedOutcomes {
     return this.#all.length === 0;
   }
 
+  /** The index of the oldest entry that has a part here, or Infinity. */
+  get firstIndex(): LogIndex {
+    return this.#all[0]?.part.at.index ?? Number.POSITIVE_INFINITY;
+  }
+
   /** Adds a part. Omit `submittedAt` if no member has submitted the part yet. */
   add(part: OutcomePart, submittedAt = NEVER): void {
     this.#all.push({ part, submittedAt });

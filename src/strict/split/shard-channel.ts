@@ -20,8 +20,9 @@ export class ShardChannel implements GroupLinks {
     this.#links = links;
     this.write =
       links.write &&
-      ((to, name, packet, write) => {
-        if (this.#shard !== undefined) links.write!(to, this.#nameOf(name), packet, write);
+      ((to, name, packet, write, isUrgent) => {
+        if (this.#shard !== undefined)
+          links.write!(to, this.#nameOf(name), packet, write, isUrgent);
       });
     links.onLink((name, isUp) => {
       if (this.#shard !== undefined) this.#report([name], isUp);
@@ -49,6 +50,10 @@ export class ShardChannel implements GroupLinks {
 
   get directory(): GroupLinks["directory"] {
     return this.#links.directory;
+  }
+
+  get load(): GroupLinks["load"] {
+    return this.#links.load;
   }
 
   get members(): readonly string[] {

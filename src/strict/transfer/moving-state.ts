@@ -26,7 +26,7 @@ const PAGE_BYTES = 32 * 1024;
 const BYTES_BETWEEN = 128 * 1024;
 
 export class MovingState {
-  readonly #store: EmbeddedStore;
+  readonly store: EmbeddedStore;
   readonly #head: () => Uint8Array | undefined;
   readonly #closed: () => void;
   readonly #changed = new GrowingBytes();
@@ -38,7 +38,7 @@ export class MovingState {
    * OutOfMemory.
    */
   constructor(store: EmbeddedStore, head: () => Uint8Array | undefined, closed: () => void) {
-    this.#store = store;
+    this.store = store;
     this.#head = head;
     this.#closed = closed;
     if (!store.changes.keep()) throw store.outOfMemory();
@@ -46,7 +46,7 @@ export class MovingState {
 
   /** Yields the pages, interleaved with the changes made in the meantime. Throws OutOfMemory. */
   *parts(): Generator<StatePart, void, void> {
-    const pages = new TablePages(this.#store, PAGE_BYTES);
+    const pages = new TablePages(this.store, PAGE_BYTES);
     const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
     try {
       let bytesSince = 0;
@@ -79,15 +79,15 @@ export class MovingState {
   }
 
   close(): void {
-    this.#store.changes.release();
+    this.store.changes.release();
     this.#closed();
   }
 
   *#changes(): Generator<StatePart, void, void> {
-    const { changes, kernel, memory } = this.#store;
+    const { changes, kernel, memory } = this.store;
     if (kernel.changesWait() === 0) return;
     changes.gather();
-    if (kernel.changesLeftOut() !== -1) putValuesIn(this.#store);
+    if (kernel.changesLeftOut() !== -1) putValuesIn(this.store);
     const length = kernel.changesGather() >>> 0;
     const address = kernel.changesFrames() >>> 0;
     this.#changed.length = 0;

@@ -5,7 +5,6 @@
  */
 
 import { FRAME_AT } from "../../base/layouts/frames.ts";
-import type { Pausable } from "../../base/pausable.ts";
 import { DATABASE_MASK, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
@@ -14,7 +13,7 @@ const PART_KEYS = 7168;
 
 /** `counts` has the approximate number of keys per database. Stops early if memory runs out. */
 export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[]): void {
-  for (const [database, count] of counts.entries()) {
+  for (const [database, count = 0] of counts.entries()) {
     for (let parts = 1; parts * PART_KEYS < count; parts *= 2) {
       for (let part = 0; part < parts; part++) {
         if (types.tableDeepen(database, Math.floor((part / parts) * 2 ** 32)) === 0) return;
@@ -23,19 +22,14 @@ export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[])
   }
 }
 
-/** Counts the records of each database in frames of the disk format. */
-export function* keysIn(parts: readonly Uint8Array[]): Pausable<readonly number[]> {
-  const counts: number[] = [];
-  for (const part of parts) {
-    const view = new DataView(part.buffer, part.byteOffset, part.length);
-    for (let at = 0; at + FRAME_BYTES.header <= part.length; ) {
-      const length = view.getUint32(at, true);
-      if (length < FRAME_BYTES.header) break;
-      const database = part[at + FRAME_AT.flags]! & DATABASE_MASK;
-      if (part[at + FRAME_AT.type] === FRAME.write) counts[database] = (counts[database] ?? 0) + 1;
-      at += length;
-    }
-    yield;
+/** Adds the records in frames of the disk format to the `counts` of their databases. */
+export function countKeys(frames: Uint8Array, counts: number[]): void {
+  const view = new DataView(frames.buffer, frames.byteOffset, frames.length);
+  for (let at = 0; at + FRAME_BYTES.header <= frames.length; ) {
+    const length = view.getUint32(at, true);
+    if (length < FRAME_BYTES.header) break;
+    const database = frames[at + FRAME_AT.flags]! & DATABASE_MASK;
+    if (frames[at + FRAME_AT.type] === FRAME.write) counts[database] = (counts[database] ?? 0) + 1;
+    at += length;
   }
-  return Array.from(counts, (count) => count ?? 0);
 }

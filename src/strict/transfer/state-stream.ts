@@ -8,11 +8,15 @@
  *     receiver <─ part ──── source   repeated, within a window
  *     receiver ── fetch ──> source   acknowledges the number of parts received
  *
- * A part is a u8 kind (KINDS) followed by its bytes. The last part holds the snapshot metadata and
- * the source's term.
+ * A part is a u8 kind (KINDS) followed by its bytes. The last part holds the snapshot metadata, the
+ * source's term, and the digest of its table, with which the receiver verifies the copy.
  */
+
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
+import type { Logger } from "../../base/logger.ts";
+import { inNextTurn } from "../../base/next-turn.ts";
+import { MS_WORK, matchesDigest, TableDigester } from "../../digest/table-digest.ts";
 import {
   type Packet,
   readSnapshot,
@@ -28,6 +32,7 @@ import { type Position, START, type Term } from "../../raft/position.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 import { CopyPace } from "./copy-pace.ts";
+import { inPieces } from "./head-pieces.ts";
 import type { MovingState, StatePart } from "./moving-state.ts";
 import { Slices, type SlicesRuntime } from "./slices.ts";
 import type { StateLoader } from "./state-taker.ts";
@@ -35,6 +40,7 @@ import type { StateLoader } from "./state-taker.ts";
 export interface StreamParts {
   readonly machine: StrictMachine;
   readonly runtime: SlicesRuntime;
+  readonly logger: Logger;
   /** Runs a task. If the task throws, this member leaves the group. */
   guard(task: () => void): void;
   /** Sends a packet, copying its bytes before it returns. */
@@ -73,6 +79,10 @@ const AGAIN_MS = 1000;
  * How long to wait for a source other than the leader to connect, in ms. Links open one at a time.
  */
 const TIMEOUT_MS = 500;
+/** The work on the digest after each part, and the most work and attempts after the last page. */
+const PART_WORK = MS_WORK / 4;
+const LAST_WORK = 4 * MS_WORK;
+const LAST_ATTEMPTS = 100;
 const KINDS = ["page", "change", "head", "end"] as const;
 
 interface Sending {
@@ -80,6 +90,9 @@ interface Sending {
   readonly at: Position;
   readonly state: MovingState;
   readonly parts: Iterator<StatePart, void>;
+  /** Undefined if there is no memory to follow the writes. */
+  readonly digester: TableDigester | undefined;
+  attemptsLeft: number;
   readonly pace: CopyPace;
   /** The buffer of the part being sent. */
   readonly part: GrowingBytes;
@@ -223,11 +236,15 @@ export class StateStream implements States {
         send(to, { type: "gone", at: wanted });
         return;
       }
+      const digester = new TableDigester(state.store);
+      const follows = digester.follow((task) => inNextTurn(this.#parts.runtime, task));
       this.#sending = {
         to,
         at,
         state,
         parts: state.parts(),
+        digester: follows ? digester : undefined,
+        attemptsLeft: LAST_ATTEMPTS,
         sent: 0,
         taken: 0,
         heardAt: this.#now,
@@ -250,8 +267,10 @@ export class StateStream implements States {
         const next = sending.parts.next();
         // The last part must not be taken in the middle of an entry.
         const mustWait = next.done === true && !machine.isSettled;
-        if (next.done !== true) this.#sendPart(sending, next.value.kind, next.value.bytes);
-        else if (!mustWait) this.#sendLast(sending);
+        if (next.done !== true) {
+          this.#sendPart(sending, next.value.kind, next.value.bytes);
+          sending.digester?.step(PART_WORK);
+        } else if (!mustWait) this.#sendLast(sending);
         if (!mustWait && (sending.isOver || !this.#slices.isOver())) continue;
         sending.isResting = true;
         const goOn = () => {
@@ -265,18 +284,30 @@ export class StateStream implements States {
     });
   }
 
+  /** Sends nothing yet if the digest is incomplete, and attempts are left. */
   #sendLast(sending: Sending): void {
     const { log, send, mayGive } = this.#parts;
+    const digester = sending.digester?.isOverdue ? undefined : sending.digester;
+    const digest = digester?.step(LAST_WORK);
+    if (digester !== undefined && digest === undefined && --sending.attemptsLeft > 0) return;
     const { position: snapshot, term } = log();
     const last = snapshot && mayGive?.(sending.to) !== false ? sending.state.end() : undefined;
     sending.isOver = true;
     if (snapshot === undefined || last === undefined)
       send(sending.to, { type: "gone", at: sending.at });
     else {
-      for (const { kind, bytes } of last) this.#sendPart(sending, kind, bytes);
+      const pieces = inPieces(last, this.#parts.machine.logVersion);
+      for (const { kind, bytes } of pieces) this.#sendPart(sending, kind, bytes);
       const writer = new FieldWriter();
       writeSnapshot(writer, snapshot);
-      this.#sendPart(sending, "end", writer.integer(term).done());
+      this.#sendPart(
+        sending,
+        "end",
+        writer
+          .integer(term)
+          .text(digest ?? "")
+          .done(),
+      );
     }
     // All parts have been sent, so the table can be released.
     this.#endSending();
@@ -309,6 +340,7 @@ export class StateStream implements States {
     this.#sending = undefined;
     sending.isOver = true;
     sending.parts.return?.();
+    sending.digester?.close();
     sending.state.close();
   }
 
@@ -401,22 +433,45 @@ export class StateStream implements States {
     const snapshot = readSnapshot(reader);
     // Earlier releases do not send their term.
     const term = reader.isAtEnd ? snapshot.at.term : reader.integer();
-    this.#takeChanges(receiving, taker, snapshot, term);
+    const digest = reader.isAtEnd ? "" : reader.text();
+    this.#finishCopy(receiving, completing(taker, digest), (matches) => {
+      if (matches === false) this.#reject(receiving);
+      else this.#accept(receiving, taker, snapshot, term);
+    });
   }
 
   /**
-   * Applies the changes made during the transfer, in slices. There can be so many that a single
+   * Applies the changes made during the transfer and verifies the result, in slices. A single
    * step would make the other members consider this member dead, and the transfer would restart.
    */
-  #takeChanges(receiving: Receiving, taker: StateLoader, snapshot: Snapshot, term: Term): void {
+  #finishCopy(
+    receiving: Receiving,
+    steps: ReturnType<typeof completing>,
+    done: (matches: boolean | undefined) => void,
+  ): void {
     if (this.#receiving !== receiving) return;
     this.#slices.begin();
-    while (taker.takeChange()) {
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) {
       if (!this.#slices.isOver()) continue;
-      const goOn = () => this.#takeChanges(receiving, taker, snapshot, term);
+      const goOn = () => this.#finishCopy(receiving, steps, done);
       this.#slices.goOn(() => this.#parts.guard(goOn));
       return;
     }
+    done(step.value);
+  }
+
+  /** Discards a copy, and asks the next member after a pause. */
+  #reject(receiving: Receiving): void {
+    this.#parts.logger.error(
+      "The strict databases that this node has copied do not match the digest of their source. It has discarded the copy, and asks another member. Report the problem with the logs of both members.",
+      { from: receiving.from },
+    );
+    const heardAt = this.#now - SILENT_MS + AGAIN_MS;
+    this.#receiving = { ...receiving, from: NOBODY, taker: undefined, isComplete: false, heardAt };
+  }
+
+  #accept(receiving: Receiving, taker: StateLoader, snapshot: Snapshot, term: Term): void {
     // A later leader may have committed entries that the offering leader does not have. The
     // offering leader would then wrongly count this member as holding its own entries.
     if (receiving.message !== undefined && term > receiving.message.term) {
@@ -437,7 +492,13 @@ export class StateStream implements States {
   }
 }
 
-/** The placeholder source while waiting for a member other than the leader to connect. */
+/** Applies the changes of a copy, and returns whether it matches the digest, if that is known. */
+function* completing(taker: StateLoader, digest: string) {
+  while (taker.takeChange()) yield;
+  return digest === "" ? undefined : yield* matchesDigest(taker.store!, digest);
+}
+
+/** The placeholder source during a pause, or while a member other than the leader may connect. */
 const NOBODY = "";
 
 /** Returns true if the group has a member other than the leader and this member. */

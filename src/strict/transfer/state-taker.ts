@@ -9,6 +9,8 @@ const PAGE_BYTES = 65536;
 
 /** Loads a state one part at a time. */
 export interface StateLoader {
+  /** The table that is being filled. */
+  readonly store: EmbeddedStore | undefined;
   take(part: Uint8Array): void;
   /** Starts loading a MovingState. `beginning` is the source's StrictMachine.beginning. */
   begin(beginning: Uint8Array): void;

@@ -23,9 +23,11 @@ import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import { Proposals } from "../../../src/strict/clients/proposals.ts";
 import { StrictStore } from "../../../src/strict/disk/strict-store.ts";
+import type { Proposal } from "../../../src/strict/log/entry.ts";
 import { StrictMachine } from "../../../src/strict/machine/machine.ts";
 import { StrictMember } from "../../../src/strict/member.ts";
-import { functionInLog } from "../../../src/strict/scripts/scripts.ts";
+import { functionInLog, scriptInLog } from "../../../src/strict/scripts/scripts.ts";
+import { CacheUse, cachedIn, READ_KEY, startCaching } from "./cache-use.ts";
 import { ClockSteps, withoutExpiringLock } from "./clock-steps.ts";
 import { answerOf, proposalOf } from "./proposals.ts";
 import { hostOf, restartQuietly } from "./quiet-restarts.ts";
@@ -53,6 +55,8 @@ export interface StrictRunOptions {
   readonly addScripts?: (store: EmbeddedStore, log: Logger) => void;
   /** If true, some scripts store values that only one member can observe. See ScriptLedger. */
   readonly hasLedger?: boolean;
+  /** If true, clients overflow the script cache, and members share their reads. See CacheUse. */
+  readonly isCache?: boolean;
   /** The newest log version that members support. Defaults to the latest. */
   readonly maxLogVersion?: number;
   /** True if members have disks. */
@@ -121,7 +125,8 @@ class StrictRun {
   readonly #requests: Requests;
   readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
-  readonly #table = new CommandTable([...commands, functionInLog], []);
+  readonly #table = new CommandTable([...commands, functionInLog, scriptInLog], []);
+  readonly #cache = new CacheUse();
   readonly #ledger = new ScriptLedger();
   readonly #disks = new Map<string, SimDisk>();
   readonly #disksRandom: Random;
@@ -153,6 +158,7 @@ class StrictRun {
         groupElectionMs: 300,
         requestTimeoutMs: 1500,
         strictClock: stepsClocks ? "step" : "slew",
+        ...(options.isCache && { maxMemoryPolicy: "allkeys-lru" }),
       },
       host: (parts) => {
         const { links, log } = parts;
@@ -179,6 +185,7 @@ class StrictRun {
         const proposals = new Proposals({ member, machine, settings });
         this.#members.push(member);
         this.#running.set(links.self, { member, machine, proposals });
+        if (options.isCache) startCaching(parts, { member, machine, proposals });
         return member;
       },
     });
@@ -214,6 +221,8 @@ class StrictRun {
       fsync: () => fsync,
       isSoleFounder: false,
       acceptsLoss: settings.get("acceptDataLoss"),
+      // Two of three starts replay most of the log from the disk.
+      maxLoadedBytes: [1, LOG_BYTES / 8, undefined][this.#members.length % 3],
     });
   }
 
@@ -266,6 +275,7 @@ class StrictRun {
     // wait, the check below reports it.
     await world.until(() => new Set(this.#indexes).size === 1, HEALING_MS);
     this.#check();
+    if (this.#options.isCache && this.#problems.length === 0) await this.#checkCache();
     const all = [...this.#operations.values()];
     const operations = all.reduce((sum, { length }) => sum + length, 0);
     for (const { member } of this.#running.values()) this.#states += member.takenStates;
@@ -275,6 +285,19 @@ class StrictRun {
       this.#problems.push(`${process} threw: ${error}`);
     }
     return { problems: this.#problems, operations, states: this.#states, changes: counts };
+  }
+
+  async #checkCache(): Promise<void> {
+    const { world, members } = this.#group;
+    const machines = () => members.map(({ name }) => this.#running.get(name)!.machine);
+    this.#cache.compareScripts(machines());
+    const random = this.#random.fork("cache");
+    void this.#send(random.pick(members), ["SET", READ_KEY, "1"]);
+    await world.advance(4000);
+    void this.#send(random.pick(members), ["GET", READ_KEY]);
+    await world.advance(600);
+    this.#cache.compareAccesses(machines());
+    this.#problems.push(...this.#cache.problems);
   }
 
   async #checkTime(): Promise<void> {
@@ -347,13 +370,16 @@ class StrictRun {
 
   async #operate(node: GroupNode, random: Random): Promise<void> {
     if (this.#options.hasLedger === true && random.chance(0.5)) return this.#note(node, random);
+    if (this.#options.isCache && random.chance(0.5)) {
+      const known = cachedIn(this.#running.get(node.name)!.machine);
+      return this.#cache.step(random, (proposal) => this.#perform(node, proposal), known);
+    }
     const key = random.pick([...this.#operations.keys()]);
     const call = random.pick(this.#requests[key]!(`v${++this.#values}`));
     const begin = this.#group.world.nowMs;
     const proposal = proposalOf(call);
     const { isRead } = proposal;
-    const given = this.#running.get(node.name)!.proposals.perform(proposal);
-    const reply = await Promise.race([given, node.gone.then(() => undefined)]);
+    const reply = await this.#perform(node, proposal);
     const answer = reply && answerOf(call, reply);
     const isUnknown = answer === undefined || UNKNOWN.test(answer);
     if (answer?.startsWith("-") && !isUnknown) return;
@@ -372,9 +398,13 @@ class StrictRun {
   /** Resolves to undefined if the member is not running, or stops. */
   async #send(node: GroupNode, words: Request["words"]): Promise<string | undefined> {
     if (node.process?.isPaused !== false) return undefined;
-    const given = this.#running.get(node.name)!.proposals.perform(proposalOf({ words }));
-    const reply = await Promise.race([given, node.gone.then(() => undefined)]);
+    const reply = await this.#perform(node, proposalOf({ words }));
     return reply && answerOf({}, reply);
+  }
+
+  #perform(node: GroupNode, proposal: Proposal): Promise<Uint8Array | undefined> {
+    const given = this.#running.get(node.name)!.proposals.perform(proposal);
+    return Promise.race([given, node.gone.then(() => undefined)]);
   }
 
   async #makeFaults(): Promise<void> {

@@ -144,7 +144,7 @@ it("a slow read-only script in a transaction runs through the log", async () => 
 
 it("the statistics name the subcommand", async () => {
   const client = await connect(members[0]!);
-  // Slow commands are never sampled. A threshold of 0 would turn the fast path off.
+  // Slow commands are never sampled.
   await client.send(lines("CONFIG RESETSTAT, CONFIG SET slowlog-log-slower-than 1"));
   await client.send(lines("XINFO GROUPS x, XINFO GROUPS n"));
   const [info] = await client.send(lines("INFO commandstats latencystats"));

@@ -12,7 +12,7 @@ import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts"
 import type { GroupParts } from "../../../src/group/group.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { loadLua } from "../../../src/runtime/node/wasm/lua.ts";
-import type { SearchParts } from "../../../src/search/table/indexer.ts";
+import type { SearchParts } from "../../../src/search/table/parts.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
@@ -47,6 +47,12 @@ export class Seat {
   options: { maxLogVersion?: number; acceptsLoss?: boolean; postpones?: () => boolean } = {};
   /** How much longer storing a snapshot from another member takes, from the next start on. */
   snapshotDelayMs = 0;
+  /** Replaces the cluster's limit for the log, from the next start on. */
+  maxLogBytes: number | undefined;
+  /** The time between two turns of the event loop in which long work continues, in ms. */
+  turnMs = 0;
+  /** Called before each read from the disk. */
+  onRead: (name: string) => void = () => {};
   store: StrictStore | undefined;
   /** Warnings and errors. */
   readonly logged: string[] = [];
@@ -56,10 +62,9 @@ export class Seat {
   proposals!: Proposals;
   readonly disk = new SimDisk(new Random("disk"));
 
-  start(
-    parts: GroupParts,
-    { durable = false, maxLogBytes, addSearch }: ClusterOptions,
-  ): StrictMember {
+  start(parts: GroupParts, options: ClusterOptions): StrictMember {
+    const { durable = false, maxLoadedBytes, addSearch, attach } = options;
+    const maxLogBytes = this.maxLogBytes ?? options.maxLogBytes;
     const { acceptsLoss = false, ...version } = this.options;
     const note: Logger["error"] = (text, fields) =>
       void this.logged.push(`${text} ${fields?.reason ?? ""}`.trim());
@@ -69,7 +74,12 @@ export class Seat {
       get: (name) => (name === "acceptDataLoss" ? acceptsLoss : given.get(name)),
     } as Settings;
     const process = parts.runtime as SimProcess;
-    const runtime = withSlowSlices(process);
+    const runtime = withSlowSlices(process, () => this.turnMs);
+    const disk = this.disk.lend(process, () => process.isAlive);
+    const read: typeof disk.read = (name, at, into) => {
+      this.onRead(name);
+      return disk.read(name, at, into);
+    };
     this.machine = new StrictMachine({
       makeKernel: loadTypes,
       table,
@@ -86,7 +96,8 @@ export class Seat {
           runtime,
           log,
           acceptsLoss,
-          disk: this.disk.lend(process, () => process.isAlive),
+          maxLoadedBytes,
+          disk: { ...disk, read },
           fsync: () => "always",
           isSoleFounder: false,
         })
@@ -112,6 +123,7 @@ export class Seat {
       machine: this.machine,
     });
     this.proposals = new Proposals({ member: this.member, machine: this.machine, settings: given });
+    attach?.(parts, this);
     return this.member;
   }
 
@@ -130,7 +142,10 @@ export interface ClusterOptions {
   readonly nodes?: number;
   readonly durable?: boolean;
   readonly maxLogBytes?: number;
+  readonly maxLoadedBytes?: number;
   readonly addSearch?: (parts: SearchParts) => void;
+  /** Adds further parts to a member before it starts. */
+  readonly attach?: (parts: GroupParts, seat: Seat) => void;
   readonly settings?: Partial<SettingValues>;
   /** The version of each node at its first start. */
   readonly versions?: readonly number[];
@@ -230,8 +245,9 @@ export class Cluster {
 
 const plain = (reply: string): string => reply.replaceAll("\r\n", " ").trim();
 
-function withSlowSlices(process: SimProcess): Runtime {
-  const after: Runtime["after"] = (ms, task) => process.after(ms === REST_MS ? SLICE_MS : ms, task);
+function withSlowSlices(process: SimProcess, turnMs: () => number): Runtime {
+  const after: Runtime["after"] = (ms, task) =>
+    process.after(ms === REST_MS ? SLICE_MS : ms || turnMs(), task);
   return new Proxy(process, {
     get: (target, name: keyof SimProcess) => {
       const value = name === "after" ? after : target[name];

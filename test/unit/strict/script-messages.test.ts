@@ -17,7 +17,10 @@ it.each([
       queueMicrotask(task);
       return { cancel() {} };
     };
-    await new ScriptMessages(machine, { after, monotonic: () => now }, () => isReady).reach(1);
+    const messages = new ScriptMessages(machine, { after, monotonic: () => now }, () => isReady);
+    await messages.reach(1);
     expect(now).toBe(heldMs);
+    // After a timeout, later messages do not wait until the member has caught up.
+    expect(messages.reach(2) === undefined).toBe(heldMs < appliedAtMs);
   },
 );

@@ -10,6 +10,7 @@ import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import type { FsyncMode } from "../../../../src/store/disk/persisted-table.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
+import type { FoundLog } from "../../../../src/strict/disk/found-log.ts";
 import { standing } from "../../../../src/strict/disk/going-state.ts";
 import { StrictStore } from "../../../../src/strict/disk/strict-store.ts";
 import { TestRuntime } from "../../server/node-under-test.ts";
@@ -26,7 +27,12 @@ class Machine {
   readonly #runtime = new TestRuntime();
 
   open(
-    options: { fsync?: FsyncMode; isSoleFounder?: boolean; acceptsLoss?: boolean } = {},
+    options: {
+      fsync?: FsyncMode;
+      isSoleFounder?: boolean;
+      acceptsLoss?: boolean;
+      maxLoadedBytes?: number;
+    } = {},
   ): StrictStore {
     const { fsync = "always", isSoleFounder = false, acceptsLoss = false } = options;
     const runtime = this.#runtime;
@@ -39,6 +45,7 @@ class Machine {
       fsync: () => fsync,
       isSoleFounder,
       acceptsLoss,
+      maxLoadedBytes: options.maxLoadedBytes,
     });
   }
 
@@ -83,6 +90,8 @@ const commandsOf = (entries: readonly Entry[]): string[] =>
   entries.map((entry) =>
     entry.kind === "command" ? new TextDecoder().decode(entry.command) : "-",
   );
+
+const partsOf = ({ stored }: FoundLog) => Array.from(stored.parts, (part) => part.slice());
 
 async function begun(machine: Machine, options = {}): Promise<StrictStore> {
   const store = machine.open(options);
@@ -150,7 +159,7 @@ it("restores the log, vote and snapshot after a crash, and drops the entries tha
     snapshot,
     state: { term: 1, vote: "b" },
   });
-  expect(kept.parts.map((part) => [...part])).toEqual([...PARTS, change].map((part) => [...part]));
+  expect(partsOf(kept)).toEqual([...PARTS, change]);
   expect(commandsOf(kept.entries)).toEqual(["z", "behind"]);
   // A state of another member takes the place of all.
   const third = machine.open();
@@ -211,7 +220,7 @@ it("skips a half-written entry, and refuses a damaged one", async () => {
   machine.disk.shorten(name!, length - 3);
   const kept = await machine.done(machine.open().load());
   expect(commandsOf(kept!.entries)).toEqual(["x".repeat(50)]);
-  machine.disk.damage(name!, length - 60);
+  machine.disk.damage(name!, Buffer.from(machine.disk.files()[name!]!).indexOf("xxx"));
   await expect(machine.done(machine.open().load())).rejects.toMatchObject({ code: "DATA_CORRUPT" });
   const left = await machine.done(machine.open({ acceptsLoss: true }).salvage());
   expect(left).toMatchObject({ id: "a", entries: [] });
@@ -236,6 +245,24 @@ it("can start a new log after it has discarded several log files", async () => {
   await machine.done(store.begin("a", FOUNDERS));
   write(store, entriesFrom(1, "new"));
   expect(commandsOf((await machine.done(machine.open().load()))!.entries)).toEqual(["new"]);
+});
+
+it("loads the whole log of a shard's copy, and otherwise only its end", async () => {
+  const machine = new Machine();
+  const store = await begun(machine);
+  for (const [at, word] of ["x", "y", "z"].entries()) {
+    const state = { term: 1, vote: "a", committed: at };
+    const entries = entriesFrom(at + 1, word);
+    store.append({ state, entries, snapshot: undefined, isOptional: false }, at);
+  }
+  // A member that is still replaying has applied less than it did before its restart.
+  const state = { term: 1, vote: "a", committed: 3 };
+  store.append({ state, entries: [], snapshot: undefined, isOptional: false }, 0);
+  const loaded = async () =>
+    commandsOf((await machine.done(machine.open({ maxLoadedBytes: 1 }).load()))!.entries);
+  expect(await loaded()).toEqual(["z"]);
+  await machine.done(store.markCopy(1));
+  expect(await loaded()).toEqual(["x", "y", "z"]);
 });
 
 it("syncs each file and each name before anything depends on it", async () => {
@@ -389,7 +416,11 @@ it("restores a snapshot after a power failure, although no entry has followed it
   // The sync of any other file makes the deletion of the old log durable.
   await machine.make("other");
   machine.disk.losePower();
-  expect(await machine.done(machine.open().load())).toMatchObject({ snapshot, parts: PARTS });
+  const found = (await machine.done(machine.open().load()))!;
+  expect([found.snapshot, partsOf(found)]).toEqual([snapshot, PARTS]);
+  // The parts are read again when they are loaded.
+  machine.disk.damage(machine.files("strict-state")[0]!, 30);
+  expect(() => partsOf(found)).toThrow(/strict-state-\d+ is damaged/);
 });
 
 it("keeps the entries that it found after a crash through a later power failure", async () => {
@@ -413,7 +444,7 @@ it("migrates the data that earlier releases have stored", async () => {
   for (const _ of ["when it moves", "when it has"]) {
     const kept = (await machine.done(machine.open().load()))!;
     expect(kept).toMatchObject({ id: "a", founders: FOUNDERS, snapshot, state: { vote: "c" } });
-    expect([kept.parts.length, ...commandsOf(kept.entries)]).toEqual([2, "z"]);
+    expect([partsOf(kept).length, ...commandsOf(kept.entries)]).toEqual([2, "z"]);
   }
   expect(await GroupStore.namesIn(machine.persistence)).toEqual([FULL_NAME]);
   expect(await earlier.isStray()).toBe(true);

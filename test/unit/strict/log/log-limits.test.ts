@@ -1,5 +1,6 @@
 /** Tests that the size of the Raft log, in memory and on disk, follows the size of the data. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { LogLimits } from "../../../../src/strict/log/log-limits.ts";
 import { Cluster, proposalOf } from "../cluster-under-test.ts";
 
@@ -8,17 +9,19 @@ const MIB = 1024 * KIB;
 const filled = (write: number, bytes: number): string => String(write).padEnd(bytes, ".");
 
 describe("the limits", () => {
-  const limitsFor = (dataMib: number, rewriteMinMib = 64) =>
+  const limitsFor = (dataMib: number, rewriteMinMib = 64, freeMib = 100_000) =>
     new LogLimits({
       dataBytes: () => dataMib * MIB,
       rewriteMinBytes: () => rewriteMinMib * MIB,
+      mayBeLong: () => true,
+      freeDiskBytes: () => freeMib * MIB,
       maxLogBytes: undefined,
     });
 
   it.each([
     { data: 0, retained: 16, catchUp: 48, disk: 64 },
     { data: 100, retained: 50, catchUp: 150, disk: 100 },
-    { data: 4000, retained: 128, catchUp: 384, disk: 256 },
+    { data: 4000, retained: 128, catchUp: 384, disk: 4000 },
   ])("follow $data MiB of data", ({ data, retained, catchUp, disk }) => {
     const { retainedBytes, catchUpBytes, diskBytes } = limitsFor(data);
     expect([retainedBytes, catchUpBytes, diskBytes]).toEqual(
@@ -27,7 +30,16 @@ describe("the limits", () => {
   });
 
   it("never compact the log on disk below --rewrite-min", () => {
-    expect(limitsFor(4000, 1000).diskBytes).toBe(1000 * MIB);
+    expect(limitsFor(400, 1000).diskBytes).toBe(1000 * MIB);
+    expect(limitsFor(4000, 1000, 0).diskBytes).toBe(1000 * MIB);
+  });
+
+  it.each([
+    { free: 12_000, disk: 4000 },
+    { free: 9000, disk: 1000 },
+    { free: 8000, disk: 256 },
+  ])("allow $disk MiB of log on a disk with $free MiB free", ({ free, disk }) => {
+    expect(limitsFor(4000, 64, free).diskBytes).toBe(disk * MIB);
   });
 
   it("grow only for a member that needs another snapshot, and only until it has caught up", () => {
@@ -44,6 +56,36 @@ describe("the limits", () => {
     limits.offered("a", 60);
     expect(limits.catchUpBytes).toBe(48 * MIB);
   });
+});
+
+it("allows a long log only after the switch of the log version, and while the disk has space", async () => {
+  const cluster = await Cluster.start({
+    durable: true,
+    nodes: 1,
+    versions: [LOG_VERSION.longLogs - 1],
+  });
+  const seat = cluster.leader;
+  const limit = vi.spyOn(LogLimits.prototype, "diskBytes", "get");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const limitMib = async () => {
+    const store = seat.machine.store!;
+    const counter = store.counter.bind(store);
+    store.counter = (name) => (name === "usedBytes" ? 1000 * MIB : counter(name));
+    await cluster.advance(1200);
+    return limit.mock.results.at(-1)!.value / MIB;
+  };
+  expect(await limitMib()).toBe(256);
+  seat.node.crash();
+  seat.options = {};
+  seat.node.start();
+  await cluster.ready();
+  expect(await limitMib()).toBe(1000);
+  seat.disk.maxBytes = 2000 * MIB;
+  expect(await limitMib()).toBe(256);
+  seat.disk.maxBytes = Number.POSITIVE_INFINITY;
+  expect(await limitMib()).toBe(1000);
+  await cluster.settle(seat.store!.markCopy(1));
+  expect(await limitMib()).toBe(256);
 });
 
 it("bounds the log in memory under overwrites while a member is down", async () => {

@@ -235,7 +235,9 @@ describe("an endless script of log version 1", () => {
   });
 
   it("is skipped with all its writes by a first start with --accept-data-loss", async () => {
-    const cluster = await Cluster.start({ nodes: 1, durable: true, versions: [1] });
+    // The entries before it are replayed from the disk twice.
+    const options = { nodes: 1, durable: true, versions: [1], maxLoadedBytes: 1 };
+    const cluster = await Cluster.start(options);
     const seat = cluster.leader;
     await cluster.run(seat, "SET", "k", "before");
     await cluster.run(seat, "RPUSH", "list", ...Array.from({ length: 5000 }, (_, at) => at));
