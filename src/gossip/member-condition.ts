@@ -2,8 +2,9 @@
  * What only a member itself knows about its ability to store and vote. Members publish it in their
  * records, so that each can compute how many failures the cluster tolerates.
  */
+import type { WriteFindings } from "../base/bottlenecks.ts";
 
-export interface MemberCondition {
+export interface MemberCondition extends WriteFindings {
   /** The default read and write consistency levels. Empty if all databases are strict. */
   readonly levels: readonly string[];
   readonly hasDiskFailure: boolean;
@@ -13,10 +14,14 @@ export interface MemberCondition {
   readonly backendRefusal?: string | undefined;
   /** True if the member runs no commands because of its clock. Omitted up to release 0.6.0. */
   readonly hasWrongClock?: boolean | undefined;
+  /** True if the member has just refused a connection at maxclients. Omitted up to release 0.7.0. */
+  readonly isAtMaxClients?: boolean | undefined;
   /** True if the last attempt to write the RDB file failed. */
   readonly hasSaveFailure?: boolean | undefined;
   /** Set if a TLS certificate is not valid: a clause that continues "The member …". */
   readonly certificateProblem?: string | undefined;
+  /** Set if the member is near its memory capacity: a clause that continues "The member …". */
+  readonly memoryWarning?: string | undefined;
   /** True if the member refuses writes for lack of memory, in any database. */
   readonly isOutOfMemory?: boolean | undefined;
   /** True if that concerns the ring databases. A full member still applies a Raft log. */

@@ -34,9 +34,10 @@ function declareCounters(store: EmbeddedStore, names: string, { topology }: Plac
 /** The unit of takePages(). */
 const PAGE_BYTES = 65536;
 
-function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings): void {
+/** `extraMs` is added to the timeout of the requests that the kernel waits for. */
+export function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings, extraMs = 0): void {
   kernel.ringSetLimits(
-    settings.get("requestTimeoutMs"),
+    settings.get("requestTimeoutMs") + extraMs,
     settings.get("maxStampAheadMs"),
     settings.get("maxPendingRequests"),
     settings.get("maxLinkPendingRequests"),

@@ -63,6 +63,8 @@ export const REQUEST_KIND = {
   newestStamp: 10,
   /** Carries Raft packets (group/links/packets.ts), each after the name of its group. One-way. */
   group: 11,
+  /** Carries a part of a long request of the kind `group` (peers/group-parts.ts). One-way. */
+  groupPart: 25,
   /**
    * Delivers hints, as WRITE and BATCH frames. The response is empty, and is sent once all are
    * applied.
@@ -147,6 +149,8 @@ export const REQUEST_KIND = {
   importRecords: 93,
   /** Counts the keys that the flushes of a snapshot would delete (imports/import-server.ts). */
   flushedKeys: 94,
+  /** Lists the keys that move to the sender, with their digests (membership/copy-check.ts). */
+  movingKeys: 110,
 } as const;
 
 /**
@@ -216,6 +220,8 @@ export interface MemberResponsiveness {
   readonly limitMs: number;
   /** Returns true if the link to the member is open, but nothing has arrived for `limitMs`. */
   isSilent(member: Member): boolean;
+  /** Returns true if a member is silent, or is about to become silent while writes wait for it. */
+  hasDelayed(member: Member): boolean;
   /** Returns true if the member has reported a running script after a Runtime.monotonic() time. */
   wasBusySince(member: Member, time: number): boolean;
   /**
@@ -264,6 +270,11 @@ export interface RingPort {
    * Call it every few milliseconds during work that blocks the event loop.
    */
   keepAlive?(busyMs: number): void;
+  /**
+   * Returns the time at which a client's request expires. That is later than its `deadline` if long
+   * commands have delayed it. Both are in ms of Runtime.monotonic().
+   */
+  extended?(deadline: number): number;
   /**
    * Returns a promise if writes from other datacenters are waiting for their omitted values. It
    * resolves to true when those writes have been applied and passed on, and to false if a write
@@ -436,3 +447,7 @@ export interface RingPort {
     quorumOptions?: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome>;
 }
+
+/** See RingPort.extended(). */
+export const expiryOf = (port: Pick<RingPort, "extended">, deadline: number): number =>
+  port.extended?.(deadline) ?? deadline;

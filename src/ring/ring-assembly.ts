@@ -22,6 +22,7 @@ import { Hints } from "./hints/hints.ts";
 import { type HintOverflow, TakenHints } from "./hints/taken-hints.ts";
 import { serveImports } from "./imports/import-server.ts";
 import { setUpKernel, writeTables } from "./kernel-setup.ts";
+import { CopyCheck, serveMovingKeys } from "./membership/copy-check.ts";
 import { DuplicateWatch } from "./membership/duplicate-watch.ts";
 import { refusalOfRacks } from "./membership/eviction.ts";
 import type { HeldData } from "./membership/forecast.ts";
@@ -37,6 +38,7 @@ import { BootClock } from "./peers/boot-clock.ts";
 import { ClockWatch } from "./peers/clock-watch.ts";
 import { FormatSwitch } from "./peers/format-switch.ts";
 import { ringLinks } from "./peers/links.ts";
+import { LongCommands } from "./peers/long-commands.ts";
 import { MemberCapabilities } from "./peers/member-capabilities.ts";
 import { MemberLinks } from "./peers/member-links.ts";
 import { Peers } from "./peers/peers.ts";
@@ -340,6 +342,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       kernel: dnode,
     }),
   });
+  const longCommands = new LongCommands({ runtime, settings, peers, hub });
   // Nodes with a provisional topology do not dial each other, so they never form a quorum.
   if (foundingWaitsFor() !== undefined) hub.setPeers([]);
   const heartbeats = new Heartbeats({
@@ -464,6 +467,18 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     install: (document, before) => installation.install(document, before),
   });
   keeper.onChange((document) => members.forgetFormer(document, format.current));
+  const cancelChange = (remedy: string) => {
+    // It may be too late to cancel, or another member may have cancelled already.
+    keeper.memberRequests.cancel().catch((error: unknown) => {
+      if (!(error instanceof RingletError)) throw error;
+      if (keeper.isOut || keeper.document.change === undefined) return;
+      log.warn(
+        `The cancellation was not confirmed. If the membership change continues, ${remedy}.`,
+      );
+    });
+  };
+  const checked = { ring, runtime, store };
+  ring.onRequest(REQUEST_KIND.movingKeys, ({ link, body }) => serveMovingKeys(checked, link, body));
   const copies: MovingCopies = new MovingCopies({
     windowOf,
     ring,
@@ -478,14 +493,15 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
         "This node does not have enough memory for its share of the data, and is cancelling the membership change.",
         { reason },
       );
-      // It may be too late to cancel, or another member may have cancelled already.
-      keeper.memberRequests.cancel().catch((error: unknown) => {
-        if (!(error instanceof RingletError)) throw error;
-        if (keeper.isOut || keeper.document.change === undefined) return;
-        log.warn(
-          "The cancellation was not confirmed. If the membership change continues, raise maxmemory on this node.",
-        );
-      });
+      cancelChange("raise maxmemory on this node");
+    },
+    checkOf: (from) => (typeof antiEntropy === "string" ? undefined : new CopyCheck(checked, from)),
+    differs: (from, differences) => {
+      log.error(
+        "The keys that this node has copied do not equal their source, and it is cancelling the membership change. The other members still have the data. Start this node with an empty data directory, and report the problem with the logs of both members.",
+        { from: memberName(from), differences },
+      );
+      cancelChange("run ringlet member cancel");
     },
     leavesApart: async (member, inAllRanges) =>
       typeof antiEntropy === "string" ? undefined : antiEntropy.leavesApart(member, inAllRanges),
@@ -544,6 +560,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     gossiping,
     heartbeats,
     hub,
+    sessions,
+    longCommands,
     capabilities,
     members,
     search,

@@ -5,6 +5,7 @@ import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { writesTooLongForLink } from "../base/link-size-texts.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { arrayOf, errorReply } from "../engine/encoded-replies.ts";
+import type { Origin } from "../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/command.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
@@ -345,6 +346,7 @@ export class RingCommands {
     client: ClientOptions,
     after?: Promise<void>,
     queue?: EntryQueue,
+    origin?: Origin,
   ): Promise<TransactionReplies> {
     const commands = queued.map((one) => ({ ...one, args: this.#scripts.withCode(one.args) }));
     const options = this.#optionsOf({ writes: true }, client);
@@ -354,7 +356,7 @@ export class RingCommands {
       if (isReplicated(set)) this.#requireSize(commands);
       if (after !== undefined) await after;
       if (this.batched.isOn) {
-        return this.batched.transaction(set, options, commands, watched, queue).catch(aborted);
+        return this.batched.transaction(set, transaction, queue, origin).catch(aborted);
       }
       let replies: TransactionReplies;
       let ranHere = false;
@@ -442,7 +444,7 @@ export class RingCommands {
   async #runParts(
     found: KeyspaceCommand,
     parts: readonly Part[],
-    { args, client, after, queue: pipeline }: ClientCommand,
+    { args, client, after, queue: pipeline, origin }: ClientCommand,
     deadline: number,
   ): Promise<Uint8Array> {
     const only = parts.length === 1 ? parts[0] : undefined;
@@ -463,6 +465,7 @@ export class RingCommands {
         options,
         deadline,
         queue,
+        origin,
         keys: only.keys,
         set: only.set,
       });

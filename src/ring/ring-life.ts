@@ -3,6 +3,8 @@ import { despiteTrap } from "../base/despite-trap.ts";
 import type { Timer } from "../base/runtime.ts";
 import { settingNames } from "../base/settings/setting-table.ts";
 import type { Listener } from "../transport/stream.ts";
+import { setKernelLimits } from "./kernel-setup.ts";
+import { MAX_EXTENSION_MS } from "./peers/long-commands.ts";
 import { OverfilledFilters } from "./report/overfilled-filters.ts";
 import { Rest } from "./rest.ts";
 import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
@@ -36,6 +38,7 @@ export class RingLife {
   #listener: Listener | undefined;
   #isClosed = false;
   #isFounding = false;
+  #areSlotsExtended = false;
 
   constructor(
     ring: Pick<RingDriver, "claims" | "epoch" | "topology">,
@@ -138,6 +141,7 @@ export class RingLife {
     const { rest } = this;
     rest.tick();
     kernel.ringSetClock(this.#parts.runtime.monotonic());
+    this.#extendSlots();
     if (kernel.expireSlots() !== 0) turns.touch();
     if (this.#isFounding) this.#limitGathering();
     if (readiness.isStarting || readiness.isGathering) {
@@ -162,6 +166,16 @@ export class RingLife {
     repairs.tick();
     this.#own.rollback.tick();
     if (!rest.isOn) this.#overfilledFilters.tick();
+  }
+
+  /** Applies LongCommands.extended() to the requests that the kernel waits for. */
+  #extendSlots(): void {
+    const { runtime, settings, store } = this.#parts;
+    const now = runtime.monotonic();
+    const isExtended = this.#own.longCommands.extended(now) > now;
+    if (!isExtended && !this.#areSlotsExtended) return;
+    this.#areSlotsExtended = isExtended;
+    setKernelLimits(store, settings, isExtended ? MAX_EXTENSION_MS : 0);
   }
 
   /** Persists the state from which this node resumes after a restart. */

@@ -31,6 +31,7 @@ import type { Hints } from "./hints/hints.ts";
 import type { TopologyKeeper } from "./membership/keeper.ts";
 import type { GuardedClock } from "./peers/guarded-clock.ts";
 import type { DatacenterLag } from "./peers/lag-report.ts";
+import type { LongCommands } from "./peers/long-commands.ts";
 import type { MemberCapabilities } from "./peers/member-capabilities.ts";
 import type { MemberLinks } from "./peers/member-links.ts";
 import { MemberStates } from "./peers/member-states.ts";
@@ -38,6 +39,7 @@ import { newEpoch } from "./peers/node-state.ts";
 import type { MemberEvent, Peer } from "./peers/peers.ts";
 import type { Placement } from "./placement/placement.ts";
 import { type Member, type ReplicaSet, type Topology, takersOf } from "./placement/topology.ts";
+import { waitsForLongCommands } from "./quorum/host-requests.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
 import type { AutopilotDescription, RegionsDescription } from "./report/view.ts";
@@ -107,6 +109,8 @@ export class Ring implements RingDriver {
     this.#requests = new LinkRequests(runtime, undefined, parts.settings.get("maxFrameBytes"));
     const own = assembleRing(this, this.#requests, parts);
     this.#own = own;
+    this.#requests.expiryOf = (kind, deadline) =>
+      waitsForLongCommands(kind) ? this.extended(deadline) : deadline;
     this.replies = own.replies;
     this.hub = own.hub;
     this.capabilities = own.capabilities;
@@ -441,7 +445,25 @@ export class Ring implements RingDriver {
 
   keepAlive(busyMs: number): void {
     this.#own.slowMembers.scriptLoad.scriptRuns(busyMs);
-    this.hub.keepAlive(busyMs);
+    this.longCommands.scriptRuns(busyMs);
+  }
+
+  get longCommands(): LongCommands {
+    return this.#own.longCommands;
+  }
+
+  extended(deadline: number): number {
+    return this.longCommands.extended(deadline);
+  }
+
+  /** See RingLinks.arrivingAt(). */
+  arrivingAt(member: Member, minBytes: number): number | undefined {
+    const heardAt = this.#own.peers.of(member.index)?.heardAt;
+    return this.awaitedBytes(member) >= minBytes ? heardAt : undefined;
+  }
+
+  awaitedBytes({ index }: Member): number {
+    return this.#own.sessions.awaitedBytes(index);
   }
 
   dnode(member: Member): "up" | "down" | undefined {
@@ -540,6 +562,12 @@ export class Ring implements RingDriver {
   }
 
   request(member: Member, kind: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    // Long commands may have used up the time, and a request without any gets no response.
+    if (timeoutMs < 1 && waitsForLongCommands(kind)) {
+      const now = this.#parts.runtime.monotonic();
+      const leftMs = this.extended(now + timeoutMs) - now;
+      return this.#own.hostRequests.request(member, kind, body, leftMs);
+    }
     return this.#own.hostRequests.request(member, kind, body, timeoutMs);
   }
 

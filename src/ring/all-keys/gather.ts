@@ -16,7 +16,7 @@ import { hasSuccessor } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { mayBeRead } from "../quorum/quorum.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
+import { expiryOf, REQUEST_KIND } from "../ring-api.ts";
 import { ToldKeys } from "./assigned-keys.ts";
 import {
   decodeScan,
@@ -307,7 +307,7 @@ export class Gather {
     const { port, runtime, store } = this.#context;
     const body = encodeGather(request, view, version);
     try {
-      const left = deadline - runtime.monotonic();
+      const left = expiryOf(port, deadline) - runtime.monotonic();
       if (left <= 0) throw new RingletError("DEADLINE", "the command timed out");
       if (member === port.topology.self) return await this.#server.serve(body);
       if (port.dnode(member) !== undefined) {

@@ -10,14 +10,14 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { type ListedKey, listedKeys } from "../../store/listed-keys.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import { expiryOf, REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
 import { answerBatch, type PlacedKey, reconcileBatch } from "./key-batches.ts";
 import { KeyState, type KeyStateParts } from "./key-state.ts";
 import { KeyAnswers, type KeyOutcome, type KeyPartner, reconcileKey } from "./reconciliation.ts";
 
 export interface ReconcilerParts extends Pick<KeyStateParts, "pageBytes" | "apply"> {
-  readonly ring: Pick<RingPort, "isFenced" | "request" | "onRequest">;
+  readonly ring: Pick<RingPort, "extended" | "isFenced" | "request" | "onRequest">;
   readonly runtime: Runtime;
   readonly store: EmbeddedStore;
   readonly windowOf: WindowOf;
@@ -85,12 +85,15 @@ export class Reconciler {
 
   /** Implements RingPort.reconcile(). */
   within(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void> {
-    const { runtime } = this.#parts;
+    const { ring, runtime } = this.#parts;
     return new Promise((resolve, reject) => {
-      const timer = runtime.after(Math.max(0, deadline - runtime.monotonic()), () => {
+      const expire = (): void => {
+        const leftMs = expiryOf(ring, deadline) - runtime.monotonic();
         const text = `the key is still being repaired with ${memberName(member)}`;
-        reject(new RingletError("DEADLINE", text));
-      });
+        if (leftMs >= 1) timer = runtime.after(leftMs, expire);
+        else reject(new RingletError("DEADLINE", text));
+      };
+      let timer = runtime.after(Math.max(0, deadline - runtime.monotonic()), expire);
       this.reconcile(member, database, key)
         .then(() => resolve(), reject)
         .finally(() => timer.cancel());

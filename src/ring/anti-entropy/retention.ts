@@ -9,7 +9,8 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import { dataLimitBytes, evictsAnyKey, isFull } from "../../store/fullness.ts";
+import { dataLimitBytes } from "../../store/capacity.ts";
+import { evictsAnyKey, isFull } from "../../store/fullness.ts";
 import { oldestOf } from "../catch-up/oldest.ts";
 import { memberName } from "../placement/member.ts";
 import type { Range } from "../placement/ranges.ts";

@@ -1,5 +1,7 @@
 /** Types for the client commands that the ring routes. */
+
 import type { ForwardedRun } from "../../engine/kernel-driver.ts";
+import type { Origin } from "../../engine/origin.ts";
 import { CONNECTION } from "../../store/kernel/kernel.ts";
 import type { IndexReader, ReadableKeys } from "../../store/search/index-reader.ts";
 import { type ConsistencyLevel, LEVELS } from "../quorum/levels.ts";
@@ -45,6 +47,7 @@ export interface ClientCommand extends IndexReader {
   /** The arguments, including the name. They are copies, because they outlive the call. */
   readonly args: readonly Uint8Array[];
   readonly client: ClientOptions;
+  readonly origin?: Origin | undefined;
   /**
    * Resolves when the client's earlier commands have been answered. This command runs after them
    * and sees their writes.

@@ -101,7 +101,7 @@ export class LocalCommands implements CommandTable {
   readonly #slicer: Slicer;
   readonly #byName = new Map<string, LocalCommand>();
   readonly #args: Arguments;
-  readonly #reply = new RespWriter();
+  readonly #reply: RespWriter;
   readonly #maxFrameBytes: () => number;
   /** The address of the page that holds the arguments of short commands. */
   readonly #page: number;
@@ -112,6 +112,7 @@ export class LocalCommands implements CommandTable {
   constructor(store: EmbeddedStore, log: Logger, maxFrameBytes: () => number, slicer: Slicer) {
     this.#store = store;
     this.#slicer = slicer;
+    this.#reply = new RespWriter(store.buffers);
     this.#log = log;
     this.#maxFrameBytes = maxFrameBytes;
     this.#args = new Arguments(store.memory);
@@ -324,9 +325,7 @@ export class LocalCommands implements CommandTable {
       );
     }
     store.afterCommand();
-    const written = reply.view();
-    reply.clear();
-    return written;
+    return reply.takeView();
   }
 
   /** Copies the arguments to linear memory for the duration of `use`. */

@@ -4,7 +4,7 @@
  * response is a MemberGrowth in JSON.
  */
 import { formatHostPort } from "../../base/host-port.ts";
-import { dataLimitBytes } from "../../store/fullness.ts";
+import { dataLimitBytes } from "../../store/capacity.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
 import type { TopologyDocument } from "../membership/document.ts";

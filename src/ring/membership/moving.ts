@@ -32,6 +32,7 @@ import { besideOf, type Member, type ReplicaSet, type Topology } from "../placem
 import { isMajority } from "../quorum/levels.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
+import type { CopyCheck } from "./copy-check.ts";
 import type { TopologyDocument } from "./document.ts";
 
 export interface MovingCopiesParts {
@@ -52,6 +53,10 @@ export interface MovingCopiesParts {
    * undefined if they cannot be determined. `inAllRanges` adds the ranges that do not move.
    */
   leavesApart(member: Member, inAllRanges: boolean): Promise<LeafSet | undefined>;
+  /** Returns the check of a copy that is about to start, or undefined if replicas may differ. */
+  checkOf?(from: Member): CopyCheck | undefined;
+  /** Called if keys still differ from their source after they were copied. */
+  differs?(from: Member, differences: string): void;
   /** Returns true if a member has reported this topology version or a later version. */
   hasVersion(member: Member, version: number): boolean;
   /** Returns true if a member has reported that its copies for this version are complete. */
@@ -309,6 +314,12 @@ export class MovingCopies {
     const repairs = this.#shrinking.length > 0;
     const compares = repairs ? store.ringFormat >= RING_FORMAT.datacenters : this.#hasOnceOf(from);
     const leaves = compares ? await this.#parts.leavesApart(from, repairs) : undefined;
+    const isChecked =
+      !repairs &&
+      leaves === undefined &&
+      this.#isLocal(from) &&
+      store.ringFormat >= RING_FORMAT.keyDigests;
+    const check = isChecked ? this.#parts.checkOf?.(from) : undefined;
     const isBusy = (page: Uint8Array) =>
       page[1] === PAGE_FLAG.busy || store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0;
     await fetchPages(windowOf(from.index), {
@@ -330,10 +341,25 @@ export class MovingCopies {
             : 1;
       },
     });
+    await check?.run(() => version === this.#version);
     const after = peers.of(from.index)?.state;
     if (after?.epoch !== epoch || after?.fenced !== false) {
       throw new RingletError("LINK_LOST", "the member has lost its data meanwhile");
     }
+    if (check !== undefined && version === this.#version) this.#report(from, check);
+  }
+
+  /** Throws RingletError VERIFICATION_FAILED, so that the copy does not count. */
+  #report(from: Member, { verification, repaired }: CopyCheck): void {
+    if (repaired > 0) {
+      this.#parts.log.warn(
+        "The copy from another member lacked data, which this node has fetched again. Report the problem with the logs of both members.",
+        { from: memberName(from), keys: repaired },
+      );
+    }
+    if (!verification.hasFailed) return;
+    this.#parts.differs?.(from, verification.differences);
+    throw verification.error("the copy does not equal its source", "It does not count");
   }
 
   /**

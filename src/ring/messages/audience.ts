@@ -11,7 +11,19 @@ type Counts = Readonly<Record<SubscriptionKind, Map<string, number>>>;
 
 const noCounts = (): Counts => ({ channel: new Map(), pattern: new Map(), shard: new Map() });
 
+/** The common start of the channels of all keyspace notifications. */
+const EVENT_PREFIX = "__key";
+
+/** Returns true if a keyspace notification may match a channel or pattern. */
+export function mayMatchEvents(kind: SubscriptionKind, name: string): boolean {
+  if (name.startsWith(EVENT_PREFIX)) return kind !== "shard";
+  const special = kind === "pattern" ? name.search(/[*?[\\]/) : -1;
+  return special >= 0 && EVENT_PREFIX.startsWith(name.slice(0, special));
+}
+
 export class Audience {
+  /** The number of subscriptions that a keyspace notification may match. */
+  eventSubscriptions = 0;
   readonly #all = noCounts();
   /** The counts of each member, by member index. */
   readonly #told = new Map<number, Counts>();
@@ -44,6 +56,7 @@ export class Audience {
   }
 
   #add(kind: SubscriptionKind, name: string, by: number): void {
+    if (mayMatchEvents(kind, name)) this.eventSubscriptions += by;
     const all = this.#all[kind];
     const count = (all.get(name) ?? 0) + by;
     if (count === 0) all.delete(name);

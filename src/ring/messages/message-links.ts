@@ -3,22 +3,25 @@
  * that has just subscribed misses none. Messages from one member arrive in order. As in Redis,
  * messages are never resent: a member that is disconnected or too slow misses some.
  *
- * Messages that scripts publish in strict databases reach each member through the Raft log instead.
- * A reply to such a message is always delivered after that message.
+ * Messages that scripts publish in strict databases, and their keyspace notifications, reach each
+ * member through the Raft log instead. A reply to such a message is always delivered after it.
  */
 import { flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
-import { FieldWriter } from "../../base/fields.ts";
+import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { encodeRequest } from "../../link/host-frame.ts";
 import type { LinkSession } from "../../link/link.ts";
 import { MESSAGES, MESSAGES_FOLLOW } from "../../link/ringlet-capabilities.ts";
+import { LONG_COPY_BYTES } from "../peers/long-commands.ts";
 import type { RingLinks } from "../peers/ring-links.ts";
 import { type Member, memberName } from "../placement/member.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
+import { REQUEST_KIND, type RequestHandler } from "../ring-api.ts";
 import { Audience, type SubscriptionKind } from "./audience.ts";
+import { type ExchangeRuntime, Exchanges } from "./exchanges.ts";
 import {
   AROUND_MESSAGE_BYTES,
   readRecords,
@@ -38,7 +41,7 @@ export interface MessageRing extends RingLinks {
 
 export interface MessageLinksParts {
   readonly ring: MessageRing;
-  readonly runtime: Pick<Runtime, "endOfTurn" | "advice">;
+  readonly runtime: ExchangeRuntime & Pick<Runtime, "advice" | "buffers">;
   readonly log: Logger;
   /** Returns the maximum length of a frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
@@ -48,6 +51,8 @@ export interface MessageLinksParts {
 export interface OwnClients {
   /** Delivers a message from another member. The bytes are valid only during the call. */
   told(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void;
+  /** Returns true if keyspace notifications of commands are enabled. */
+  notifies?(): boolean;
   /** Calls `each` for every channel and pattern that has subscribers. */
   tellAll(each: (kind: SubscriptionKind, name: Uint8Array, count: number) => void): void;
 }
@@ -56,12 +61,17 @@ export interface OwnClients {
 export interface OwnMessages {
   /** The position of the last message delivered to this node's clients, or 0 if there was none. */
   readonly heard: number;
+  /** The position of the last entry that this node has applied. */
+  readonly applied: number;
   /**
    * Resolves when all messages up to a position have been delivered, or after a timeout. Returns
    * undefined if they have been delivered already.
    */
   reach(place: number): Promise<void> | undefined;
 }
+
+/** Selects the members of an exchange: those of this node's datacenter, or all. */
+export type ExchangeScope = "datacenter" | "cluster";
 
 /** The maximum size of the records in one frame, unless a single record is longer. */
 const FRAME_BYTES = 256 * 1024;
@@ -71,10 +81,16 @@ const FRAME_BYTES = 256 * 1024;
  */
 const AHEAD_BYTES = 1024 * 1024;
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+/** The number of times that a message is copied, on its way into a link or to the subscribers. */
+const COPIES = 2;
+const NEXT_TURN_MS = 1;
+/** After this many ms without a response, a member is asked again by the next exchange. */
+const EXCHANGE_TIMEOUT_MS = 60_000;
 
 /** The frames that are queued for one member. */
 interface Outgoing {
-  frames: Uint8Array[];
+  /** A function is called when the frames before it have been sent or dropped. */
+  frames: (Uint8Array | (() => void))[];
   bytes: number;
   /** True if frames were dropped, so that the member's subscriber counts may be wrong. */
   isShort: boolean;
@@ -86,31 +102,35 @@ export class MessageLinks {
   readonly #parts: MessageLinksParts;
   readonly #outgoing = new Map<number, Outgoing>();
   /** The records of this event loop turn, which go to all members. */
-  #records = new FieldWriter();
+  readonly #records: FieldWriter;
   #recordBytes = 0;
   #isScheduled = false;
+  /** True if a long message has been copied in this turn. */
+  #hasCopied = false;
   #clients: OwnClients | undefined;
   #own: OwnMessages | undefined;
   /** The last Raft log position that this node has asked the other members to wait for. */
   #follows = 0;
   /** The frames of each member that wait for earlier messages from the Raft log. */
-  readonly #held = new Map<number, Uint8Array[]>();
+  readonly #held = new Map<number, Outgoing["frames"]>();
+  readonly #exchanges = new Map<number, Exchanges>();
   /** The number of frames that were dropped because a member's queue was full. */
   dropped = 0;
 
   constructor(parts: MessageLinksParts) {
     this.#parts = parts;
+    this.#records = new FieldWriter(new GrowingBytes(undefined, undefined, parts.runtime.buffers));
     const { ring } = parts;
     ring.onMembers(({ kind, member }) => {
       if (kind === "up") this.#begin(member);
       else if (kind === "down") this.#end(member);
     });
-    ring.onRequest(REQUEST_KIND.messages, ({ link, body }) => {
-      // The response to the empty request of receiveSent() must follow this turn's messages.
-      if (body.length === 0) this.flush();
-      else this.#take(link, body);
+    const take: RequestHandler = ({ link, body }) => {
+      if (body.length === 0) return this.#respond(link);
+      this.#take(link, body);
       return NOTHING;
-    });
+    };
+    ring.onRequest(REQUEST_KIND.messages, take, true);
   }
 
   /** Sets the receiver of messages from other members. */
@@ -136,7 +156,20 @@ export class MessageLinks {
         `a message to other members has up to ${most - AROUND_MESSAGE_BYTES} bytes with its channel (${flagName(this.#parts.runtime.advice, "--max-frame")}); this message was not sent to anyone`,
       );
     }
+    this.#beforeCopies(bytes);
     this.#add(bytes, (to) => writeMessage(to, kind, channel, text));
+  }
+
+  /** Tells the other members that this one is busy if the message is long. */
+  #beforeCopies(bytes: number): void {
+    if (bytes <= LONG_COPY_BYTES) return;
+    const { ring, runtime } = this.#parts;
+    ring.longCommands.progress(COPIES * bytes);
+    if (this.#hasCopied) return;
+    this.#hasCopied = true;
+    runtime.after(NEXT_TURN_MS, () => {
+      this.#hasCopied = false;
+    });
   }
 
   /** Resolves when the messages that the other members have sent so far have arrived. */
@@ -144,6 +177,49 @@ export class MessageLinks {
     const { ring } = this.#parts;
     const ask = (member: Member) => ring.request(member, REQUEST_KIND.messages, NOTHING, timeoutMs);
     await Promise.allSettled(ring.topology.members.filter((one) => this.#knows(one)).map(ask));
+  }
+
+  /**
+   * Resolves when the connected members know this node's subscriptions, and the messages that they
+   * have published so far have been delivered here. See Exchanges for members that do not answer.
+   * Returns undefined if there is no member to wait for.
+   */
+  exchange(scope: ExchangeScope): Promise<void> | undefined {
+    const { ring, runtime } = this.#parts;
+    const { members, self } = ring.topology;
+    const waits: Promise<void>[] = [];
+    for (const member of members) {
+      if (!this.#knows(member)) continue;
+      if (scope === "datacenter" && member.datacenter !== self.datacenter) continue;
+      const exchanges =
+        this.#exchanges.get(member.index) ?? new Exchanges(runtime, () => this.#ask(member));
+      this.#exchanges.set(member.index, exchanges);
+      const wait = exchanges.next();
+      if (wait !== undefined) waits.push(wait);
+    }
+    return waits.length === 0 ? undefined : Promise.all(waits).then(() => {});
+  }
+
+  async #ask(member: Member): Promise<void> {
+    const { ring } = this.#parts;
+    this.flush();
+    await after(this.#outgoing.get(member.index)?.frames);
+    const response = await ring.request(
+      member,
+      REQUEST_KIND.messages,
+      NOTHING,
+      EXCHANGE_TIMEOUT_MS,
+    );
+    if (response.length !== 0) await this.#own?.reach(new FieldReader(response).integer());
+    await new Promise<void>((resolve) => this.#take(member.index, resolve));
+  }
+
+  /** Answers an empty request, after the messages so far. See records.ts for the response. */
+  #respond(member: number): Uint8Array | Promise<Uint8Array> {
+    this.flush();
+    const response = this.#own ? new FieldWriter().integer(this.#position).done() : NOTHING;
+    const sent = after(this.#outgoing.get(member)?.frames);
+    return sent?.then(() => response) ?? response;
   }
 
   /** Returns true if a message is short enough to be sent to other members. */
@@ -173,8 +249,9 @@ export class MessageLinks {
   flush(): void {
     if (this.#recordBytes === 0) return;
     const { ring } = this.#parts;
+    this.#beforeCopies(this.#recordBytes);
     const frame = frameOf(this.#records);
-    this.#records = new FieldWriter();
+    this.#records.release();
     this.#recordBytes = 0;
     // Send writes first, because a message may refer to a write that preceded it.
     ring.flushLinks();
@@ -193,12 +270,20 @@ export class MessageLinks {
    * position has not changed.
    */
   #followsNow(): Uint8Array | undefined {
-    const heard = this.#own?.heard ?? 0;
-    if (heard === this.#follows) return undefined;
-    this.#follows = heard;
+    const position = this.#position;
+    if (position === this.#follows) return undefined;
+    this.#follows = position;
     const record = new FieldWriter();
-    writeFollows(record, heard);
+    writeFollows(record, position);
     return frameOf(record);
+  }
+
+  /** The last position in the Raft log at which the clients of other members may get a message. */
+  get #position(): number {
+    const own = this.#own;
+    if (own === undefined) return 0;
+    const notifies = this.audience.eventSubscriptions !== 0 && this.#clients?.notifies?.() === true;
+    return notifies ? Math.max(own.heard, own.applied) : own.heard;
   }
 
   /** Returns true if a member is connected and its version supports Pub/Sub messages. */
@@ -238,8 +323,18 @@ export class MessageLinks {
         session.whenDrained(() => this.#goOn(member, outgoing));
         return;
       }
+      // Heartbeats can pass between the long copies if each has a turn of its own.
+      if (this.#hasCopied && outgoing.frames[0]!.length > LONG_COPY_BYTES) {
+        this.#parts.runtime.after(NEXT_TURN_MS, () => this.#goOn(member, outgoing));
+        return;
+      }
       const frame = outgoing.frames.shift()!;
+      if (typeof frame === "function") {
+        frame();
+        continue;
+      }
       outgoing.bytes -= frame.length;
+      this.#beforeCopies(frame.length);
       session.send(frame);
     }
     if (!outgoing.isShort) return;
@@ -249,13 +344,20 @@ export class MessageLinks {
 
   /** Sends this node's subscriber counts to a member that has just connected. */
   #begin(member: Member): void {
-    this.#outgoing.delete(member.index);
+    this.#forgetLink(member.index);
     if (this.#knows(member)) this.#tellAll(member);
   }
 
   #end({ index }: Member): void {
-    this.#outgoing.delete(index);
+    this.#forgetLink(index);
     this.audience.forget(index);
+  }
+
+  #forgetLink(member: number): void {
+    const frames = this.#outgoing.get(member)?.frames ?? [];
+    this.#outgoing.delete(member);
+    this.#exchanges.delete(member);
+    for (const frame of frames) if (typeof frame === "function") frame();
   }
 
   #tellAll(member: Member): void {
@@ -275,10 +377,16 @@ export class MessageLinks {
     this.#send(member, frameOf(records));
   }
 
-  #take(member: number, body: Uint8Array): void {
+  /** Reads a member's frame, or calls a function, after the frames that are held. */
+  #take(member: number, body: Uint8Array | (() => void)): void {
+    if (typeof body !== "function") this.#beforeCopies(body.length);
     const held = this.#held.get(member);
     if (held !== undefined) {
-      held.push(body.slice());
+      held.push(typeof body === "function" ? body : body.slice());
+      return;
+    }
+    if (typeof body === "function") {
+      body();
       return;
     }
     readRecords(body, {
@@ -301,6 +409,10 @@ export class MessageLinks {
 }
 
 const NOTHING = new Uint8Array(0);
+
+/** Resolves when the queued frames have left. Returns undefined if there are none. */
+const after = (frames: Outgoing["frames"] | undefined): Promise<void> | undefined =>
+  frames?.length ? new Promise<void>((resolve) => void frames.push(resolve)) : undefined;
 
 const frameOf = (records: FieldWriter): Uint8Array =>
   encodeRequest({ id: 0, timeoutMs: 0, kind: REQUEST_KIND.messages, body: records.done() });

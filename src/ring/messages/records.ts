@@ -7,6 +7,9 @@
  *   reset         no fields; the receiver discards the sender's subscriber counts
  *   follows       u64 position; later records are delivered after all messages that scripts in
  *                 strict databases have published up to this position
+ *
+ * A request with an empty body is answered after the receiver's messages so far. The response is
+ * empty, or has the u64 position of a `follows` record.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, type FieldWriter } from "../../base/fields.ts";

@@ -1,19 +1,25 @@
 /**
  * Carries the packets of Raft groups over the ring's links. All packets that are flushed together
- * for one member are sent in a single request, which has no response.
+ * for one member are sent in a single request, which has no response. A large packet is sent in parts
+ * instead (group-parts.ts), and the later packets of its group wait for it unless they are urgent.
  */
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { KnownNames } from "../../base/known-names.ts";
+import type { Runtime } from "../../base/runtime.ts";
 import type { GroupLinks, WritePacket } from "../../group/links/links.ts";
 import type { GroupPlaces } from "../../group/membership/who.ts";
 import type { LinkCrypto } from "../../link/crypto.ts";
 import { FRAME_BYTES } from "../../link/frame.ts";
 import { writeRequestHead } from "../../link/host-frame.ts";
+import { LARGE_ENTRY_BYTES } from "../../raft/limits.ts";
 import { holdsVotes, type TopologyChange } from "../membership/document.ts";
 import { type Member, placeName } from "../placement/member.ts";
 import type { Topology } from "../placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler } from "../ring-api.ts";
+import { GroupLoad, type Transfers } from "./group-load.ts";
+import { PART_FRAME_BYTES, PartReceiver, PartSender } from "./group-parts.ts";
 import type { RingLinks } from "./ring-links.ts";
 
 type Listener = (from: string, packet: Uint8Array) => void;
@@ -26,22 +32,19 @@ interface Listening {
 /**
  * A destination member, and the reusable buffer for the frame that the next flush() sends to it.
  */
-interface Way {
+interface Way extends Transfers {
   readonly name: string;
-  readonly member: Member;
   writer: FieldWriter | undefined;
 }
 
 const NOTHING = new Uint8Array(0);
-/**
- * The largest buffer that is retained for each member, in bytes. Sending a snapshot takes a few MB
- * per turn.
- */
-const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class RingGroupLinks implements GroupLinks {
   readonly self: string;
+  readonly load: GroupLoad;
   readonly #ring: RingLinks;
+  readonly #runtime: Runtime;
+  #scratch: Uint8Array | undefined;
   readonly #crypto: LinkCrypto;
   readonly #listeners = new Map<string, Listening>();
   /** The member list from which the two maps below were built. */
@@ -53,7 +56,9 @@ export class RingGroupLinks implements GroupLinks {
   readonly #groups = new KnownNames();
   #onUnknown: (group: string) => void = () => undefined;
 
-  constructor(ring: RingLinks, crypto: LinkCrypto) {
+  constructor(ring: RingLinks, crypto: LinkCrypto, runtime: Runtime) {
+    this.#runtime = runtime;
+    this.load = new GroupLoad({ ring, runtime, transfers: this.#byName });
     this.#crypto = crypto;
     this.#ring = ring;
     this.self = placeName(ring.topology.self);
@@ -65,7 +70,25 @@ export class RingGroupLinks implements GroupLinks {
       }
       return NOTHING;
     };
+    const takePart: RequestHandler = ({ link, body }) => {
+      const member = ring.topology.memberAt(link);
+      this.#followMembers();
+      const way = member && this.#byMember.get(member);
+      const maxBytes = ring.maxBodyBytes ?? Number.POSITIVE_INFINITY;
+      way?.receiver.add(body, maxBytes, (whole) => {
+        this.load.beforeCopy(whole.length);
+        this.#received(way.name, whole);
+      });
+      return NOTHING;
+    };
     ring.onRequest(REQUEST_KIND.group, take, true);
+    ring.onRequest(REQUEST_KIND.groupPart, takePart, true);
+    ring.onMembers(({ kind, member }) => {
+      const way = kind === "down" ? this.#byMember.get(member) : undefined;
+      if (way === undefined) return;
+      way.sender = undefined;
+      way.receiver.clear();
+    });
   }
 
   hash(bytes: Uint8Array): Uint8Array {
@@ -86,12 +109,23 @@ export class RingGroupLinks implements GroupLinks {
   }
 
   send(to: string, group: string, packet: Uint8Array): void {
-    this.#writerTo(to)?.text(group).bytes(packet);
+    const way = this.#wayTo(to);
+    if (way === undefined) return;
+    const before = way.writer!.length;
+    way.writer!.text(group).bytes(packet);
+    this.#written(way, group, before, false);
   }
 
-  write<Packet>(to: string, group: string, packet: Packet, write: WritePacket<Packet>): void {
-    const writer = this.#writerTo(to);
-    if (writer === undefined) return;
+  write<Packet>(
+    to: string,
+    group: string,
+    packet: Packet,
+    write: WritePacket<Packet>,
+    isUrgent = false,
+  ): void {
+    const way = this.#wayTo(to);
+    if (way === undefined) return;
+    const writer = way.writer!;
     const before = writer.length;
     try {
       const begun = writer.text(group).skip(4);
@@ -102,28 +136,74 @@ export class RingGroupLinks implements GroupLinks {
       writer.clear(before);
       throw error;
     }
+    this.#written(way, group, before, isUrgent);
   }
 
-  /** Returns the writer for the next packet to a member, or undefined if the member is unknown. */
-  #writerTo(name: string): FieldWriter | undefined {
+  /** Moves the packet that starts at `before` out of the next frame, if it is large or must wait. */
+  #written(way: Way, group: string, before: number, isUrgent: boolean): void {
+    const writer = way.writer!;
+    const length = writer.length - before;
+    const isLarge = length > LARGE_ENTRY_BYTES;
+    if (!isLarge && (isUrgent || way.sender?.has(group) !== true)) return;
+    const sender = length > (this.#ring.maxBodyBytes ?? length) ? undefined : this.#senderOf(way);
+    // The header of the new frame takes the place of the bytes before the packet.
+    const frame = writer.done().subarray(before - FRAME_BYTES.request);
+    if (sender === undefined || !isLarge) {
+      sender?.add({ group, frame: frame.slice() });
+      writer.clear(before);
+      return;
+    }
+    way.writer = this.#newWriter();
+    way.writer.skip(before);
+    way.writer.done().set(writer.done().subarray(0, before));
+    sender.add({ group, frame, release: () => void writer.release() });
+    this.load.sending(sender);
+  }
+
+  /** Returns undefined if there is no link. Raft retransmits packets that are lost. */
+  #senderOf(way: Way): PartSender | undefined {
+    const session = this.#ring.linkTo(way.member);
+    if (session === undefined) return undefined;
+    if (way.sender?.session !== session) {
+      way.sender = new PartSender({
+        session,
+        runtime: this.#runtime,
+        scratch: () => (this.#scratch ??= new Uint8Array(PART_FRAME_BYTES)),
+        isHeld: () => this.load.holdsParts,
+        flush: () => this.flush(),
+      });
+    }
+    return way.sender;
+  }
+
+  #newWriter(): FieldWriter {
+    return new FieldWriter(new GrowingBytes(undefined, undefined, this.#runtime.buffers));
+  }
+
+  /** Returns a destination with a writer for its next packet, or undefined if the member is unknown. */
+  #wayTo(name: string): Way | undefined {
     this.#followMembers();
     const way = this.#byName.get(name);
     if (way === undefined) return undefined;
-    way.writer ??= new FieldWriter();
-    if (way.writer.length !== 0) return way.writer;
+    way.writer ??= this.#newWriter();
+    if (way.writer.length !== 0) return way;
     this.#waiting.push(way);
     way.writer.skip(FRAME_BYTES.request);
-    return way.writer;
+    return way;
   }
 
   #followMembers(): void {
     const { members } = this.#ring.topology;
     if (members === this.#members) return;
     this.#members = members;
+    const before = new Map(this.#byName);
     this.#byName.clear();
     this.#byMember.clear();
     for (const member of members) {
-      const way = { name: placeName(member), member, writer: undefined };
+      const name = placeName(member);
+      // Large transfers continue across a membership change.
+      const { sender, receiver = new PartReceiver(this.#runtime.buffers) } = before.get(name) ?? {};
+      const way = { name, member, sender, receiver, writer: undefined };
       this.#byName.set(way.name, way);
       this.#byMember.set(member, way);
     }
@@ -133,6 +213,10 @@ export class RingGroupLinks implements GroupLinks {
     for (let way = this.#waiting.shift(); way !== undefined; way = this.#waiting.shift()) {
       const writer = way.writer!;
       const frame = writer.done();
+      if (frame.length === FRAME_BYTES.request) {
+        writer.clear();
+        continue;
+      }
       // If the link breaks during the send, groups may write more packets, which need a new buffer.
       way.writer = undefined;
       const fits = frame.length - FRAME_BYTES.request <= (this.#ring.maxBodyBytes ?? frame.length);
@@ -141,7 +225,8 @@ export class RingGroupLinks implements GroupLinks {
         // Raft retransmits packets that are lost.
         this.#ring.tell(way.member, part);
       }
-      if (frame.length <= MAX_KEPT_BYTES) way.writer ??= writer.clear();
+      writer.release();
+      way.writer ??= writer;
     }
   }
 
@@ -198,7 +283,10 @@ export interface ChangingMembers {
  * Returns a function that reports the membership to Raft groups. The function returns a new object
  * after each membership change.
  */
-export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupPlaces {
+export function groupPlaces(
+  { keeper, topology }: ChangingMembers,
+  hasDiskFailure: GroupPlaces["hasDiskFailure"],
+): () => GroupPlaces {
   let places = placesNow();
   keeper.onChange(() => {
     places = placesNow();
@@ -214,6 +302,7 @@ export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupP
       order: votingOrder(topology),
       haveChanged: version > 0,
       isPiloted: topology.self.isPiloted,
+      hasDiskFailure,
       coming: namesOf(change?.comes),
       going: namesOf(change?.goes),
       isWaiting: change !== undefined && holdsVotes(change),

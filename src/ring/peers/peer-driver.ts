@@ -1,8 +1,10 @@
 // Passes the bytes received on links to the kernel. Buffers incomplete frames, and hands the frames
 // that the kernel does not handle to the host.
 
+import { MIN_POOLED_BYTES } from "../../base/buffer-pool.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
-import { FRAME_BYTES, frameLength } from "../../link/frame.ts";
+import { FRAME_AT } from "../../base/layouts/frames.ts";
+import { FRAME, FRAME_BYTES, frameLength } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { CONTEXT, type KernelExports } from "../../store/kernel/kernel.ts";
 import { PEER_STATUS } from "../../store/kernel/kernel-ring.ts";
@@ -18,8 +20,8 @@ export interface PeerFrames {
    */
   isBrief?(bytes: Uint8Array, at: number): boolean;
   /**
-   * Handles a frame for the host. The frame is a copy unless it is brief. A data request must be
-   * answered before this method returns.
+   * Handles a frame for the host. The frame is a copy that the host may retain, unless it is brief
+   * or a BATCH. A data request must be answered before this method returns.
    */
   frame(link: number, frame: Uint8Array): void;
   /** Sends the outbox of a link, which is full. */
@@ -35,6 +37,8 @@ interface Part {
 
 /** The largest buffer that is retained for each link, in bytes. */
 const MAX_KEPT_BYTES = 1024 * 1024;
+/** The most space that is reserved for a frame before its bytes have arrived. */
+const MAX_RESERVED_BYTES = 64 * 1024 * 1024;
 
 export class PeerDriver {
   readonly #store: EmbeddedStore;
@@ -67,15 +71,24 @@ export class PeerDriver {
     part.bytes.add(bytes);
     if (part.bytes.length < part.needed) return true;
     const { taken } = part.bytes;
-    if (taken.length > MAX_KEPT_BYTES) this.#parts.delete(link);
-    // Any remaining bytes are copied back to the start of the buffer.
+    // Any remaining bytes are copied back to the start of a short buffer, or to a new buffer.
+    const isLong = part.bytes.isLong || taken.length > MAX_KEPT_BYTES;
+    if (isLong) this.#parts.delete(link);
     part.bytes.length = 0;
-    return this.#take(link, taken);
+    const isValid = this.#take(link, taken);
+    if (isLong) part.bytes.release();
+    return isValid;
   }
 
   /** Discards the incomplete frame of a closed link. */
   forget(link: number): void {
     this.#parts.delete(link);
+  }
+
+  /** Returns the length of the frame of which a link has delivered only the start, or 0. */
+  awaitedBytes(link: number): number {
+    const part = this.#parts.get(link);
+    return part === undefined || part.bytes.length === 0 ? 0 : part.needed;
   }
 
   /** The total size of the incomplete frames of all links, in bytes. */
@@ -132,16 +145,23 @@ export class PeerDriver {
     const length = this.#field(CONTEXT.largeLength);
     const frame = this.#memory.bytes.subarray(start, start + length);
     // Copy the frame, because the kernel's memory may grow while the host handles it.
-    this.#frames.frame(link, frame.slice());
+    const isBorrowed =
+      length >= MIN_POOLED_BYTES &&
+      (frame[FRAME_AT.type] === FRAME.batch || this.#frames.isBrief?.(frame, 0) === true);
+    const pool = isBorrowed ? this.#store.buffers : undefined;
+    const copy = pool?.copy(frame) ?? frame.slice();
+    this.#frames.frame(link, copy);
+    pool?.give(copy);
   }
 
   /** Buffers the start of a frame until `needed` bytes have arrived. */
   #keep(link: number, bytes: Uint8Array, needed: number): void {
     let part = this.#parts.get(link);
     if (part === undefined) {
-      part = { bytes: new GrowingBytes(bytes.length), needed: 0 };
+      part = { bytes: new GrowingBytes(0, undefined, this.#store.buffers), needed: 0 };
       this.#parts.set(link, part);
     }
+    if (this.#store.buffers !== undefined) part.bytes.reserve(Math.min(needed, MAX_RESERVED_BYTES));
     part.bytes.add(bytes);
     part.needed = needed;
   }

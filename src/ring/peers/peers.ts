@@ -86,6 +86,13 @@ export class Peers {
     return this.open.flatMap(({ session }) => session ?? []);
   }
 
+  /** The latest LinkSession.workedAt of the open sessions. */
+  get workedAt(): number {
+    let latest = Number.NEGATIVE_INFINITY;
+    for (const { session } of this.#open) latest = Math.max(latest, session!.workedAt);
+    return latest;
+  }
+
   of(link: number): Peer | undefined {
     return this.#peers.get(link);
   }

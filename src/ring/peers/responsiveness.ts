@@ -25,6 +25,8 @@ const MIN_PING_INTERVALS = 1.5;
 const OVERDUE_MS = 20;
 /** A member that has sent nothing for this long is pinged before it is sent a write. In ms. */
 const IDLE_MS = 250;
+/** A member that leaves a write or its ping unanswered for this many ms delays clients. */
+const DELAYING_MS = 600;
 /** One tick counts as at most this much silence, because this process may have been paused. In ms. */
 export const MAX_TICK_MS = 200;
 
@@ -76,6 +78,13 @@ export class Responsiveness implements MemberResponsiveness {
 
   isSilent({ index }: Member): boolean {
     return (this.#states.get(index)?.silentMs ?? 0) >= this.limitMs;
+  }
+
+  hasDelayed({ index }: Member): boolean {
+    const state = this.#states.get(index);
+    if (state === undefined) return false;
+    const isAsked = state.askedAt !== undefined || state.isPinged;
+    return state.silentMs >= (isAsked ? DELAYING_MS : this.limitMs);
   }
 
   wasBusySince({ index }: Member, time: number): boolean {

@@ -149,7 +149,10 @@ export class HeldBack {
     const lateMs = share * settings.get("requestTimeoutMs");
     // If responses are late although the queue was recently empty, the delay is in the other
     // direction.
-    const isLate = session.lagMs > lateMs && runtime.monotonic() - load.emptyAt > lateMs;
+    // A member that runs a long command is late too, but the requests wait for it.
+    const now = runtime.monotonic();
+    const isLate =
+      session.lagMs > lateMs && now - Math.max(load.emptyAt, session.workedAt) > lateMs;
     this.#setBehind(link, load, isLate || queued > share * LATE_QUEUE);
     const found = (isFull ? LINK_FLAG.full : 0) | (load.isBehind ? LINK_FLAG.behind : 0);
     const flags = store.kernel.linkSettle(link, found);

@@ -2,7 +2,9 @@
 // above the node number, which are 0 in other BATCH frames, hold the executor's ballot. The writes
 // may have different stamps, and the stamp in the header is not later than any of them.
 
+import { type BufferPool, MIN_POOLED_BYTES } from "../../base/buffer-pool.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
+import { setU32 } from "../../base/little-endian.ts";
 import { concat } from "../../codec/concat.ts";
 import { FRAME, FRAME_BYTES, FRAME_FLAG, frameLength, newFrame, view } from "../../link/frame.ts";
 import { MAX_BATCH_BYTES } from "./replication-frames.ts";
@@ -29,6 +31,8 @@ export interface ExecutedHeader {
   readonly maxBytes?: number;
   /** One of SLICE. */
   readonly slice?: number;
+  /** Lends the buffers of long frames, which are then valid only until the next await. */
+  readonly buffers?: BufferPool | undefined;
 }
 
 /**
@@ -76,7 +80,9 @@ function pack(frames: Uint8Array, header: ExecutedHeader, maxBytes: number): Uin
 }
 
 function batchOf(writes: Uint8Array, count: number, header: ExecutedHeader): Uint8Array {
-  const frame = newFrame(FRAME_BYTES.batch + writes.length, FRAME.batch);
+  const length = FRAME_BYTES.batch + writes.length;
+  const pool = length < MIN_POOLED_BYTES ? undefined : header.buffers;
+  const frame = pool === undefined ? newFrame(length, FRAME.batch) : borrowedBatch(length, pool);
   const data = view(frame);
   frame[SLICE_AT] = header.slice ?? SLICE.none;
   data.setBigUint64(FRAME_AT.stamp, header.since, true);
@@ -85,6 +91,14 @@ function batchOf(writes: Uint8Array, count: number, header: ExecutedHeader): Uin
   data.setUint32(BALLOT_AT + 2, Math.floor(header.ballot / 0x1_0000), true);
   data.setUint32(FRAME_AT.writeCount, count, true);
   frame.set(writes, FRAME_BYTES.batch);
+  return frame;
+}
+
+function borrowedBatch(length: number, pool: BufferPool): Uint8Array {
+  const frame = pool.take(length).subarray(0, length);
+  pool.giveSoon(frame);
+  frame.set(newFrame(FRAME_BYTES.batch, FRAME.batch));
+  setU32(frame, 0, length);
   return frame;
 }
 

@@ -30,6 +30,17 @@ const OF_CLIENTS: ReadonlySet<number> = new Set([
   REQUEST_KIND.hash,
 ]);
 
+/** Further requests without which the command of a client cannot finish. */
+const FOR_CLIENTS: ReadonlySet<number> = new Set([
+  REQUEST_KIND.claim,
+  REQUEST_KIND.reconcile,
+  REQUEST_KIND.reconcileKeys,
+]);
+
+/** Returns true if long commands extend the deadlines of a kind of request. */
+export const waitsForLongCommands = (kind: number): boolean =>
+  OF_CLIENTS.has(kind) || FOR_CLIENTS.has(kind);
+
 export class HostRequests {
   readonly #parts: HostRequestsParts;
 

@@ -16,6 +16,9 @@ export interface OutboxesParts {
   touch(): void;
 }
 
+/** A longer frame cannot fit into an outbox, so it is not copied into the kernel. */
+const MAX_PLACED_BYTES = 256 * 1024;
+
 export class Outboxes {
   readonly #parts: OutboxesParts;
 
@@ -106,11 +109,14 @@ export class Outboxes {
     if (peer?.session === undefined) return false;
     this.#parts.touch();
     const { kernel } = store;
-    const { pointer, length } = store.place(frame);
-    if (kernel.linkRequest(link, pointer, length, slot) !== 0) return true;
-    this.flush(peer);
-    if (kernel.linkRequest(link, pointer, length, slot) !== 0) return true;
-    // The frame is longer than an outbox, so the kernel only records that an answer is expected.
+    if (frame.length > MAX_PLACED_BYTES) this.flush(peer);
+    else {
+      const { pointer, length } = store.place(frame);
+      if (kernel.linkRequest(link, pointer, length, slot) !== 0) return true;
+      this.flush(peer);
+      if (kernel.linkRequest(link, pointer, length, slot) !== 0) return true;
+    }
+    // The frame bypasses the outbox, so the kernel only records that an answer is expected.
     if (kernel.linkRequest(link, 0, 0, slot) === 0) return false;
     peer.session?.send(frame);
     return true;

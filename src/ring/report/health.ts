@@ -8,6 +8,7 @@ import { HAS_LEFT } from "../../group/status/unavailable-reason.ts";
 import { CLOCKS_DIFFER } from "../peers/refused-clocks.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
 import { isInTransit, OUT_OF_MEMORY } from "./quorums.ts";
+import { clientProblems, standaloneClientProblem } from "./slow-writes.ts";
 import { standaloneTimeProblem, timeProblems } from "./strict-time.ts";
 import { type ToleranceReport, type Tolerances, unknownTolerance } from "./tolerance.ts";
 import type { MemberDescription, RegionsDescription, RingDescription } from "./view.ts";
@@ -142,8 +143,8 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
     const limits = `${setting} or the memory ceiling`;
     return ["Degraded", `${node} is out of memory (${limits}), and rejects writes that do not fit`];
   }
-  const timeProblem = standaloneTimeProblem(info);
-  if (timeProblem !== undefined && verdict !== "Unavailable") return ["Degraded", timeProblem];
+  const problem = standaloneClientProblem(node, info) ?? standaloneTimeProblem(info);
+  if (problem !== undefined && verdict !== "Unavailable") return ["Degraded", problem];
   return info.get("rdb_last_bgsave_status") === "err"
     ? ["Degraded", `${node} ${SAVE_FAILED}`]
     : (ofBucket ?? ["Healthy", `${node} is ${up}`]);
@@ -258,6 +259,7 @@ function degraded(ring: RingDescription): Health | undefined {
     ...(refusing !== undefined
       ? [refusing]
       : failures.map(({ member, text }) => `${member} ${text}`)),
+    ...clientProblems(ring),
     memoryClause(ring),
     storageClause(ring),
     ring.separate &&

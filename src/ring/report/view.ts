@@ -4,6 +4,7 @@
  */
 
 import type { ServerTrouble } from "../../backend/server-health.ts";
+import type { WriteFindings } from "../../base/bottlenecks.ts";
 import type { HistogramCounts } from "../../base/histogram.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { LATEST_RING_FORMAT } from "../../base/ring-format.ts";
@@ -303,7 +304,7 @@ export interface RangeDescription {
   readonly equalAt: number | null;
 }
 
-export interface MemberDescription {
+export interface MemberDescription extends WriteFindings {
   readonly index: number;
   readonly datacenter: string;
   readonly rack: string;
@@ -325,8 +326,12 @@ export interface MemberDescription {
   readonly slow?: boolean;
   /** Omitted unless the autopilot is promoting the member, or has taken its data away. */
   readonly handover?: Handover | undefined;
+  /** True if the member has just refused a connection at maxclients. Omitted otherwise. */
+  readonly atMaxClients?: boolean;
   /** True if the member could not write its RDB file. Omitted otherwise. */
   readonly saveFailed?: boolean;
+  /** Names the limit and the remedy if the member is near its memory capacity. Omitted otherwise. */
+  readonly memoryWarning?: string;
   /** True if the member refuses writes for lack of memory. Omitted otherwise. */
   readonly outOfMemory?: boolean;
   /** True if such a member has more tombstones than keys. Omitted otherwise. */
@@ -436,8 +441,12 @@ export function describeRing(view: RingView): RingDescription {
         refuses,
         ...(isSlow && { slow: true }),
         ...(handover && { handover }),
+        ...(condition?.slowWrites && { slowWrites: condition.slowWrites }),
+        ...(condition?.bottlenecks && { bottlenecks: condition.bottlenecks }),
+        ...(condition?.isAtMaxClients && { atMaxClients: true }),
         ...(condition?.hasSaveFailure && { saveFailed: true }),
         ...(condition?.certificateProblem && { certificateProblem: condition.certificateProblem }),
+        ...(condition?.memoryWarning && { memoryWarning: condition.memoryWarning }),
         ...(condition?.isOutOfMemory && { outOfMemory: true }),
         ...(condition?.isFullOfTombstones && { fullOfTombstones: true }),
         ...(condition?.hasDiskFailure && { diskFailed: true }),

@@ -150,6 +150,9 @@ export class PeerEvents implements LinkEvents {
     });
   }
 
+  /** See PeerDriver.awaitedBytes(). */
+  readonly awaitedBytes = (link: number): number => this.#driver.awaitedBytes(link);
+
   facts(): HelloFacts {
     const { ring, runtime, settings, status, keptBy } = this.#parts;
     const { self, cluster, digest } = ring.topology;

@@ -199,7 +199,9 @@ describe.each([
     for (const node of others) {
       for (const options of MODES) caches.push(await cacheOf(ring, node, options));
     }
-    const apart = await cacheOf(ring, failing, "");
+    // A member that is cut off closes the connections that it refuses, so this client is idle then.
+    let isCut = false;
+    const apart = await cacheOf(ring, failing, "", () => isCut);
     const [first, second] = [await ring.connect(failing), await ring.connect(others[0])];
     await ring.settle();
     // The member's last writes reach only some of the others.
@@ -207,6 +209,7 @@ describe.each([
     first.send("SET alpha 1", "INCR zulu", "HSET hash a 1");
     await ring.settle(5);
     ring.partition("block", failing);
+    isCut = true;
     ring.network.unblock(failing.host, others[0].host);
     if (fault === "crashes") failing.crash("process");
     await ring.settle(breadth(5000, 10_000));
@@ -217,6 +220,8 @@ describe.each([
     else caches.push(apart);
     ring.partition("unblock", failing);
     await ring.whole();
+    isCut = false;
+    await ring.settle(600);
     await second.run("DEL alpha");
     await ring.settle(3000);
     await expectFresh(ring, others[0], caches);
@@ -237,13 +242,20 @@ async function expectFresh(ring: SimulatedRing, node: SimNode, caches: Map<strin
 const READS = { alpha: "GET alpha", zulu: "GET zulu", hash: "HLEN hash" };
 const WRITES = ["SET alpha #", "DEL alpha", "INCR zulu", "HSET hash # 1", "HDEL hash #", "FLUSHDB"];
 
-/** Returns a cache of the keys of READS, which reads a key again as soon as it is invalidated. */
-async function cacheOf(ring: SimulatedRing, node: SimNode, options: string) {
+/**
+ * Returns a cache of the keys of READS, which reads a key again as soon as it is invalidated and
+ * `isIdle` returns false.
+ */
+async function cacheOf(ring: SimulatedRing, node: SimNode, options: string, isIdle = () => false) {
   const client = await track(ring, node, options);
   const cache = new Map<string, Reply>();
   const asked: string[] = [];
   const read = (key: string) => {
     cache.delete(key);
+    if (isIdle()) {
+      ring.world.schedule(200, "next read", () => read(key));
+      return;
+    }
     asked.push(key);
     client.send(READS[key as keyof typeof READS]);
   };

@@ -4,6 +4,7 @@
 import { RingletError } from "../../../base/errors.ts";
 import { sleep } from "../../../base/sleep.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
+import type { Origin } from "../../../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import { executorOrder } from "../../placement/executors.ts";
@@ -30,6 +31,12 @@ const SPLIT_PAUSE_MS = 20;
 
 /** Returns the size of words in a batch, where each follows its length. */
 const encodedBytesOf = (words: readonly Uint8Array[]): number => bytesOf(words) + 4 * words.length;
+
+interface ClientTransaction {
+  readonly options: RequestOptions;
+  readonly commands: readonly QueuedCommand[];
+  readonly watched: readonly WatchedKey[];
+}
 
 export class BatchedCommands {
   readonly #context: RingContext;
@@ -77,6 +84,7 @@ export class BatchedCommands {
       level,
       writes,
       bytes: encodedBytesOf(args),
+      origin: command.origin,
       reader: writes ? undefined : this.#requiredReader(command),
       splittable: isSplittable ? this.#splittable(command) : undefined,
     };
@@ -102,7 +110,7 @@ export class BatchedCommands {
         const parts = partsOf(found.command, args, (key) => port.replicasOf(key));
         if (parts.length === 1) return undefined;
         return new AcrossOwners(port, (part) =>
-          add(this.#entryOf(part)).catch((error) =>
+          add({ ...this.#entryOf(part), origin: undefined }).catch((error) =>
             errorReply(failureText(error, found.name, log)),
           ),
         ).split(command, parts);
@@ -128,10 +136,9 @@ export class BatchedCommands {
   /** Runs a transaction whose keys belong to `set`. Rejects with RingletError. */
   async transaction(
     set: ReplicaSet,
-    options: RequestOptions,
-    commands: readonly QueuedCommand[],
-    watched: readonly WatchedKey[],
+    { options, commands, watched }: ClientTransaction,
     queue: EntryQueue | undefined,
+    origin: Origin | undefined,
   ): Promise<TransactionReplies> {
     const keys: RoutedEntry["keys"][number][] = [...watched];
     let bytes = encodedBytesOf(watched.map(({ key }) => key));
@@ -141,7 +148,7 @@ export class BatchedCommands {
       bytes += encodedBytesOf(args);
     }
     const entry = { kind: "transaction", options, watched, commands } as const;
-    const routed = { entry, keys, set, level: options.level, writes: true, bytes };
+    const routed = { entry, keys, set, level: options.level, writes: true, bytes, origin };
     return decodeReplies(await this.#send(routed, queue));
   }
 

@@ -1,5 +1,6 @@
 // The types of the entries of host runs, and the interface through which they are sent.
 
+import type { Origin } from "../../../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import type { Member } from "../../placement/member.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
@@ -26,6 +27,8 @@ export type HostEntry = { readonly options: EntryOptions } & (
 
 /** An entry with the keys that the look before its batch must compare. */
 export interface KeyedEntry {
+  /** Set if the entry may be dropped when its client is gone. */
+  readonly origin?: Origin | undefined;
   readonly entry: HostEntry;
   readonly keys: readonly { readonly database: number; readonly key: Uint8Array }[];
 }

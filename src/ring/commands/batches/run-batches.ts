@@ -2,6 +2,7 @@
 // loop that have the same replicas and level are sent as one batch. A batch costs up to ten messages
 // whatever its size, so while one batch is in flight the next briefly collects further runs.
 
+import { MIN_POOLED_BYTES } from "../../../base/buffer-pool.ts";
 import { COMMAND_NUMBERS } from "../../../base/command-numbers.ts";
 import { FieldReader } from "../../../base/fields.ts";
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
@@ -10,6 +11,7 @@ import type { Timer } from "../../../base/runtime.ts";
 import { sleep } from "../../../base/sleep.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import { type ForwardedRun, type LaterReply, lateBytes } from "../../../engine/kernel-driver.ts";
+import type { Origin } from "../../../engine/origin.ts";
 import type { WatchedKey, WatchedKeys } from "../../../engine/transaction.ts";
 import { view } from "../../../link/frame.ts";
 import { groupsOfSets } from "../../placement/executors.ts";
@@ -22,6 +24,7 @@ import type { Forwarding } from "../requests/forwarding.ts";
 import type { RingContext } from "../ring-context.ts";
 import { failureText } from "../ring-error.ts";
 import type { EntryReplies, EntryRoute, EntrySender, KeyedEntry, RoutedEntry } from "./entries.ts";
+import { ClientsGone, requireClients } from "./gone-clients.ts";
 import { HostRunWriter } from "./host-run.ts";
 import type { RunExecutor } from "./run-executor.ts";
 import {
@@ -81,6 +84,9 @@ interface WaitingRun {
   readonly start: number;
   readonly end: number;
   readonly answer: Answer;
+  readonly origin: Origin | undefined;
+  /** The entries of a host run. */
+  readonly entries?: readonly KeyedEntry[];
   /** True for a transaction with watched keys. */
   readonly isWatched?: boolean;
   /** Receives the error of a failed batch. By default, it becomes the reply to every command. */
@@ -204,7 +210,7 @@ export class RunBatches implements EntrySender {
   #addWhole(to: Destination, run: ForwardedRun, watched?: WatchedKeys): LaterReply {
     return new Promise((resolve) => {
       const answer: Answer = (replies, left, toHost) => {
-        const write = lateBytes(replies);
+        const write = lateBytes(replies, this.#context.store.buffers);
         if (left === undefined) {
           watched?.clear();
           return resolve(write);
@@ -255,11 +261,15 @@ export class RunBatches implements EntrySender {
     const { set, writes } = route;
     const to = { set, writes, level: LEVELS.indexOf(route.level), first: this.#readerOf(route) };
     const lane = isAlone ? newLane() : this.#laneOf(to);
+    if (isAlone && writes && hasOneShortKey(entries)) {
+      lane.spare = new GrowingBytes(2048, undefined, this.#context.store.buffers, MIN_POOLED_BYTES);
+    }
     const batch = this.#batchOf(lane, to);
     if (deadline !== undefined) batch.deadline = deadline;
-    const start = batch.bytes.length + RUN_HEADER_BYTES;
-    batch.hostRuns ??= new HostRunWriter(batch.bytes);
-    appendRun(batch.bytes, 0, 0, () => batch.hostRuns!.append(entries));
+    const place = appendHostRun(batch, entries);
+    const origin = entries.every((entry) => entry.origin !== undefined)
+      ? entries[0]!.origin
+      : undefined;
     return new Promise((resolve, fail) => {
       const answer: Answer = (encoded, _, isNextAlone = false) => {
         const replies = [];
@@ -270,7 +280,15 @@ export class RunBatches implements EntrySender {
         const isKept = until !== undefined && until > this.#context.runtime.monotonic();
         resolve({ replies, isNextAlone, keptDeadline: isKept ? until : undefined });
       };
-      batch.runs.push({ commands: entries.length, start, end: batch.bytes.length, answer, fail });
+      batch.runs.push({
+        commands: entries.length,
+        start: place.start,
+        end: place.end,
+        answer,
+        origin,
+        fail,
+        entries,
+      });
     });
   }
 
@@ -298,6 +316,7 @@ export class RunBatches implements EntrySender {
       start: end - requests.length,
       end,
       answer,
+      origin: run.origin,
       isWatched: watched !== undefined,
     });
   }
@@ -353,11 +372,18 @@ export class RunBatches implements EntrySender {
     const { runtime, store } = this.#context;
     const commands = batch.runs.reduce((sum, run) => sum + run.commands, 0);
     const deadline = this.#deadlineOf(batch);
-    try {
-      this.#answer(batch, await this.#sendToCurrent(batch, deadline));
-      recycle(lane, batch);
-    } catch (error) {
-      this.#fail(batch, error, deadline);
+    for (let left = batch; left.runs.length !== 0; ) {
+      try {
+        this.#answer(left, await this.#sendToCurrent(left, deadline));
+        recycle(lane, left);
+        break;
+      } catch (error) {
+        const isFailed = ({ origin }: WaitingRun) =>
+          !(error instanceof ClientsGone) || origin?.isGone === true;
+        const failed = { ...left, runs: left.runs.filter(isFailed) };
+        left = without(left, isFailed);
+        this.#fail(failed, error, deadline);
+      }
     }
     lane.inFlight--;
     this.#flush(lane);
@@ -373,12 +399,13 @@ export class RunBatches implements EntrySender {
    * happens when all replicas of a range are replaced at once: either this node still routes to the
    * former owners, or the new owners have not yet learned that they own the range.
    */
-  #sendToCurrent({ to, bytes }: Batch, deadline: number): Promise<Uint8Array> {
+  #sendToCurrent(batch: Batch, deadline: number): Promise<Uint8Array> {
+    const { to, bytes } = batch;
     const { port, runtime } = this.#context;
     const runs = bytes.taken;
     const answers = (member: Member) => port.isUp(member) && !port.responsiveness?.isSilent(member);
     const attempt = (now: Destination): Promise<Uint8Array> =>
-      this.#send(now, runs, deadline).catch(async (error: unknown) => {
+      this.#send(now, batch, deadline).catch(async (error: unknown) => {
         const { set } = now;
         const isMoving = set.beside !== undefined && set.local.every(answers);
         const mayHaveMoved =
@@ -390,7 +417,9 @@ export class RunBatches implements EntrySender {
     return attempt(to);
   }
 
-  #send(to: Destination, runs: Uint8Array, deadline: number): Promise<Uint8Array> {
+  #send(to: Destination, batch: Batch, deadline: number): Promise<Uint8Array> {
+    const runs = batch.bytes.taken;
+    const confirm = () => requireClients(batch.runs);
     const { set, writes, first } = to;
     const level = LEVELS[to.level]!;
     // Forwarding replaces `startBy` in a copy, which is ten times slower if the field is missing.
@@ -405,7 +434,11 @@ export class RunBatches implements EntrySender {
     const isHere = (first ?? this.#forwarding.executorOf(set)) === this.#context.port.topology.self;
     const offer = isHere ? undefined : this.#executor.offerFor({ runs, writes, level }, set);
     return writes
-      ? this.#forwarding.write({ kind: "writeRuns", options, runs, offer }, { set, deadline }, here)
+      ? this.#forwarding.write(
+          { kind: "writeRuns", options, runs, offer },
+          { set, deadline, confirm },
+          here,
+        )
       : this.#forwarding.read({ kind: "readRuns", options, runs, offer }, set, deadline, {
           first,
           here,
@@ -478,6 +511,37 @@ export class RunBatches implements EntrySender {
   }
 }
 
+function appendHostRun(batch: Batch, entries: readonly KeyedEntry[]) {
+  const start = batch.bytes.length + RUN_HEADER_BYTES;
+  batch.hostRuns ??= new HostRunWriter(batch.bytes);
+  appendRun(batch.bytes, 0, 0, () => batch.hostRuns!.append(entries));
+  return { start, end: batch.bytes.length };
+}
+
+/** Returns a new batch with the runs of `batch` that `isDropped` does not select. */
+function without(batch: Batch, isDropped: (run: WaitingRun) => boolean): Batch {
+  const left: Batch = { ...batch, bytes: new GrowingBytes(), hostRuns: undefined, runs: [] };
+  for (const [index, run] of batch.runs.entries()) {
+    if (isDropped(run)) continue;
+    // A host run may refer to words that an earlier run has defined, so it is encoded again.
+    if (run.entries !== undefined) {
+      left.runs.push({ ...run, ...appendHostRun(left, run.entries) });
+      continue;
+    }
+    left.bytes.add(batch.bytes.bytes.subarray(batch.runs[index - 1]?.end ?? 0, run.end));
+    const end = left.bytes.length;
+    left.runs.push({ ...run, start: end - (run.end - run.start), end });
+  }
+  return left;
+}
+
+/** Returns true for one command whose key list, which needs zeros, precedes any borrowed buffer. */
+const hasOneShortKey = ([first, second]: readonly KeyedEntry[]): boolean =>
+  second === undefined &&
+  first?.entry.kind === "command" &&
+  first.keys.length === 1 &&
+  first.keys[0]!.key.length < MIN_POOLED_BYTES / 4;
+
 const newLane = (): Lane => ({ open: undefined, timer: undefined, inFlight: 0, spare: undefined });
 
 /**
@@ -485,9 +549,12 @@ const newLane = (): Lane => ({ open: undefined, timer: undefined, inFlight: 0, s
  * also given to another replica, or the arguments of the entries of a host run.
  */
 function recycle(lane: Lane, { to, bytes, hostRuns }: Batch): void {
-  if (!to.writes || hostRuns !== undefined || bytes.length > FULL_BATCH_BYTES) return;
+  const { length } = bytes;
+  // Only the batch of a single write borrows its buffer.
+  if (bytes.isLong) bytes.release();
+  if (!to.writes || hostRuns !== undefined || length > FULL_BATCH_BYTES) return;
   // The key lists of host runs need zeros.
-  bytes.bytes.fill(0, 0, bytes.length);
+  bytes.bytes.fill(0, 0, length);
   bytes.length = 0;
   lane.spare = bytes;
 }

@@ -57,6 +57,9 @@ const MAX_BATCH_MS = 20;
 /** The part of a frame that is left for headers, and for the outcomes of runs that do not start. */
 const AROUND_RESULT_BYTES = 64 * 1024;
 
+/** A longer result is collected in a borrowed buffer. */
+const MAX_OWN_RESULT_BYTES = 64 * 1024;
+
 /** A batch that is being executed. */
 interface Execution extends BatchPlace {
   readonly batch: Uint8Array;
@@ -85,7 +88,7 @@ export class RunExecutor {
   constructor(context: RingContext, executor: LookingExecutor | undefined) {
     this.#context = context;
     this.#executor = executor;
-    this.#changes = new BatchChanges(maxBatchBytes(context.maxFrameBytes()));
+    this.#changes = new BatchChanges(maxBatchBytes(context.maxFrameBytes()), context.store.buffers);
     this.#entries = new EntryRunner(context);
     this.#kernelContext = new RunContext(context.store);
     this.#kernelRuns = new KernelRuns(context, this.#kernelContext);
@@ -284,11 +287,12 @@ export class RunExecutor {
 
   /** Executes the runs, and adds what they write to #changes. Returns the encoded result. */
   #runAll(execution: Execution): Uint8Array | Promise<Uint8Array> {
-    const { runtime } = this.#context;
+    const { runtime, store } = this.#context;
     const { batch, runs, entries, writes, set, level, maxResultBytes } = execution;
     // A key may have been locked during the look.
     if (this.#lockOn(execution)) return allReturned(runs, entries);
-    const result = this.#spare ?? new GrowingBytes();
+    const result =
+      this.#spare ?? new GrowingBytes(undefined, undefined, store.buffers, MAX_OWN_RESULT_BYTES);
     this.#spare = undefined;
     result.length = 0;
     const failures: number[] = [];
@@ -299,10 +303,16 @@ export class RunExecutor {
     const finish = (): Uint8Array => {
       for (; next < runs.length; next++) appendUnrun(result, runs[next]!, entries[next], false);
       if (failures.length > 0) result.add(Uint8Array.from(failures));
-      if (result.bytes.length <= MAX_BYTES_BEFORE_ENTRY) this.#spare = result;
-      else if (result.length === result.bytes.length) return result.bytes;
+      const { taken } = result;
+      if (!writes && result.isLong && runs.length === 1 && (entries[0]?.length ?? 1) === 1) {
+        // Only one client gets a part of this result.
+        return store.buffers?.passOn(taken) ?? taken;
+      }
       // The result of a write is cached, and must not keep the larger buffer alive.
-      return result.bytes.slice(0, result.length);
+      const copy = taken.slice();
+      result.release();
+      if (result.bytes.length <= MAX_BYTES_BEFORE_ENTRY) this.#spare = result;
+      return copy;
     };
     while (next < runs.length) {
       const first = next++;

@@ -19,7 +19,7 @@ import { type ReplicaSet, takersOf } from "../../placement/topology.ts";
 import { NO_BALLOT } from "../../quorum/executed-frames.ts";
 import { majority } from "../../quorum/levels.ts";
 import { QuorumFailure } from "../../quorum/quorum.ts";
-import { type ExecutorClaims, REQUEST_KIND, type RingPort } from "../../ring-api.ts";
+import { type ExecutorClaims, expiryOf, REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 import { observeStamp } from "../../stamps/stamp-limit.ts";
 import { HeldElsewhere, notHere } from "../ring-error.ts";
 import { HeldRemovals, type HeldRemovalsParts } from "./held-removals.ts";
@@ -212,7 +212,7 @@ export class Claims implements ExecutorClaims {
         for (const group of groups) this.#noteBallot(this.promises.of(group).highest);
         await this.#negotiateOnce(set, entryAt(keys, 0), deadline);
       }
-      if (runtime.monotonic() >= deadline) throw noQuorum(set, 1);
+      if (runtime.monotonic() >= expiryOf(this.#parts.ring, deadline)) throw noQuorum(set, 1);
     }
   }
 

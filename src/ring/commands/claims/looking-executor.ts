@@ -32,6 +32,7 @@ import {
   requireTakers,
 } from "../../quorum/quorum.ts";
 import { maxBatchBytes } from "../../quorum/replication-frames.ts";
+import { expiryOf } from "../../ring-api.ts";
 import { LIMIT_AHEAD_MS, latestStart, nextStamp, stampLimit } from "../../stamps/stamp-limit.ts";
 import type { RingContext } from "../ring-context.ts";
 import { afterSlowScript, notHere, tooLate } from "../ring-error.ts";
@@ -113,7 +114,7 @@ export class LookingExecutor {
       // Work that takes several turns replies as of its first turn.
       const [result, outcome] = await Promise.all([work(), this.looks.look(keys, reach)]);
       if (outcome === "stable") return result;
-      if (this.#context.runtime.monotonic() < deadline) continue;
+      if (this.#context.runtime.monotonic() < expiryOf(this.#context.port, deadline)) continue;
       const n = reach.set.local.length;
       throw new QuorumFailure(1, neededReplicas(level, n), n, false);
     }
@@ -321,8 +322,17 @@ export class LookingExecutor {
     const maxBytes = maxBatchBytes(this.#context.maxFrameBytes());
     const deadline = Math.max(requested, this.#minDeadline);
     if (changes.every(({ length }) => length === 0)) return NOTHING_SENT;
+    const { buffers } = this.#context.store;
     const framesOf = (ballot: number, spread: boolean) =>
-      executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes, slice });
+      executedFrames(changes, {
+        since,
+        node: self.index,
+        ballot,
+        spread,
+        maxBytes,
+        slice,
+        buffers,
+      });
     if (!countsEveryDatacenter(level)) {
       for (const members of receiversOf(set)) {
         // The executor of that datacenter sees the write first, so its looks find nothing newer.

@@ -31,7 +31,7 @@ import {
   requireTakers,
 } from "../../quorum/quorum.ts";
 import { framesOf, maxBatchBytes } from "../../quorum/replication-frames.ts";
-import type { QuorumOutcome } from "../../ring-api.ts";
+import { expiryOf, type QuorumOutcome } from "../../ring-api.ts";
 import { isBlind } from "../blind-writes.ts";
 import { Claims } from "../claims/claims.ts";
 import { keyListOf } from "../claims/key-lists.ts";
@@ -100,7 +100,8 @@ export class Executor {
       requireAll(heard, false);
       const newer = heard.find(({ stale }) => stale);
       if (newer === undefined) return reply;
-      if (this.#context.runtime.monotonic() < reach.deadline) continue;
+      if (this.#context.runtime.monotonic() < expiryOf(this.#context.port, reach.deadline))
+        continue;
       throw new QuorumFailure(newer.own, newer.need + newer.own, newer.n, false);
     }
   }
@@ -191,7 +192,8 @@ export class Executor {
     });
     if (outcome !== TRY_LATER) return outcome;
     await lock;
-    if (this.#context.runtime.monotonic() >= reach.deadline) throw tooLate();
+    if (this.#context.runtime.monotonic() >= expiryOf(this.#context.port, reach.deadline))
+      throw tooLate();
     return this.runOnce(keys, reach, work);
   }
 
@@ -265,7 +267,10 @@ export class Executor {
     again: (() => Changed | Promise<Changed>) | undefined,
   ): Promise<void> {
     let heard = await this.#replicate(effects, reach);
-    while (isStale(heard) && this.#context.runtime.monotonic() < reach.deadline) {
+    while (
+      isStale(heard) &&
+      this.#context.runtime.monotonic() < expiryOf(this.#context.port, reach.deadline)
+    ) {
       // A write that a quorum holds may have been read, and must not reappear above later writes.
       if (again !== undefined && heard.some(({ ok, mayBeHeld }) => ok || mayBeHeld)) break;
       requireAll(await this.#readAround(effects, reach), true);

@@ -9,7 +9,7 @@ import { executorOrder, hasSuccessor } from "../../placement/executors.ts";
 import { memberName } from "../../placement/member.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
 import { mayBeRead, NoReplicaFailure } from "../../quorum/quorum.ts";
-import { REQUEST_KIND } from "../../ring-api.ts";
+import { expiryOf, REQUEST_KIND } from "../../ring-api.ts";
 import { hasReceipt, RECEIPT_BYTES } from "../claims/receipts.ts";
 import type { RingContext } from "../ring-context.ts";
 import {
@@ -55,7 +55,11 @@ interface Target {
   readonly executor: Member;
   /** The replicas of the keys. Omitted for a relayed write. */
   readonly set?: ReplicaSet;
+  readonly confirm?: Confirm | undefined;
 }
+
+/** Called before each attempt of a write that has not run. Throws or rejects to give the write up. */
+type Confirm = () => Promise<void> | undefined;
 
 /** Returns true if no other member can take over, so that a write waits until its deadline. */
 const isSole = ({ set }: Target): boolean => set?.local.length === 1;
@@ -184,7 +188,7 @@ export class Forwarding {
    */
   async #ask(member: Member, body: Uint8Array, deadline: number): Promise<Uint8Array> {
     const { port, runtime, requestTimeoutMs } = this.#context;
-    const leftMs = deadline - runtime.monotonic();
+    const leftMs = expiryOf(port, deadline) - runtime.monotonic();
     try {
       if (leftMs <= 0) throw noAnswer(requestTimeoutMs());
       return await port.request(member, REQUEST_KIND.execute, body, leftMs);
@@ -205,27 +209,32 @@ export class Forwarding {
       set,
       keys,
       deadline,
-    }: Pick<ReplicaCommand, "set" | "deadline"> & Partial<Pick<ReplicaCommand, "keys">>,
+      confirm,
+    }: Pick<ReplicaCommand, "set" | "deadline"> &
+      Partial<Pick<ReplicaCommand, "keys">> &
+      Pick<Target, "confirm">,
     here: () => Promise<Uint8Array>,
     refusal?: Error,
   ): Promise<Uint8Array> {
-    const { port, own, runtime } = this.#context;
+    const { port, own } = this.#context;
     const refused = new Set<Member>(refusal === undefined ? [] : [port.topology.self]);
     let says = refusal && saidByServer(refusal);
     for (;;) {
+      const confirmed = confirm?.();
+      if (confirmed !== undefined) await confirmed;
       const executor = this.executorOf(set, refused);
       if (executor === undefined) throw this.#nobodyAnswers(request, set, says);
       // There is no time to wait for the next executor, so sending would leave the outcome unknown.
-      if (refused.size > 0 && runtime.monotonic() >= deadline) throw tooLate();
+      if (refused.size > 0 && this.#hasExpired(deadline)) throw tooLate();
       try {
         if (executor === port.topology.self) return await this.hereOrRelay(request, deadline, here);
-        const held = port.responsiveness?.hold(executor, deadline);
+        const held = port.responsiveness?.hold(executor, expiryOf(port, deadline));
         if (held !== undefined) {
           const run = port.runIdOf(executor);
           await held;
           if (isSole({ executor, set }) && run !== undefined)
             await this.#linkBack({ executor, set }, run, deadline);
-          if (runtime.monotonic() >= deadline) throw this.#nobodyAnswers(request, set, says);
+          if (this.#hasExpired(deadline)) throw this.#nobodyAnswers(request, set, says);
           // The executor may have failed or resigned in the meantime.
           continue;
         }
@@ -233,7 +242,7 @@ export class Forwarding {
         const answered = own.answered?.(executor, keys);
         if (answered !== undefined) await answered;
         const sent = this.#askingForStamp(request, set);
-        const response = await this.#send({ executor, set }, sent, deadline);
+        const response = await this.#send({ executor, set, confirm }, sent, deadline);
         this.recent.note(set, executor);
         return response;
       } catch (error) {
@@ -265,8 +274,8 @@ export class Forwarding {
       try {
         const options = { ...request.options, relays };
         const { responsiveness, claims } = this.#context.port;
-        await responsiveness?.hold(held.via, deadline);
-        if (this.#context.runtime.monotonic() >= deadline) throw held;
+        await responsiveness?.hold(held.via, expiryOf(this.#context.port, deadline));
+        if (this.#hasExpired(deadline)) throw held;
         if (claims?.hasResigned(held.via)) throw notHere("the executor is shutting down");
         const relayed = { ...request, options };
         const response = await this.#send({ executor: held.via }, relayed, deadline);
@@ -338,10 +347,14 @@ export class Forwarding {
     const isPatient = wasSlow || areAllSlow || port.isSlow?.(port.topology.self);
     let limitMs = isPatient ? Number.POSITIVE_INFINITY : START_WITHIN_MS;
     for (let scripts = 0; ; ) {
+      until = Math.max(until, expiryOf(port, deadline));
       const withinMs = Math.min(limitMs, until - runtime.monotonic());
       try {
         return await this.#sendWithin(withinMs, to, request, until);
       } catch (error) {
+        // A long command has delayed the write, which has not run.
+        const wasLate = codeOf(error) === "TOO_LATE" || codeOf(error) === "AFTER_SLOW_SCRIPT";
+        if (wasLate && expiryOf(port, deadline) > until) continue;
         if (codeOf(error) === "AFTER_SLOW_SCRIPT" && ++scripts <= MAX_SLOW_SCRIPTS) {
           // With only the rest of the timeout, the next slow script would leave the outcome unknown.
           until = runtime.monotonic() + requestTimeoutMs();
@@ -366,6 +379,8 @@ export class Forwarding {
     deadline: number,
   ): Promise<Uint8Array> {
     const { port, runtime } = this.#context;
+    const confirmed = to.confirm?.();
+    if (confirmed !== undefined) await confirmed;
     const endsAt = runtime.monotonic() + withinMs;
     const executorNow = runtime.now() + (port.clockOffsetOf?.(to.executor) ?? 0);
     const startBy = Math.floor(executorNow + withinMs) - ROUNDING_MS;
@@ -377,6 +392,11 @@ export class Forwarding {
       if (codeOf(error) === "OUTCOME_UNKNOWN" && leftMs > 0) await this.#pause(leftMs);
       throw error;
     }
+  }
+
+  #hasExpired(deadline: number): boolean {
+    const { port, runtime } = this.#context;
+    return runtime.monotonic() >= expiryOf(port, deadline);
   }
 
   #pause(ms: number): Promise<void> {
@@ -404,7 +424,7 @@ export class Forwarding {
     let until = deadline;
     for (let renewals = 0; ; ) {
       const sentAt = runtime.monotonic();
-      const left = Math.max(until - sentAt, 0);
+      const left = Math.max(expiryOf(port, until) - sentAt, 0);
       // A spread that adds a field is several times slower.
       const body = encodeExecute(Object.assign({}, request, { id }));
       try {

@@ -3,6 +3,7 @@
  * that copy with the other replicas.
  */
 
+import type { Origin } from "../../../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import type { Effect } from "../../../store/replication/effect.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
@@ -22,6 +23,8 @@ export interface ReplicaCommand {
   readonly deadline: number;
   /** The queue of the client's pipeline, if the command is part of one. */
   readonly queue?: EntryQueue | undefined;
+  /** Set if this is a client's whole command, which may be dropped when the client is gone. */
+  readonly origin?: Origin | undefined;
 }
 
 /** A key in a database, or a part of its value. */

@@ -15,7 +15,10 @@ import { leanSettings, leanWorld } from "../lean-simulation.ts";
 export type Command = readonly string[];
 
 /** Sends commands in one write, and resolves to their replies. */
-export type Pipeline = (...commands: Command[]) => Promise<Reply[]>;
+export interface Pipeline {
+  (...commands: Command[]): Promise<Reply[]>;
+  close(): void;
+}
 
 const platform = platformUnderTest();
 const LONG_MS = 120_000;
@@ -90,10 +93,11 @@ export async function startRing({ latencyMs, path = CALM_PATH, ...options }: Rin
       drained() {},
       closed() {},
     });
-    return (...commands) => {
+    const send = (...commands: Command[]) => {
       stream.write(encodeCommands(commands));
       return Promise.all(commands.map(() => new Promise<Reply>((take) => waiting.push(take))));
     };
+    return Object.assign(send, { close: () => stream.end() });
   }
 
   /** Sends commands on a new connection, and advances virtual time until they are answered. */

@@ -38,14 +38,21 @@ class FakeLink {
 function linksTo(...links: FakeLink[]) {
   const members = links.map((_, index) => ({ index, address: { host: "h", port: index } }));
   const turn: (() => void)[] = [];
+  const nextTurn: (() => void)[] = [];
   let up: (event: object) => void = () => {};
-  let take: (request: { link: number; body: Uint8Array }) => void = () => {};
+  let take: (request: { link: number; body: Uint8Array }) => unknown = () => {};
   const told: string[] = [];
+  const asked: number[] = [];
   const messages = new MessageLinks({
     ring: {
       topology: { members },
       linkTo: ({ index }: { index: number }) => links[index],
       flushLinks: () => {},
+      longCommands: { progress() {} },
+      request: async ({ index }: { index: number }) => {
+        asked.push(index);
+        return new Uint8Array(0);
+      },
       onRequest: (_kind: number, listener: typeof take) => {
         take = listener;
       },
@@ -54,7 +61,13 @@ function linksTo(...links: FakeLink[]) {
         return () => {};
       },
     } as unknown as MessageRing,
-    runtime: { endOfTurn: (task) => turn.push(task) },
+    runtime: {
+      endOfTurn: (task) => turn.push(task),
+      after: (ms, task) => {
+        if (ms <= 1) nextTurn.push(task);
+        return { cancel() {} };
+      },
+    },
     log: SILENT,
     maxFrameBytes: () => 50_000_000,
   });
@@ -65,13 +78,17 @@ function linksTo(...links: FakeLink[]) {
   const endTurn = () => {
     for (const task of turn.splice(0)) task();
   };
+  const beginTurn = () => {
+    for (const task of nextTurn.splice(0)) task();
+  };
   const meet = (index: number) => up({ kind: "up", member: members[index] });
   const hear = (link: number, write: (to: FieldWriter) => void) => {
     const body = new FieldWriter();
     write(body);
     take({ link, body: body.done() });
   };
-  return { messages, endTurn, meet, hear, told };
+  const ask = (link: number) => take({ link, body: new Uint8Array(0) });
+  return { messages, beginTurn, endTurn, meet, hear, told, ask, asked };
 }
 
 it("no pub/sub messages are sent to a member whose release does not support them", () => {
@@ -86,9 +103,23 @@ it("no pub/sub messages are sent to a member whose release does not support them
   expect(present.heard).toEqual(["reset", "room has 3", "room 5", "room has 4"]);
 });
 
+it("a long message goes to one member in each turn, and stays before later messages", () => {
+  const links = [new FakeLink(1), new FakeLink(1)];
+  const { messages, beginTurn, endTurn } = linksTo(...links);
+  const heard = () => links.map((link) => link.heard.join());
+  messages.publish("channel", ROOM, new Uint8Array(2_000_000));
+  messages.publish("channel", ROOM, new Uint8Array(1));
+  endTurn();
+  expect(heard()).toEqual(["", ""]);
+  beginTurn();
+  expect(heard()).toEqual(["room 2000000,room 1", ""]);
+  beginTurn();
+  expect(heard()).toEqual(["room 2000000,room 1", "room 2000000,room 1"]);
+});
+
 it("messages queue in order while a link is congested, and are dropped if the queue is too large", () => {
   const link = new FakeLink(1);
-  const { messages, endTurn } = linksTo(link);
+  const { messages, beginTurn, endTurn } = linksTo(link);
   link.bufferedBytes = 10_000_000;
   for (const megabytes of [1, 30, 30, 20, 2]) {
     messages.publish("channel", ROOM, new Uint8Array(megabytes * 1_000_000));
@@ -97,6 +128,7 @@ it("messages queue in order while a link is congested, and are dropped if the qu
   expect(link.heard).toEqual([]);
   link.bufferedBytes = 0;
   link.drain!();
+  for (let turn = 0; turn < 3; turn++) beginTurn();
   expect(link.heard).toEqual([
     ...["room 1000000", "room 30000000", "room 30000000", "room 2000000"],
     ...["reset", "room has 3"],
@@ -110,7 +142,7 @@ it("messages queue in order while a link is congested, and are dropped if the qu
 it("a member announces once that it has received a script's message, only to peers that support it", () => {
   const [old, present] = [new FakeLink(1), new FakeLink(2)];
   const { messages, endTurn } = linksTo(old, present);
-  messages.follow({ heard: 7, reach: () => undefined });
+  messages.follow({ heard: 7, applied: 7, reach: () => undefined });
   for (const text of ["one", "three"]) {
     messages.publish("channel", ROOM, TEXT.encode(text));
     endTurn();
@@ -124,6 +156,7 @@ it("a reply to a script's message, and its sender's later messages, wait for tha
   let reached = () => {};
   messages.follow({
     heard: 0,
+    applied: 0,
     reach: (place) => (place === 7 ? new Promise((resolve) => (reached = resolve)) : undefined),
   });
   const say = (link: number, text: string) =>
@@ -137,4 +170,20 @@ it("a reply to a script's message, and its sender's later messages, wait for tha
   reached();
   await Promise.resolve();
   expect(told).toEqual(["of another member", "answer", "more"]);
+});
+
+it("an exchange follows the frames that are queued for a congested link", async () => {
+  const link = new FakeLink(2);
+  const { messages, endTurn, ask, asked } = linksTo(link);
+  link.bufferedBytes = 10_000_000;
+  messages.publish("channel", ROOM, TEXT.encode("hello"));
+  const response = Promise.resolve(ask(0)).then(() => link.heard.push("response"));
+  const exchange = messages.exchange("cluster");
+  endTurn();
+  await new Promise((resolve) => setImmediate(resolve));
+  expect([link.heard, asked]).toEqual([[], []]);
+  link.bufferedBytes = 0;
+  link.drain!();
+  await Promise.all([response, exchange]);
+  expect([link.heard, asked]).toEqual([["room 5", "response"], [0]]);
 });

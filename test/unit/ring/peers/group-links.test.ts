@@ -1,6 +1,7 @@
 // Tests Raft group packets over the links of a fake ring.
 import { expect, it } from "vitest";
 import { FieldReader, type FieldWriter } from "../../../../src/base/fields.ts";
+import type { Runtime } from "../../../../src/base/runtime.ts";
 import type { LinkCrypto } from "../../../../src/link/crypto.ts";
 import { frameHead } from "../../../../src/link/frame.ts";
 import { decodeRequest, encodeRequest } from "../../../../src/link/host-frame.ts";
@@ -33,9 +34,9 @@ function linksOf(whileSent = () => {}) {
     }
     frames.push(packets);
   };
-  const ring = { topology, tell, onRequest: () => {} } as unknown as RingLinks;
+  const ring = { topology, tell, onRequest: () => {}, onMembers: () => {} } as unknown as RingLinks;
   const other = placeName(topology.members.find((member) => member !== topology.self)!);
-  return { links: new RingGroupLinks(ring, {} as LinkCrypto), other, frames };
+  return { links: new RingGroupLinks(ring, {} as LinkCrypto, {} as Runtime), other, frames };
 }
 
 const twice = (writer: FieldWriter, byte: number) => void writer.u8(byte).u8(byte);

@@ -45,7 +45,7 @@ function open() {
     store.kernel.linkOpen(link);
     store.kernel.linkSetFlags(link, LINK_FLAG.up);
     heldBack.opened(link);
-    const session = { link, bufferedBytes: 0, lagMs: 0, reachedAt: nowMs };
+    const session = { link, bufferedBytes: 0, lagMs: 0, reachedAt: nowMs, workedAt: -Infinity };
     return Object.defineProperty(session, "queuedBytes", {
       get: () => session.bufferedBytes,
     }) as TestSession;
@@ -116,6 +116,13 @@ describe("a link", () => {
     peer.lagMs = 2501;
     expect(heldBack.settle(peer)).toBe(LINK_FLAG.up | LINK_FLAG.behind);
     peer.lagMs = 2500;
+    expect(heldBack.settle(peer)).toBe(LINK_FLAG.up);
+  });
+
+  test("is not marked as lagging while the peer runs a long command", () => {
+    const { heldBack, peer, at } = open();
+    Object.assign(peer, { bufferedBytes: 1, lagMs: 20_000, workedAt: 19_000 });
+    at(20_000);
     expect(heldBack.settle(peer)).toBe(LINK_FLAG.up);
   });
 
