@@ -84,10 +84,11 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   #first = 0;
   #outstanding = 0;
   /**
-   * Time at which the last request without a timeout was answered. The timeouts of the requests
-   * queued after it start no earlier than this.
+   * No timeout starts before this time. It advances when a request without a timeout is answered, and
+   * whenever PROGRESS_BYTES have been received.
    */
-  #freedAt = 0;
+  #progressAt = 0;
+  #bytesSinceProgress = 0;
   #timer: Timer | undefined;
   #timerAt = 0;
   /** The entry that was overdue at the last timeout check. */
@@ -200,6 +201,12 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
       this.#raw.settled();
       return;
     }
+    this.#bytesSinceProgress += bytes.length;
+    if (this.#bytesSinceProgress >= PROGRESS_BYTES) {
+      this.#bytesSinceProgress = 0;
+      this.#progressAt = this.#parts.runtime.monotonic();
+      this.#suspect = undefined;
+    }
     const status = this.#cutter.feed(bytes, this);
     if (status !== "ok") {
       if (this.joined !== undefined) this.#parts.onDisorder();
@@ -274,8 +281,8 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
 
   #shift(waiting: Waiting): void {
     if (waiting.since === Number.POSITIVE_INFINITY) {
-      this.#freedAt = this.#parts.runtime.monotonic();
-      this.#armTimer(this.#freedAt + this.#parts.timeoutMs());
+      this.#progressAt = this.#parts.runtime.monotonic();
+      this.#armTimer(this.#progressAt + this.#parts.timeoutMs());
     }
     this.#first++;
     if (this.#first === this.#waiting.length) {
@@ -307,7 +314,7 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     const oldest = this.#waiting[this.#first];
     if (oldest === undefined || oldest.since === Number.POSITIVE_INFINITY) return;
     const timeoutMs = this.#parts.timeoutMs();
-    const since = Math.max(oldest.since, this.#freedAt);
+    const since = Math.max(oldest.since, this.#progressAt);
     const now = this.#parts.runtime.monotonic();
     if (since + timeoutMs > now) {
       this.#armTimer(since + timeoutMs);
@@ -400,6 +407,8 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 }
 
+/** A backend that sends this much within the timeout is working, however long its replies take. */
+const PROGRESS_BYTES = 256 * 1024;
 /** Delay in ms before an overdue request is checked a second time and the connection is closed. */
 const SECOND_LOOK_MS = 10;
 /** Number of finished entries at the front of the queue above which the array is compacted. */

@@ -7,17 +7,16 @@ import type { BufferLimit } from "../server/clients.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import type { OpenConnection } from "./open-connections.ts";
+import type { PushBacklog } from "./push-backlog.ts";
+import type { WatchedStream } from "./watch/watched-stream.ts";
 
 /** The services that a connection needs from its door (listener). */
 export interface ConnectionDoor<Connection> {
   readonly log: Logger;
   /** Maximum bytes of unsent replies per client. */
   readonly outputLimitBytes: number;
-  /**
-   * True if some clients have unread replies and the total buffered for all clients exceeds the
-   * budget.
-   */
-  readonly isOverBudget: boolean;
+  /** True if the budget is exceeded, and unread replies are a cause of that. */
+  readonly delaysReplies: boolean;
   /** Returns the time in ms since the epoch. */
   now(): number;
   /** Updates the store's clock, and returns the time in ms since the epoch. */
@@ -26,16 +25,16 @@ export interface ConnectionDoor<Connection> {
   noteReplies(connection: Connection): void;
   /** Suspends a client until its output drains. The door then calls goOn(). */
   hold(connection: Connection): void;
-  /** Reports that buffered output has been sent. */
-  drained(): void;
+  /** Reports that the buffered output of a client has been sent. */
+  drained(connection: Connection): void;
   /** Adjusts the count of buffered input bytes. */
   addPending(bytes: number): void;
   /** Reports that the connection has closed. */
   closed(connection: Connection): void;
 }
 
-/** The door starts tracking a client's unsent output above this size. */
-const MANY_REPLY_BYTES = 64 * 1024;
+/** The door counts a client's unsent output above this size, and the budget can delay the client. */
+export const MANY_REPLY_BYTES = 64 * 1024;
 /**
  * Maximum input to buffer after a command that is waiting. Beyond it, reading pauses until the
  * command has its reply.
@@ -52,6 +51,8 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 {
   readonly session: ClientState;
   protected readonly stream: ByteStream;
+  /** Set for a network client of a cluster member. It lies beneath `stream`. */
+  origin: WatchedStream | undefined;
   readonly #door: ConnectionDoor<ClientConnection<ClientState>>;
   readonly #name: string;
   /**
@@ -72,13 +73,21 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   #pausedByIndexing = false;
   #paused = false;
   #closed = false;
-  #isCutOff = false;
+  isCutOff = false;
+  /** Created when the client first lags behind its pushes. All later output follows its contents. */
+  protected backlog: PushBacklog | undefined;
+  /** True while the output that is written is a push. */
+  protected isPushing = false;
+  /** The total size of the written replies, and its value when little output was last pending. */
+  protected replyBytes = 0;
+  #readReplyBytes = 0;
   /** True if the node is shutting down. Input that arrives from now on is discarded. */
   isStopping = false;
   /** True if the shutdown has lasted so long that buffered commands are no longer started. */
   protected isHalted = false;
   /** Bytes of output that the client had read at the last call of noteTaken(). */
   #takenBytes = 0;
+  #writeProgress = 0;
   /**
    * When the client last read some of its pending output, in ms since the epoch. 0 if no output is
    * pending.
@@ -140,6 +149,11 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   /** Releases everything held for the connection after it has closed. */
   protected abstract forget(): void;
 
+  watchThrough(origin: WatchedStream | undefined): void {
+    this.origin = origin;
+    if (origin !== undefined) origin.reader = this;
+  }
+
   /** Records why the connection is about to be closed, for transports that can report it. */
   explain(why: ClosingReason): void {
     if (why === "stalled") this.exceededLimit ??= "budget";
@@ -151,9 +165,32 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     return this.isWaiting || this.#isHeld;
   }
 
-  /** Bytes of replies that the client has not read yet. */
+  /** Bytes of replies and pushes that the client has not read yet. */
   get pendingOutputBytes(): number {
-    return this.#closed ? 0 : this.stream.bufferedBytes;
+    return this.writtenBytes;
+  }
+
+  /** The part of those bytes that has been written. */
+  protected get writtenBytes(): number {
+    return this.#closed ? 0 : this.stream.bufferedBytes + (this.backlog?.bytes ?? 0);
+  }
+
+  get heldOutputBytes(): number {
+    return this.#closed ? 0 : this.stream.bufferedBytes + (this.backlog?.overheadBytes ?? 0);
+  }
+
+  get heldReplyBytes(): number {
+    const bytes = this.replyBytes - this.#readReplyBytes;
+    return bytes === 0 ? 0 : Math.min(bytes, this.writtenBytes);
+  }
+
+  get unreadPushBytes(): number {
+    return this.heldOutputBytes + (this.backlog?.bytes ?? 0) - this.heldReplyBytes;
+  }
+
+  /** The memory of the output, with this client's part of the pushes that clients share. */
+  get outputMemoryBytes(): number {
+    return this.heldOutputBytes + (this.backlog?.proportionalBytes ?? 0);
   }
 
   protected get isClosed(): boolean {
@@ -178,6 +215,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   }
 
   stop(): void {
+    this.origin?.release();
     this.isStopping = true;
     if (this.#isIdle) this.closeGraceMs = IDLE_GRACE_MS;
     this.explain("stopping");
@@ -197,19 +235,21 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 
   drained(): void {
     this.#lateOutputAt = this.#door.now();
-    this.#door.drained();
+    this.backlog?.send(true);
+    this.#door.drained(this);
   }
 
   closed(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.backlog?.clear();
     this.forget();
     this.#door.closed(this);
   }
 
   /** True if replies can still be sent to the client. */
   protected get takesReplies(): boolean {
-    return !this.#closed && !this.#isCutOff;
+    return !this.#closed && !this.isCutOff;
   }
 
   protected write(bytes: Uint8Array): void {
@@ -218,13 +258,26 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     this.writes++;
     if (!this.#isReceiving) this.#lateOutputAt = this.#door.now();
     if (this.isStopping) this.closeGraceMs = undefined;
+    if (!this.isPushing) this.replyBytes += bytes.length;
+    this.transmit(bytes);
+    this.#noteWritten();
+  }
+
+  /** Passes output on to the stream. */
+  protected transmit(bytes: Uint8Array): void {
     this.stream.write(bytes);
-    this.noteReplies();
   }
 
   /** Notifies the door if a large amount of output is pending. */
-  protected noteReplies(): void {
-    if (this.stream.bufferedBytes > MANY_REPLY_BYTES) this.#door.noteReplies(this);
+  #noteWritten(): void {
+    if (this.writtenBytes > MANY_REPLY_BYTES) this.#door.noteReplies(this);
+    else this.#readReplyBytes = this.replyBytes;
+  }
+
+  /** Closes the stream after all output. */
+  protected endStream(graceMs?: number): void {
+    if (this.backlog === undefined) this.stream.end(graceMs);
+    else this.backlog.end(graceMs);
   }
 
   protected countInput(bytes: number): void {
@@ -245,7 +298,14 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   countRelayedOutput(bytes: number): void {
     this.outputBytes += bytes;
     this.writes++;
-    this.noteReplies();
+    if (!this.isSubscribed) this.replyBytes += bytes;
+    this.#noteWritten();
+  }
+
+  /** Counts a copy of all replies that the stream now buffers, such as an HTTP response. */
+  countBufferedReplies(): void {
+    this.replyBytes = this.#readReplyBytes + this.writtenBytes;
+    this.#noteWritten();
   }
 
   /** Counts input that is waiting for the backend. A negative value releases it. */
@@ -318,11 +378,18 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   }
 
   noteTaken(now: number): number {
+    // A stream does not report that a small amount has drained.
+    this.backlog?.send();
     const bytes = this.pendingOutputBytes;
-    const taken = this.outputBytes - bytes;
+    const { writtenBytes } = this;
+    const taken = this.outputBytes - writtenBytes;
+    const { writeProgress = 0 } = this.stream;
+    const hasRead =
+      writtenBytes === 0 || taken > this.#takenBytes || writeProgress !== this.#writeProgress;
     if (bytes === 0) this.takenAt = 0;
-    else if (taken > this.#takenBytes || this.takenAt === 0) this.takenAt = now;
+    else if (hasRead || this.takenAt === 0) this.takenAt = now;
     this.#takenBytes = taken;
+    this.#writeProgress = writeProgress;
     return bytes;
   }
 
@@ -330,15 +397,17 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
    * Disconnects a client that does not read its replies. `exceeded` names the exceeded limit and its
    * value, for the log.
    */
-  cutOff(exceeded?: string): void {
-    const { outputLimitBytes } = this.#door;
-    const isWithinLimit = exceeded === undefined && this.pendingOutputBytes <= outputLimitBytes;
-    const limit = exceeded ?? `client-output-buffer-limit: ${outputLimitBytes}`;
-    this.exceededLimit = isWithinLimit ? "budget" : "output";
-    this.#isCutOff = true;
+  cutOff(
+    exceeded = `client-output-buffer-limit: ${this.#door.outputLimitBytes}`,
+    limit: BufferLimit = "output",
+  ): void {
+    if (!this.takesReplies) return;
+    this.exceededLimit = limit;
+    this.isCutOff = true;
     this.#door.log.warn(
-      `${this.#name} at ${this.session.facts.remoteAddress} does not read its replies and was disconnected: ${this.pendingOutputBytes} bytes (${limit}) waited for it`,
+      `${this.#name} at ${this.session.facts.remoteAddress} does not read its replies and was disconnected: ${this.pendingOutputBytes} bytes (${exceeded}) waited for it`,
     );
+    this.backlog?.clear();
     this.explain("unread");
     this.kill(false);
   }

@@ -13,6 +13,7 @@ import { watchHealth } from "./member-health.ts";
 import { serveSummary } from "./member-summaries.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
 import { addCrossTagMetrics, addRingMetrics } from "./metrics/ring-metrics.ts";
+import { watchMember } from "./watch/member-watch.ts";
 
 export const memberDoors = {
   /** Creates the view of the ring for operators and clients. */
@@ -31,6 +32,7 @@ export const memberDoors = {
   /** Answers the other members' requests for this member's statistics. */
   serveSummary,
   watchHealth,
+  watchMember: watchMember as typeof watchMember | undefined,
   handOver,
   stepDown,
   addMetrics(metrics: MetricRegistry, view: RingView, { crossTag }: RingKeyspace): void {

@@ -13,6 +13,7 @@ import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
 import { leaveGroupWithoutDirectory } from "../server/lost-directory.ts";
+import { memoryWarning } from "../server/memory-use.ts";
 import { hasDiskFailure, isOutOfMemory } from "../server/storage-faults.ts";
 import { hasMostlyTombstones } from "../store/fullness.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
@@ -88,7 +89,10 @@ function conditionOf(served: HealthSource): MemberCondition {
     hasWrongClock: ring!.hasWrongClock || undefined,
     isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
     isRingFull: isRingFull || undefined,
+    memoryWarning: memoryWarning(served.dispatcher),
     isFullOfTombstones: (isRingFull && hasMostlyTombstones(served.node.store)) || undefined,
+    ...state.writeFindings?.(),
+    isAtMaxClients: served.dispatcher.clientLimit.isReached || undefined,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,

@@ -4,6 +4,7 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import type { DescribedGroupMember } from "../group/status/described-group.ts";
 import type { ClientActivity } from "../node/snapshot-parts.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
+import { type Writers, writersOf } from "../server/commands/ringlet/activity.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
 import { totalOf } from "./metrics/totals.ts";
 
@@ -17,6 +18,8 @@ export interface NodeSummary {
   readonly clients: number;
   /** Absent if the member runs release 0.7.0 or earlier. */
   readonly activity?: ClientActivity | undefined;
+  /** For RINGLET ACTIVITY. Absent like `activity`. */
+  readonly writers?: Writers | undefined;
   /** The members of the strict databases' Raft group. Only the leader knows their lag. */
   readonly group?: readonly DescribedGroupMember[] | undefined;
 }
@@ -38,6 +41,7 @@ export function summaryOf({ metrics, dispatcher }: SummarySource): NodeSummary {
     keys: totalOf(metrics, "ringlet_keys"),
     clients: totalOf(metrics, "ringlet_clients"),
     activity: { inputBytes: clients.visibleInputBytes, blocked: clients.blocked },
+    writers: writersOf(dispatcher),
     group: dispatcher.strict?.describe(dispatcher)?.members,
   };
 }

@@ -1,30 +1,38 @@
-// Logs when a node runs out of memory, and when it has free memory again.
+// Logs when a node is nearly full, when it runs out of memory, and when it has free memory again.
 
 import type { RingletNode } from "../node/node.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
+import { memoryUse, memoryWarning, WARNING_PERCENT } from "../server/memory-use.ts";
 import { isOutOfMemory } from "../server/storage-faults.ts";
+import { limitName, remedyFor } from "../store/capacity.ts";
 import { hasMostlyTombstones } from "../store/fullness.ts";
 
 /** The pause after a warning, so that a node that hovers at its limit does not flood the log. */
 const QUIET_MS = 10_000;
+/** A node warns again that it is nearly full only after it has been below this percentage. */
+const RELIEVED_PERCENT = WARNING_PERCENT - 5;
 
 export function logFullMemory(node: RingletNode, dispatcher: Dispatcher): void {
-  const { log, runtime, settings } = node;
+  const { log, runtime, settings, store } = node;
   let wasFull = false;
+  let hasWarned = false;
   let checkAt = 0;
   const check = () => {
     if (node.ring?.rest.isOn || runtime.monotonic() < checkAt) return;
+    const use = memoryUse(dispatcher);
+    if (use.isNearlyFull && !hasWarned) log.warn(`This node ${memoryWarning(dispatcher, use)}.`);
+    hasWarned = use.isNearlyFull || (hasWarned && use.percent >= RELIEVED_PERCENT);
     if (isOutOfMemory(dispatcher) === wasFull) return;
     wasFull = !wasFull;
     if (!wasFull) return log.info("This node has free memory again.");
     checkAt = runtime.monotonic() + QUIET_MS;
-    const remedy = hasMostlyTombstones(node.store)
-      ? "It has more tombstones than keys, and frees them when all replicas have them. Bring back or remove any member that is down"
-      : "Delete keys";
-    log.warn(
-      `This node is out of memory, and refuses writes that do not fit. ${remedy}, or raise the lower of maxmemory and the memory ceiling.`,
-      { maxmemory: settings.get("maxMemoryBytes"), ceiling: settings.get("ceilingBytes") },
-    );
+    const remedy = hasMostlyTombstones(store)
+      ? `It has more tombstones than keys, and frees them when all replicas have them. Bring back or remove any member that is down, or raise ${limitName(use.limit, store.advice)}`
+      : remedyFor(use.limit, settings, store.advice);
+    log.warn(`This node is out of memory, and refuses writes that do not fit. ${remedy}.`, {
+      maxmemory: settings.get("maxMemoryBytes"),
+      ceiling: settings.get("ceilingBytes"),
+    });
   };
   node.onTick(check, () => Number.POSITIVE_INFINITY);
 }

@@ -1,14 +1,17 @@
 // Tracks the open connections of a door: which clients are waiting for output to drain, how much
 // memory they use in total, and which must be disconnected.
 
+import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Logger } from "../base/logger.ts";
 import type { OwnRole } from "../server/own-connections.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream } from "../transport/stream.ts";
-import { FlightBudget, type InFlight } from "./flight-budget.ts";
+import { type BudgetLimits, FlightBudget, type InFlight } from "./flight-budget.ts";
+import { type Reader, UnreadOutput } from "./unread-output.ts";
 
 /** The interface that a door needs from each connection. */
-export interface OpenConnection extends InFlight {
+export interface OpenConnection extends InFlight, Reader {
+  readonly session: InFlight["session"];
   /** Set if the node has opened the connection itself. */
   readonly role?: OwnRole | undefined;
   /** True if the client's output must drain before another command runs. */
@@ -19,23 +22,12 @@ export interface OpenConnection extends InFlight {
   stop(): void;
   /** After stop(), answers only the commands that have started. The others are not run. */
   halt(): void;
-  /**
-   * Records whether the client is reading its output, and returns the bytes still pending. `now` is
-   * in ms since the epoch.
-   */
-  noteTaken(now: number): number;
-  /** Disconnects a client that is not reading its pending output. */
-  cutOff(): void;
 }
 
 /** Limits on each connection and on all connections together. They are read on every use. */
-export interface ConnectionLimits {
+export interface ConnectionLimits extends BudgetLimits {
   /** Maximum bytes of unsent replies per client. */
   readonly outputLimitBytes: number;
-  /** Maximum total bytes of incomplete commands and unread replies. */
-  readonly inFlightBudgetBytes: number;
-  /** How long a client may make no progress while a limit is exceeded, in ms. */
-  readonly stalledRequestMs: number;
   /** A client that sends nothing for this many ms is disconnected. 0 disables the timeout. */
   readonly idleTimeoutMs: number;
 }
@@ -44,20 +36,18 @@ export class OpenConnections<Connection extends OpenConnection> {
   readonly #limits: ConnectionLimits;
   readonly #all = new Set<Connection>();
   readonly #budget: FlightBudget;
-  /**
-   * Clients with a large amount of unread output, and (next field) clients that are suspended until
-   * their output drains.
-   */
-  readonly #unread = new Set<Connection>();
+  /** The clients that are suspended until output drains. */
   readonly #held = new Set<Connection>();
   #draining = false;
   /** Total bytes of incomplete commands. */
-  #pendingBytes = 0;
+  inputBytes = 0;
+  readonly output: UnreadOutput<Connection>;
   #whenEmpty: (() => void) | undefined;
 
-  constructor(limits: ConnectionLimits, log: Logger) {
+  constructor(limits: ConnectionLimits, log: Logger, pool?: BufferPool) {
     this.#limits = limits;
     this.#budget = new FlightBudget(this.#all, limits, log);
+    this.output = new UnreadOutput(limits, this, pool);
   }
 
   get all(): ReadonlySet<Connection> {
@@ -74,17 +64,7 @@ export class OpenConnections<Connection extends OpenConnection> {
    * pending.
    */
   get heldBytes(): number {
-    let bytes = this.#pendingBytes;
-    for (const connection of this.#unread) bytes += connection.pendingOutputBytes;
-    return bytes;
-  }
-
-  /**
-   * True if some clients have unread replies and the total buffered for all clients exceeds the
-   * budget.
-   */
-  get isOverBudget(): boolean {
-    return this.#unread.size > 0 && this.heldBytes > this.#limits.inFlightBudgetBytes;
+    return this.inputBytes + this.output.bytes;
   }
 
   add(connection: Connection): void {
@@ -93,7 +73,7 @@ export class OpenConnections<Connection extends OpenConnection> {
 
   remove(connection: Connection): void {
     this.#all.delete(connection);
-    this.#unread.delete(connection);
+    this.output.remove(connection);
     this.#held.delete(connection);
     if (this.#all.size === 0) this.#whenEmpty?.();
   }
@@ -122,20 +102,14 @@ export class OpenConnections<Connection extends OpenConnection> {
     }
   }
 
-  /** Starts tracking a client that has a large amount of unread output. */
-  noteReplies(connection: Connection, now: number): void {
-    if (this.#unread.has(connection)) return;
-    this.#unread.add(connection);
-    connection.noteTaken(now);
-  }
-
   /** Suspends a client until its output drains, and then calls its goOn(). */
   hold(connection: Connection): void {
     this.#held.add(connection);
   }
 
   /** Resumes the suspended clients that no longer have to wait. */
-  drained(): void {
+  resumeHeld(): void {
+    if (this.#held.size === 0) return;
     for (const connection of [...this.#held]) {
       if (connection.mustWait) continue;
       this.#held.delete(connection);
@@ -145,9 +119,9 @@ export class OpenConnections<Connection extends OpenConnection> {
 
   /** Adjusts the total bytes of incomplete commands. `bytes` may be negative. */
   addPending(bytes: number, now: number): void {
-    this.#pendingBytes += bytes;
-    if (bytes > 0 && this.#pendingBytes > this.#limits.inFlightBudgetBytes) {
-      this.#budget.enforce(now);
+    this.inputBytes += bytes;
+    if (bytes > 0 && this.inputBytes > this.#limits.inFlightBudgetBytes) {
+      this.#budget.enforce(now, this.output);
     }
   }
 
@@ -156,9 +130,9 @@ export class OpenConnections<Connection extends OpenConnection> {
    * exempt from the idle timeout.
    */
   tick(now: number, mayIdle: (connection: Connection) => boolean): void {
-    this.#budget.enforce(now);
-    this.#cutOffUnread(now);
-    this.drained();
+    this.output.tick(now);
+    this.#budget.enforce(now, this.output);
+    this.resumeHeld();
     const idle = this.#limits.idleTimeoutMs;
     if (idle === 0) return;
     for (const connection of this.#all) {
@@ -171,7 +145,7 @@ export class OpenConnections<Connection extends OpenConnection> {
 
   /** Returns how many ms may pass until the next tick(), unless a client sends or is sent data. */
   idleMs(now: number, mayIdle: (connection: Connection) => boolean): number {
-    if (this.#unread.size + this.#held.size !== 0 || this.#budget.isExceeded) return 0;
+    if (!this.output.isEmpty || this.#held.size !== 0 || this.#budget.isExceeded) return 0;
     const idle = this.#limits.idleTimeoutMs;
     let ms = Number.POSITIVE_INFINITY;
     if (idle === 0) return ms;
@@ -181,18 +155,6 @@ export class OpenConnections<Connection extends OpenConnection> {
       ms = Math.min(ms, mayIdle(connection) ? idle : connection.lastInputAt + idle - now);
     }
     return ms;
-  }
-
-  /** Disconnects clients that have stopped reading their output while a limit is exceeded. */
-  #cutOffUnread(now: number): void {
-    const isOver = this.isOverBudget;
-    for (const connection of [...this.#unread]) {
-      const bytes = connection.noteTaken(now);
-      if (bytes === 0) this.#unread.delete(connection);
-      if (bytes === 0 || now - connection.takenAt < this.#limits.stalledRequestMs) continue;
-      const isFull = bytes > this.#limits.outputLimitBytes;
-      if (isFull || (isOver && !connection.session.noEvict)) connection.cutOff();
-    }
   }
 }
 

@@ -52,6 +52,8 @@ import {
   type RespDoorLimits,
   type RespDoorParts,
 } from "./resp/door.ts";
+import type { MemberWatch } from "./watch/member-watch.ts";
+import type { WatchedStream } from "./watch/watched-stream.ts";
 
 /** The parts that a runtime provides to create a ServedNode. */
 export interface ServedNodeParts {
@@ -137,6 +139,8 @@ export class ServedNode {
   readonly ring: RingView | undefined;
   /** Computes the health of the cluster. Undefined for a standalone node. */
   readonly clusterHealth: (() => ClusterHealth) | undefined;
+  /** Watches the network clients. Undefined for a standalone node. */
+  readonly watch: MemberWatch | undefined;
   /** The client port, or 0 if the node is not listening. */
   clientPort = 0;
   /**
@@ -215,11 +219,16 @@ export class ServedNode {
         : needed(parts.proxy, "proxy")(proxy, { runtime, dispatcher, metrics, limits });
     dispatcher.onStrict((opened) => {
       if (opened.shards === undefined) return;
-      dispatcher.useForwarding(needed(parts.forwarding, "forwarding")(node, dispatcher, opened));
+      dispatcher.useForwarding(
+        needed(parts.forwarding, "forwarding")(node, dispatcher, opened, () =>
+          this.watch?.clients.untilCaughtUp(),
+        ),
+      );
     });
     this.#door = new RespDoor({ node, dispatcher, limits, serve });
     this.#doors = [this.#door];
     const { share } = node;
+    this.watch = member?.watchMember?.(ring!, dispatcher, this.#door.connections);
     const rest = ring?.rest;
     rest?.watches(() => dispatcher.statistics.commands("total"));
     rest?.requires(() => {
@@ -229,6 +238,7 @@ export class ServedNode {
     });
     node.onTick(
       () => {
+        this.watch?.tick();
         share?.holdForClients(this.#door.heldBytes);
         if (rest?.isOn !== true) dispatcher.tick();
       },
@@ -324,7 +334,13 @@ export class ServedNode {
     role?: OwnRole,
   ): RespConnection | undefined {
     try {
-      return this.#door.accept(this.held(stream, true), role ?? isTrusted, known);
+      const origin = isTrusted && stream.isForwarded !== true ? undefined : this.watched(stream);
+      const held = this.held(origin ?? stream, true);
+      const connection = this.#door.accept(held, role ?? isTrusted, known, origin);
+      // A request over HTTP has a connection of its own, whose subscription nobody would repeat.
+      if (connection !== undefined)
+        connection.canReconnect = !isTrusted && !(stream instanceof MemoryClient);
+      return connection;
     } catch (error) {
       stream.destroy();
       this.node.traps.absorb(error);
@@ -393,6 +409,11 @@ export class ServedNode {
   #refuseSockets(): void {
     this.#refusesSockets = true;
     for (const listener of this.#respListeners.splice(0)) this.#unlistened.push(listener.close());
+  }
+
+  /** Wraps the stream of a network client for held(). Returns undefined on a standalone node. */
+  watched(stream: ByteStream): WatchedStream | undefined {
+    return this.watch?.clients.watch(stream);
   }
 
   /**

@@ -6,7 +6,7 @@ import type { CommandRest } from "../codec/resp-relay.ts";
 import type { HeldRequests } from "./held-requests.ts";
 
 /** The reason why a client's next request cannot run yet. */
-export type Wait = "replies" | "room" | "connection" | "door" | "pause" | "output";
+export type Wait = "replies" | "room" | "connection" | "door" | "pause" | "output" | "budget";
 
 /** The client connection, as seen by the code that forwards its requests. */
 export interface RequestClient {

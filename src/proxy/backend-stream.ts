@@ -30,6 +30,18 @@ export interface LocalConnection extends StreamHandler {
   holdInput(bytes: number): void;
   /** Closes the connection because the client does not read its replies. */
   cutOff(): void;
+  readonly relayBudget?: RelayBudget | undefined;
+}
+
+/** Delays the requests that are expected to have a large reply, so that small ones can pass them. */
+export interface RelayBudget {
+  /**
+   * Returns true if the requests must wait, and then calls `goOn` later. `hasEarlier` is true if
+   * earlier replies are still missing.
+   */
+  defers(requests: Uint8Array, hasEarlier: boolean, goOn: () => void): boolean;
+  /** Reports that all replies have arrived. */
+  answered(): void;
 }
 
 export interface BackendStreamParts<Run extends RequestRun> {
@@ -85,6 +97,10 @@ export class BackendStream<Run extends RequestRun>
 
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes;
+  }
+
+  get writeProgress(): number {
+    return this.#stream.writeProgress ?? 0;
   }
 
   get heldBytes(): number {
@@ -209,7 +225,7 @@ export class BackendStream<Run extends RequestRun>
       const run = requests.read(bytes, at, limit);
       const { status, end, stopEnd, wanted, resumeAt, left } = run;
       if (end > at) {
-        if (!requests.pass(bytes.subarray(at, end), run)) {
+        if (!this.#pass(bytes.subarray(at, end), run)) {
           this.#keep(bytes, at);
           return;
         }
@@ -245,6 +261,21 @@ export class BackendStream<Run extends RequestRun>
       }
     }
   }
+
+  /** Forwards or answers a run of ordinary requests. Returns false if they must wait. */
+  #pass(bytes: Uint8Array, run: Run): boolean {
+    const requests = this.#requests;
+    const budget = requests.isRaw ? undefined : this.#door.relayBudget;
+    if (budget?.defers(bytes, requests.outstanding !== 0, this.#endBudgetWait)) {
+      this.waitFor("budget");
+      return false;
+    }
+    const isPassed = requests.pass(bytes, run);
+    if (requests.outstanding === 0) budget?.answered();
+    return isPassed;
+  }
+
+  readonly #endBudgetWait = (): void => this.goOn("budget");
 
   /** Buffers the input that has not been forwarded. */
   #keep(bytes: Uint8Array, at: number): void {
@@ -315,6 +346,7 @@ export class BackendStream<Run extends RequestRun>
   endWhenDone(): void {
     if (this.isClosed) return;
     const { outstanding, isBlocking } = this.#requests;
+    if (outstanding === 0) this.#door.relayBudget?.answered();
     const isIdle = outstanding === 0 || (isBlocking && this.#door.unblockBackend?.() !== true);
     if (this.#closingText !== undefined) {
       if (!isIdle) return;

@@ -1,8 +1,9 @@
 // The per-connection state of a client.
 
 import { CONNECTION_AT, CONNECTION_WORD, GATE } from "../base/layouts/calls.ts";
-import type { Client, NumberedWrite, ReadsFrom } from "../engine/client.ts";
+import type { Client, NumberedWrite, ReadsFrom, RequestObserver } from "../engine/client.ts";
 import type { CommandRow } from "../engine/command-table.ts";
+import type { Origin } from "../engine/origin.ts";
 import type { DisabledCommands } from "../engine/permissions/disabled-commands.ts";
 import type { FastRules } from "../engine/permissions/fast-rules.ts";
 import type { Permissions } from "../engine/permissions/permissions.ts";
@@ -32,6 +33,23 @@ export interface User {
   readonly fastRules: FastRules | undefined;
   readonly needsNoPassword: boolean;
   accepts(password: Uint8Array): boolean;
+}
+
+/** Follows the commands of a client that skip the dispatcher. See observed-commands.ts. */
+export interface CommandObserver extends RequestObserver {
+  /** Shows requests to the monitors now. `remaining` of them stay in the input, and run next. */
+  showAhead(requests: Uint8Array, remaining: number): void;
+  /** Call it once for each dispatched command. Returns true if the monitors have seen it. */
+  wasShown(): boolean;
+  /** Call it with all replies and pushes. */
+  sending(output: Uint8Array): void;
+  closed(): void;
+}
+
+/** The strict databases of a node. */
+export interface StrictDatabases {
+  has(database: number): boolean;
+  newObserver(session: ClientState): CommandObserver;
 }
 
 export type LastingCommand = "blocking" | "monitor" | "ringlet|changes" | "ringlet|sync";
@@ -76,13 +94,16 @@ export class ClientState implements Client {
   #watched: WatchedKeys | undefined;
   /** The watched keys in a ring with Redis backends, whose transactions the proxy runs. */
   watchedInProxy: WatchedKeys | undefined;
-  /** Returns true for strict databases. Undefined if there are none. */
-  #isStrict: ((database: number) => boolean) | undefined;
+  /** Undefined if there are no strict databases. */
+  #strict: StrictDatabases | undefined;
   #fenced: ReadonlySet<number> | undefined;
 
+  /** Set on a node with strict databases while MONITOR or a log takes every command. */
+  observer: CommandObserver | undefined;
   hasStrictWrite = false;
   /** True for a connection of the application that embeds the node. */
   isTrusted = false;
+  origin: Origin | undefined;
   /**
    * True once a CLIENT command has returned the ID, or has redirected invalidations to it. HELLO does
    * not count, because every RESP3 client sends it.
@@ -200,7 +221,7 @@ export class ClientState implements Client {
   set database(index: number) {
     this.#database = index;
     this.#store.memory.words[(this.kernelConnection >>> 2) + CONNECTION_WORD.database] = index;
-    if (this.#isStrict !== undefined) this.setHostOnly("strict", this.#isStrict(index));
+    if (this.#strict !== undefined) this.setHostOnly("strict", this.#strict.has(index));
     if (this.#fenced !== undefined) this.setHostOnly("fenced", this.#fenced.has(index));
   }
 
@@ -234,9 +255,9 @@ export class ClientState implements Client {
   }
 
   /** Keeps commands on strict databases away from the node's kernel, which does not store them. */
-  keepStrict(isStrict: (database: number) => boolean): void {
-    this.#isStrict = isStrict;
-    this.setHostOnly("strict", isStrict(this.#database));
+  keepStrict(strict: StrictDatabases): void {
+    this.#strict = strict;
+    this.setHostOnly("strict", strict.has(this.#database));
   }
 
   /** Keeps commands on the databases that are being made strict away from the fast paths. */
@@ -247,15 +268,12 @@ export class ClientState implements Client {
 
   /** True if the selected database is strict and nothing else requires special handling. */
   get isPlainAndStrict(): boolean {
-    // The state machine produces the keyspace notifications of strict databases.
-    return (
-      (this.#hostReasons & ~HOST_REASONS.events) === HOST_REASONS.strict && this.#authenticated
-    );
+    return (this.#hostReasons & ~MET_IN_STRICT) === HOST_REASONS.strict && this.#authenticated;
   }
 
   get strictTracker(): Tracker | undefined {
-    const { events, strict, tracking } = HOST_REASONS;
-    if ((this.#hostReasons & ~events) !== (strict | tracking) || !this.#authenticated)
+    const { strict, tracking } = HOST_REASONS;
+    if ((this.#hostReasons & ~MET_IN_STRICT) !== (strict | tracking) || !this.#authenticated)
       return undefined;
     // CLIENT CACHING applies to a single command.
     return this.tracker!.isChosen ? undefined : this.tracker;
@@ -270,8 +288,9 @@ export class ClientState implements Client {
   /** True if the commands after a PUBLISH may start before it, as far as this client's state goes. */
   get mayDeferMessages(): boolean {
     const { strict, ticket, tracking } = HOST_REASONS;
-    if ((this.#hostReasons & ~(strict | ticket | tracking)) !== 0 || !this.#authenticated)
-      return false;
+    const observed = (this.#hostReasons & strict) === 0 ? 0 : OBSERVED;
+    if ((this.#hostReasons & ~(strict | ticket | tracking | observed)) !== 0) return false;
+    if (!this.#authenticated) return false;
     return this.replies === "on" && !this.subscriber?.isActive && !this.tracker?.isChosen;
   }
 
@@ -519,6 +538,8 @@ export class ClientState implements Client {
   setHostOnly(reason: HostReason, holds: boolean): void {
     const bit = HOST_REASONS[reason];
     this.#hostReasons = holds ? this.#hostReasons | bit : this.#hostReasons & ~bit;
+    if ((this.#hostReasons & OBSERVED) === 0) this.observer = undefined;
+    else this.observer ??= this.#strict?.newObserver(this);
     this.#writeFlags();
   }
 
@@ -574,6 +595,7 @@ export interface SessionLevels {
  * - busy: a script has been running for too long.
  * - events: keyspace notifications are enabled, and may have a subscriber.
  * - monitors: a client is running MONITOR.
+ * - monitoring: this client is running MONITOR, so its output has lines that are not replies.
  * - logged: a command log has the threshold 0, and takes every command.
  */
 export type HostReason =
@@ -595,6 +617,7 @@ export type HostReason =
   | "busy"
   | "events"
   | "monitors"
+  | "monitoring"
   | "logged";
 
 const HOST_REASONS: Readonly<Record<HostReason, number>> = {
@@ -616,5 +639,13 @@ const HOST_REASONS: Readonly<Record<HostReason, number>> = {
   busy: 512,
   events: 1024,
   monitors: 2048,
+  monitoring: 1 << 22,
   logged: 4096,
 };
+
+const OBSERVED = HOST_REASONS.monitors | HOST_REASONS.logged;
+/**
+ * The reasons that the fast path of strict databases meets by itself. Their state machine produces
+ * the keyspace notifications, and the client's `observer` sees every command.
+ */
+const MET_IN_STRICT = HOST_REASONS.events | OBSERVED;

@@ -30,6 +30,8 @@ export interface ClientHandle extends SubscribedClient {
   readonly pendingInputBytes: number;
   /** Bytes of replies that the client has not read yet. */
   readonly pendingOutputBytes: number;
+  /** The memory of that output. Pushes that clients share are divided among them. */
+  readonly outputMemoryBytes: number;
   /** Time of the last byte received, in ms since the epoch. */
   readonly lastInputAt: number;
   /** True if a backend pushes messages to the client. */

@@ -29,22 +29,27 @@ import { Slicer } from "../store/slices/slicer.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import { Access } from "./access.ts";
 import { requireAdmission } from "./admission.ts";
+import { ClientLimit } from "./client-limit.ts";
 import { clientLine } from "./client-line.ts";
-import { type ClientState, DEFAULT_USER } from "./client-state.ts";
+import { type ClientState, DEFAULT_USER, type StrictDatabases } from "./client-state.ts";
 import { ClientRegistry } from "./clients.ts";
 import { Clustering } from "./clustering/clustering.ts";
 import type { CommandSet, LazyCommands } from "./command-set.ts";
 import type { DatabaseFence } from "./conversion/fence.ts";
+import { DiskTotals } from "./disk-totals.ts";
 import type { DispatcherParts } from "./dispatcher-parts.ts";
 import { followRefusals } from "./host-only.ts";
 import { KernelShortcuts } from "./kernel-shortcuts.ts";
 import { CommandTimings } from "./latency/command-timings.ts";
 import { DeferredCommand } from "./latency/deferred-command.ts";
 import { listedWords } from "./latency/logged-words.ts";
+import { SlowRuns } from "./latency/slow-runs.ts";
 import { LocalKeyspace } from "./local-keyspace.ts";
 import { Channels } from "./messages/channels.ts";
+import { wantedEvents, wantsCommands } from "./messages/event-classes.ts";
 import type { Migrate } from "./migration.ts";
 import { Monitors } from "./monitors.ts";
+import { ObservedCommands } from "./observed-commands.ts";
 import { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import { type ClusterMembers, MembersNews } from "./pushes/members-news.ts";
@@ -90,6 +95,8 @@ export class Dispatcher implements CommandHost {
   readonly entropy: EntropyChannel | undefined;
   readonly groups: GroupsOfNode | undefined;
   readonly persisted: PersistedTable | undefined;
+  readonly diskTotals: DiskTotals | undefined;
+  readonly clientLimit: ClientLimit;
   readonly changes: ChangePushes;
   readonly tracking: Tracking;
   readonly channels: Channels;
@@ -140,6 +147,8 @@ export class Dispatcher implements CommandHost {
     this.entropy = parts.entropy;
     this.groups = parts.groups;
     this.persisted = parts.persisted;
+    this.diskTotals = parts.persisted && new DiskTotals(parts.persisted);
+    this.clientLimit = new ClientLimit(parts.runtime, parts.log);
     const { settings, runtime, log, tickets } = parts;
     this.access = new Access({
       settings,
@@ -156,7 +165,8 @@ export class Dispatcher implements CommandHost {
     this.changes = parts.changes;
     this.tracking = new Tracking(this);
     const limitBytes = () => settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY;
-    this.channels = new Channels({ runtime, elsewhere: parts.messages, limitBytes });
+    const notifies = () => wantsCommands(wantedEvents(settings.get("keyspaceEvents")));
+    this.channels = new Channels({ runtime, elsewhere: parts.messages, limitBytes, notifies });
     this.strict = parts.strict;
     this.statistics = new Statistics(this);
     this.timings = new CommandTimings({
@@ -169,7 +179,7 @@ export class Dispatcher implements CommandHost {
       parts.store.kernel.holdExpiry(held ? 1 : 0),
     );
     followRefusals(parts.store, this.state, this.clients);
-    this.monitors = new Monitors(runtime, settings, this.clients);
+    this.monitors = new Monitors(this);
     this.startedAt = applicationMs(parts.runtime);
     this.runId = toHex(parts.runtime.randomBytes(20));
     this.members = parts.members;
@@ -219,13 +229,18 @@ export class Dispatcher implements CommandHost {
     this.onStrict((strict) => {
       const { clients, monitors, channels } = this;
       this.statistics.add(strict.counters);
-      clients.onAdd(({ session }) => session.keepStrict(this.#isStrict));
+      this.timings.separatesWaits = true;
+      strict.reportSlowRuns(new SlowRuns(this.timings, runtime));
+      clients.onAdd(({ session }) => session.keepStrict(this.#strictDatabases));
       strict.attach({ clients, monitors, publish: (...words) => void channels.deliver(...words) });
       this.clustering.useStrict(strict);
     });
   }
 
-  readonly #isStrict = (database: number): boolean => this.strict!.covers(database);
+  readonly #strictDatabases: StrictDatabases = {
+    has: (database) => this.strict!.covers(database),
+    newObserver: (session) => new ObservedCommands(this, session),
+  };
 
   /** Calls `listener` once, as soon as the node has strict databases. */
   onStrict(listener: (strict: StrictKeyspace) => void): void {
@@ -238,7 +253,7 @@ export class Dispatcher implements CommandHost {
     this.strict = strict;
     this.keyspaces.assign([this.forwarding?.keyspace ?? strict]);
     for (const listener of this.#onStrict.splice(0)) listener(strict);
-    for (const { session } of this.clients) session.keepStrict(this.#isStrict);
+    for (const { session } of this.clients) session.keepStrict(this.#strictDatabases);
     this.tracking.keyspacesChanged();
   }
 
@@ -446,12 +461,14 @@ export class Dispatcher implements CommandHost {
       requireAdmission(this, session, row, args);
       if (!this.#inTransaction) session.tracker?.before(row, args, reply);
     } catch (error) {
+      if (!this.#inTransaction) session.observer?.wasShown();
       this.#refuse(session, row, error, reply);
       return undefined;
     }
     if (!this.#inTransaction && this.pause.holds(session, row, args, this))
       return this.#holdBack(session, args);
-    if (this.monitors.isActive && !this.#inTransaction) this.monitors.report(session, row, args);
+    if (!this.#inTransaction && session.observer?.wasShown() !== true && this.monitors.isActive)
+      this.monitors.report(session, row, args);
     if (session.transaction !== undefined && !row.facts.isRunInMulti) {
       session.transaction.add(row, args);
       reply.simple("QUEUED");

@@ -1,10 +1,12 @@
 /**
  * Implements MONITOR. While any client is monitoring, the kernel hands every command to the host.
+ * The fast path of strict databases reports its commands instead (observed-commands.ts).
  */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import type { CommandRow } from "../engine/command-table.ts";
+import { type CommandRow, type CommandTable, fitsArity } from "../engine/command-table.ts";
+import { leadingWords } from "../engine/split-requests.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
@@ -12,15 +14,24 @@ import { withoutSecrets } from "./secrets.ts";
 
 type ShownRow = Pick<CommandRow, "facts" | "fullName">;
 
+export interface MonitorsParts {
+  readonly runtime: Pick<Runtime, "now">;
+  readonly settings: Settings;
+  readonly clients: ClientRegistry;
+  readonly table: Pick<CommandTable, "get">;
+}
+
 export class Monitors {
   readonly #runtime: Pick<Runtime, "now">;
   readonly #settings: Settings;
   readonly #clients: ClientRegistry;
+  readonly #table: MonitorsParts["table"];
   /** The monitoring clients, each with a function that ends its exemption from the idle timeout. */
   readonly #all = new Map<ClientHandle, () => void>();
   #relay: ((line: string) => void) | undefined;
 
-  constructor(runtime: Pick<Runtime, "now">, settings: Settings, clients: ClientRegistry) {
+  constructor({ runtime, settings, clients, table }: MonitorsParts) {
+    this.#table = table;
     this.#runtime = runtime;
     this.#settings = settings;
     this.#clients = clients;
@@ -49,6 +60,7 @@ export class Monitors {
     if (client === undefined || this.#all.has(client)) return;
     const closed = () => this.#leave(client);
     this.#all.set(client, client.addPusher({ drained: () => {}, closed }));
+    session.setHostOnly("monitoring", true);
     if (this.#all.size === 1) this.#note();
   }
 
@@ -57,6 +69,7 @@ export class Monitors {
     const release = client && this.#all.get(client);
     if (release === undefined) return;
     release();
+    session.setHostOnly("monitoring", false);
     this.#leave(client!);
   }
 
@@ -75,6 +88,21 @@ export class Monitors {
     this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
   }
 
+  /** Sends the requests of a client that skip the dispatcher to the monitors, in one write. */
+  reportRequests(session: ClientState, requests: readonly Uint8Array[]): void {
+    const source = `${session.database} ${session.facts.remoteAddress}`;
+    let lines = "";
+    for (const request of requests) {
+      const texts = leadingWords(request).words.map((word) => latin1(word));
+      const row = this.#table.get(texts[0]!.toLowerCase());
+      if (row && (row.facts.flags.includes("admin") || !fitsArity(row, texts.length))) continue;
+      lines += this.#lineOf(source, texts);
+    }
+    if (lines === "") return;
+    this.#relay?.(lines);
+    this.send(lines, [...this.clients]);
+  }
+
   /** Sends a command that a script called to the monitors. */
   reportScriptCommand(database: number, row: ShownRow, args: Arguments): void {
     this.#show(`${database} lua`, row, args, undefined);
@@ -84,9 +112,7 @@ export class Monitors {
   #show(source: string, row: ShownRow, args: Arguments, session: ClientState | undefined): void {
     if (row.facts.flags.includes("admin")) return;
     const texts = Array.from({ length: args.length }, (_, index) => latin1(args.view(index)));
-    const words = withoutSecrets(texts).map(quoted);
-    const time = (this.#runtime.now() / 1000).toFixed(6);
-    const line = `+${time} [${source}] ${words.join(" ")}\r\n`;
+    const line = this.#lineOf(source, texts);
     this.#relay?.(line);
     // RESET ends monitoring, so its sender must receive only the reply.
     const leaving = row.fullName === "reset" ? session : undefined;
@@ -94,6 +120,11 @@ export class Monitors {
       line,
       [...this.clients].filter((client) => client.session !== leaving),
     );
+  }
+
+  #lineOf(source: string, words: readonly string[]): string {
+    const time = (this.#runtime.now() / 1000).toFixed(6);
+    return `+${time} [${source}] ${withoutSecrets(words).map(quoted).join(" ")}\r\n`;
   }
 
   /** Sends formatted lines to monitors, and disconnects those that read too slowly. */

@@ -12,6 +12,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { SweepStatistics } from "../store/sweep-statistics.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
+import type { DiskTotals } from "./disk-totals.ts";
 import type { CommandTimings } from "./latency/command-timings.ts";
 import { Rate } from "./rate.ts";
 import type { ServingState } from "./serving-state.ts";
@@ -34,6 +35,7 @@ export interface ActivitySources {
   readonly state: ServingState;
   readonly ring: { readonly ring: { readonly hub?: Pick<LinkHub, "counters"> } } | undefined;
   readonly persisted: PersistedTable | undefined;
+  readonly diskTotals: DiskTotals | undefined;
   readonly keyspaces: Keyspaces<ClientState>;
 }
 
@@ -65,7 +67,7 @@ const TOTALS = {
   commandMicroseconds: ({ timings }) => timings.histogram.sumSeconds * 1e6,
   saves: ({ state }) => state.rdbFile?.status.saves ?? 0,
   rewrites: ({ persisted }) => persisted?.counters.rewrites ?? 0,
-  slowSyncs: ({ persisted }) => persisted?.counters.slowSyncs ?? 0,
+  slowSyncs: ({ diskTotals }) => diskTotals?.count("slowSyncs") ?? 0,
 } satisfies Record<string, (node: ActivitySources, own: NodeActivity) => number>;
 
 type Total = keyof typeof TOTALS;

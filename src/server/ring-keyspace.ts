@@ -1,12 +1,13 @@
 // The keyspace of a ring member: routes commands on keys to their replicas.
 
+import { type BufferPool, MIN_POOLED_BYTES } from "../base/buffer-pool.ts";
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1 } from "../base/latin1.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { type CommandRow, fitsArity } from "../engine/command-table.ts";
-import { isNull } from "../engine/encoded-replies.ts";
+import { isError, isNull } from "../engine/encoded-replies.ts";
 import type { ForwardedRun, LaterReply, Pipeline } from "../engine/kernel-driver.ts";
 import { lateBytes } from "../engine/kernel-driver.ts";
 import { runCommand } from "../engine/run-command.ts";
@@ -315,7 +316,8 @@ export class RingKeyspace extends LocalKeyspace {
       } else if (this.#popsAsSole(client, row, args, reply, soleKeys)) return undefined;
     }
     const isScript = runsScripts(row.facts);
-    const words = isScript ? this.#scriptWords.of(args) : args.copy();
+    const pool = isScript || blocking !== undefined ? undefined : this.#poolFor(row, args);
+    const words = isScript ? this.#scriptWords.of(args) : args.copy(pool);
     if (soleKeys === undefined) this.crossTag?.checkCommand(row.keyspace!, words);
     const waitsForPops = !row.write && !this.#served.isEmpty;
     const queue = waitsForPops ? undefined : client.entryQueue;
@@ -333,6 +335,7 @@ export class RingKeyspace extends LocalKeyspace {
       name: row.fullName,
       args: words,
       client: this.#optionsOf(client, isScript),
+      origin: client.origin,
       after: waitsForPops ? this.#afterPops(client, row, words, after) : after,
       queue,
       share: () => this.#parts.shares().keysOf(client),
@@ -344,7 +347,18 @@ export class RingKeyspace extends LocalKeyspace {
       client.routedWords = words;
       cacheSource(this.store, words);
     }
-    return routed.then((whole) => lateBytes(this.#counted(row, whole)));
+    return routed.then((whole) => {
+      // After an error, such as a timeout, an attempt to run the command may still hold the words.
+      if (pool !== undefined && !isError(whole)) for (const word of words) pool.finish(word);
+      return lateBytes(this.#counted(row, whole), this.store.buffers);
+    });
+  }
+
+  /** Returns the pool for the long values of a write whose words are not needed after its reply. */
+  #poolFor({ write, facts: { keys } }: CommandRow, args: Arguments): BufferPool | undefined {
+    const hasOneShortKey = keys.first === 1 && keys.last === 1 && args.size(1) < MIN_POOLED_BYTES;
+    const mayBorrow = write && hasOneShortKey && this.store.ordersWrites && !this.#hasBackend;
+    return mayBorrow ? this.store.buffers : undefined;
   }
 
   /** Answers a read of all keys at once if this member can. Returns false if it must be routed. */
@@ -693,7 +707,7 @@ export class RingKeyspace extends LocalKeyspace {
       session.noteWrite(this.ring.sets.indexOf(set));
       const replies = await (owner === SEVERAL_OWNERS
         ? commands.splitTransaction(onKeys, client, after)
-        : commands.transaction(set, onKeys, watched, client, after, entries));
+        : commands.transaction(set, onKeys, watched, client, after, entries, session.origin));
       return merge(replies, runQueued);
     } catch (error) {
       const text = commands.errorTextOf(error, "exec");

@@ -137,6 +137,8 @@ export function restoreSession(
     for (const kind of SUBSCRIPTION_KINDS) {
       for (const name of subscriptions[kind] ?? []) host.channels.subscribe(subscriber, kind, name);
     }
+    // No confirmation follows, so no output needs to wait for the other members.
+    subscriber.hasChanged = false;
     session.noteSubscriptions();
   }
   if (saved.followsMembers) host.membersNews.follow(client);

@@ -3,6 +3,7 @@
 import { OPERATIONS } from "../search/commands/operations.ts";
 import { SearchEngine } from "../search/engine.ts";
 import { coveredKeys } from "../search/table/documents.ts";
+import type { SearchParts } from "../search/table/parts.ts";
 import type { Stem } from "../search/text/stems.ts";
 import type { PartialDispatcher } from "./command-set.ts";
 
@@ -11,9 +12,11 @@ export function makeSearch(
   dispatcher: PartialDispatcher,
   loadModule: () => WebAssembly.Module,
   loadStemmers?: () => Stem,
+  storedSizes?: SearchParts["storedSizes"],
 ): void {
-  const { backend, ring } = dispatcher;
+  const { backend, ring, store, runtime, settings } = dispatcher;
   if (backend !== undefined) return;
-  const engine = new SearchEngine(dispatcher, loadModule, loadStemmers);
+  const parts = { store, runtime, settings, storedSizes };
+  const engine = new SearchEngine(parts, loadModule, loadStemmers);
   ring?.search?.attach({ engine, operations: OPERATIONS, coveredKeys, commands: ring.commands });
 }

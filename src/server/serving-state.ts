@@ -2,6 +2,7 @@
 // are those of Dynomite's /state endpoint. They affect only clients: the node continues to act as a
 // replica for other members.
 
+import type { WriteFindings } from "../base/bottlenecks.ts";
 import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { CommandRow } from "../engine/command-table.ts";
@@ -67,6 +68,8 @@ export class ServingState {
   startupParameter: ((name: string) => SettableParameter | undefined) | undefined;
   /** Returns the highest `maxclients` for which the process has file descriptors. */
   highestMaxClients: (() => number) | undefined;
+  /** Undefined on a standalone node without a disk or strict databases, and in Durable Objects. */
+  writeFindings: (() => WriteFindings) | undefined;
   /** Implements REPLICAOF. Undefined if the node cannot be a replica. */
   replicaOf: ((address: HostPort | undefined) => Promise<void>) | undefined;
   /** Undefined unless the node has Redis's `dir` or `dbfilename`. */

@@ -23,10 +23,12 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { Access } from "./access.ts";
+import type { ClientLimit } from "./client-limit.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { Clustering } from "./clustering/clustering.ts";
 import type { KeyOwners } from "./clustering/key-owners.ts";
+import type { DiskTotals } from "./disk-totals.ts";
 import type { CommandTimings } from "./latency/command-timings.ts";
 import type { Channels } from "./messages/channels.ts";
 import type { Migrate } from "./migration.ts";
@@ -64,6 +66,8 @@ export interface NodeFacts {
   threadCpuSeconds?(): { readonly user: number; readonly system: number } | undefined;
   /** Undefined if the runtime does not report on its event loop. */
   eventLoop?(): EventLoopTotals;
+  /** Returns how often the process has waited for a page of memory from the disk. */
+  majorPageFaults?(): number;
   /** The path of the program that runs the node. */
   readonly executable?: string;
   /** The operating system's interface for waiting on sockets, such as "epoll". */
@@ -77,6 +81,9 @@ export interface CommandHost {
   /** True if the node has the search engine, or loads it on first use. */
   readonly hasSearch: boolean;
   readonly store: EmbeddedStore;
+  readonly clientLimit: ClientLimit;
+  /** Undefined without a disk. */
+  readonly diskTotals: DiskTotals | undefined;
   readonly settings: Settings;
   readonly clients: ClientRegistry;
   /** Authenticates clients. */

@@ -60,6 +60,8 @@ export class Statistics {
   readonly activity: NodeActivity;
   /** The commands that the kernel counts, by number. A ring adds those that its kernel forwards. */
   kernelNames: readonly string[] = KERNEL_COMMANDS;
+  /** Returns the number of writes of memcached clients, which are not commands. */
+  memcachedWrites = (): number => 0;
   /** Commands that the host ran. */
   readonly hostCommands = new Counter();
   /** The host's error replies, by error code. */

@@ -23,17 +23,18 @@ export function acceptClients(
 
 /**
  * Resolves to a channel once the owner has proved the secret. Rejects like InstanceLinks.dial().
- * For `onAnswer`, see SessionStream.
+ * For the options, see SessionStream.
  */
 export async function dialClient(
   links: InstanceLinks,
   owner: HostPort,
-  onAnswer?: SessionStream["onAnswer"],
+  { onAnswer, reading }: Partial<Pick<SessionStream, "onAnswer" | "reading">> = {},
 ): Promise<ByteStream> {
   let stream!: SessionStream;
   await links.dial(owner, PURPOSE, (session) => {
     stream = new SessionStream(session);
     stream.onAnswer = onAnswer;
+    stream.reading = reading;
     return stream;
   });
   return stream;

@@ -1,12 +1,14 @@
 /** The node's end of a channel. The RESP door sees it as the stream of an ordinary client. */
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Timer } from "../../base/runtime.ts";
+import type { TurnBudget } from "../../base/turn-budget.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespConnection } from "../../doors/resp/connection.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { Channel, MESSAGE, type Moved, type Opening, pack, unpack } from "./channel.ts";
 import { isMovable, restoreState, takeState, withTimeout } from "./moved-state.ts";
+import { SessionStream } from "./session-stream.ts";
 
 /** How long a connection that must move may continue with its WATCH or WAIT, in ms. */
 const GRACE_MS = 1000;
@@ -17,12 +19,22 @@ const LAST_MESSAGES_MS = 2000;
 const NO_PASSWORD =
   "-DENIED this instance requires a password, but the owner that would check it has none; nothing was run. Set requirepass on all instances\r\n";
 
+export interface Hosting {
+  /** The connection's state is restored at once, but its input waits for this promise. */
+  readonly mayBegin: Promise<void> | undefined;
+  /** Limits the bytes of long replies that are sent to other instances per turn of the event loop. */
+  readonly sending: TurnBudget;
+  readonly closed: () => void;
+}
+
 export class HostedClient implements ByteStream {
   remoteAddress = "";
   localAddress = "";
+  readonly isForwarded: boolean;
   readonly #served: ServedNode;
   readonly #channel: Channel;
   readonly #mayBegin: Promise<void> | undefined;
+  readonly #sending: TurnBudget;
   #handler: StreamHandler | undefined;
   #connection: RespConnection | undefined;
   #phase: "opening" | "serving" | "halted" | "has-all-input" | "moved" = "opening";
@@ -35,15 +47,11 @@ export class HostedClient implements ByteStream {
   /** The last blocking command that had to wait. `args` has the IDs that XREAD found for "$". */
   #wait: { args: readonly Uint8Array[] | undefined; endsAt: number | undefined } | undefined;
 
-  /** The connection's state is restored at once, but its input waits for `mayBegin`. */
-  constructor(
-    served: ServedNode,
-    stream: ByteStream,
-    mayBegin: Promise<void> | undefined,
-    closed: () => void,
-  ) {
+  constructor(served: ServedNode, stream: ByteStream, { mayBegin, sending, closed }: Hosting) {
+    this.#sending = sending;
     this.#served = served;
     this.#mayBegin = mayBegin;
+    this.isForwarded = stream instanceof SessionStream;
     this.#channel = new Channel(stream, {
       received: (type, body) => this.#received(type, body),
       drained: () => this.#handler?.drained(),
@@ -254,6 +262,10 @@ export class HostedClient implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
+    const { stream } = this.#channel;
+    // A subscriber that had to wait for its turn would fall behind the publishers.
+    const getsPushes = this.isSubscribed || this.#connection?.isPushedTo === true;
+    if (stream instanceof SessionStream) stream.sending = getsPushes ? undefined : this.#sending;
     this.#channel.sendData(bytes);
   }
 

@@ -1,10 +1,12 @@
 /** The clients that a node serves for the relays of its own instance and of other instances. */
+import { TurnBudget } from "../../base/turn-budget.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import { EMBEDDED_ADDRESS } from "../../transport/embedded-address.ts";
 import { memoryPipe } from "../../transport/memory-pipe.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { HostedClient } from "./hosted-client.ts";
 import { pollUntil } from "./poll-until.ts";
+import { TURN_BYTES } from "./session-stream.ts";
 
 /** A client that has not moved after this many ms is disconnected. */
 export const MOVE_TIMEOUT_MS = 5000;
@@ -18,11 +20,13 @@ const CLIENT_ID_BYTES = 6;
 export class HostedClients {
   readonly #served: ServedNode;
   readonly #clients = new Set<HostedClient>();
+  readonly #sending: TurnBudget;
   #movedAway: Promise<void> | undefined;
   #gathering: Promise<void> | undefined;
 
   constructor(served: ServedNode) {
     this.#served = served;
+    this.#sending = new TurnBudget(served.node.runtime, TURN_BYTES);
     // Connections move between nodes, so an ID from one node must not name a client of another.
     const random = served.node.runtime.randomBytes(CLIENT_ID_BYTES);
     served.dispatcher.clients.idBase = random.reduce((base, byte) => base * 256 + byte, 0);
@@ -45,9 +49,11 @@ export class HostedClients {
 
   /** Serves the channel of a relay, or closes it if the node takes no more clients. */
   accept(stream: ByteStream): void {
-    const client: HostedClient = new HostedClient(this.#served, stream, this.#gathering, () =>
-      this.#clients.delete(client),
-    );
+    const client: HostedClient = new HostedClient(this.#served, stream, {
+      mayBegin: this.#gathering,
+      sending: this.#sending,
+      closed: () => this.#clients.delete(client),
+    });
     if (this.isAccepting) this.#clients.add(client);
     else client.destroy();
   }

@@ -7,6 +7,7 @@
 import { hasCode, RingletError } from "../../base/errors.ts";
 import { addressKey, type HostPort } from "../../base/host-port.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { TurnBudget } from "../../base/turn-budget.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { InstanceLinks } from "../instance-links.ts";
 import type { OwnerRanking } from "../owner-ranking.ts";
@@ -14,6 +15,7 @@ import { Channel } from "./channel.ts";
 import { dialClient } from "./client-sessions.ts";
 import type { HostedClients } from "./hosted-clients.ts";
 import type { ChooseMove } from "./relay.ts";
+import { TURN_BYTES } from "./session-stream.ts";
 
 /** The members of Autopilot that a route uses. */
 interface Pilot {
@@ -35,6 +37,7 @@ const BUSY_MS = 500;
 export class OwnerRoute {
   readonly #runtime: Runtime;
   readonly #pilot: Pilot;
+  readonly #reading: TurnBudget;
   readonly #reroute: (choose: ChooseMove) => void;
   /** The addressKey() of the owner at the other end of each channel that is not local. */
   readonly #owners = new WeakMap<ByteStream, string>();
@@ -54,6 +57,7 @@ export class OwnerRoute {
   constructor(runtime: Runtime, pilot: Pilot, reroute: (choose: ChooseMove) => void) {
     this.#runtime = runtime;
     this.#pilot = pilot;
+    this.#reading = new TurnBudget(runtime, TURN_BYTES);
     this.#reroute = reroute;
     pilot.onChange(() => this.#rankingChanged());
   }
@@ -73,7 +77,7 @@ export class OwnerRoute {
     try {
       const stream = await this.#unlessFrozen(
         owner,
-        dialClient(this.#pilot.links, address, onAnswer),
+        dialClient(this.#pilot.links, address, { onAnswer, reading: this.#reading }),
       );
       this.#owners.set(stream, owner);
       return stream;

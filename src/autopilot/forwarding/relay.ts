@@ -4,7 +4,9 @@
  */
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
+import { refuseAbandoned } from "../../doors/resp/abandoned-input.ts";
 import { StatusQuery } from "../../doors/resp/status-query.ts";
+import type { WatchedStream } from "../../doors/watch/watched-stream.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import {
   Channel,
@@ -32,6 +34,8 @@ export interface RelayParts {
   readonly runtime: Runtime;
   readonly route: Route;
   readonly client: ByteStream;
+  /** The same stream as `client`, if that is a network client. */
+  readonly origin?: WatchedStream | undefined;
   readonly isTrusted: boolean;
   readonly isEmbedded: boolean;
   readonly needsLogin: boolean;
@@ -52,8 +56,14 @@ export class Relay {
   /** The channel to a subscriber's previous node, and the merge of both nodes' messages. */
   #previous: Channel | undefined;
   #overlap: MessageOverlap | undefined;
-  #phase: "connecting" | "overlapping" | "deduplicating" | "serving" | "halted" | "closed" =
-    "connecting";
+  #phase:
+    | "connecting"
+    | "overlapping"
+    | "deduplicating"
+    | "checking"
+    | "serving"
+    | "halted"
+    | "closed" = "connecting";
   #state: Uint8Array | undefined;
   /** The input that waits for the next node. */
   readonly #input: Uint8Array[] = [];
@@ -67,6 +77,12 @@ export class Relay {
 
   constructor(parts: RelayParts) {
     this.#parts = parts;
+    if (parts.origin !== undefined) parts.origin.reader = this;
+  }
+
+  /** True while input waits for a node. */
+  get waiting(): boolean {
+    return this.#inputBytes !== 0;
   }
 
   /** `closed` is called when the client's connection has closed. */
@@ -145,6 +161,7 @@ export class Relay {
     const reason = route.whyNot().replace(/\s+/g, " ");
     const reply = `-CLUSTERDOWN the command was not run, because no owner is available: ${reason}\r\n`;
     if (this.#inputBytes !== 0) client.write(new TextEncoder().encode(reply));
+    this.#input.length = 0;
     this.#end();
   }
 
@@ -199,10 +216,20 @@ export class Relay {
 
   #serve(): void {
     const channel = this.#channel!;
-    const input = concat(this.#input.splice(0));
+    const { origin } = this.#parts;
+    const checked = origin?.untilChecked();
+    if (checked !== undefined) {
+      this.#phase = "checking";
+      void checked.then(() => {
+        if (this.#channel === channel && this.#phase === "checking") this.#serve();
+      });
+      return;
+    }
     this.#phase = "serving";
-    this.#inputBytes = 0;
-    channel.sendData(input);
+    if (origin?.isGone !== true) {
+      this.#inputBytes = 0;
+      channel.sendData(concat(this.#input.splice(0)));
+    }
     if (this.#hasEnded) channel.send(MESSAGE.end);
     if (!channel.isFull) this.#parts.client.resume();
   }
@@ -259,9 +286,12 @@ export class Relay {
   /** Closes the client's connection after its remaining replies. */
   #end(): void {
     if (this.#phase === "closed") return;
+    const { client, origin } = this.#parts;
     this.#close();
-    this.#parts.client.resume();
-    this.#parts.client.end();
+    if (origin?.isGone)
+      refuseAbandoned([...this.#input, ...origin.takeHeld()], (replies) => client.write(replies));
+    client.resume();
+    client.end();
   }
 
   #close(): void {

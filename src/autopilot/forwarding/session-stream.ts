@@ -1,15 +1,32 @@
 /** Presents an authenticated session between two instances as the byte stream of a channel. */
+import type { TurnBudget } from "../../base/turn-budget.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { type SessionHandler, sendMessage } from "../instance-links.ts";
 import { MAX_UNSENT_BYTES } from "./channel.ts";
+
+/** Sending or relaying this much of long replies delays the other clients by about 10 ms. */
+export const TURN_BYTES = 2 * 1024 * 1024;
+/** The most that a session delivers before a pause takes effect. */
+const CHUNK_BYTES = 64 * 1024;
 
 export class SessionStream implements ByteStream, SessionHandler {
   readonly remoteAddress: string;
   readonly localAddress = "";
   /** Called once: with true before the first input, or with false if the peer closes without any. */
   onAnswer: ((hasAnswered: boolean) => void) | undefined;
+  /** If set, limits how much long output all streams together send per turn of the event loop. */
+  sending: TurnBudget | undefined;
+  /** If set, limits how much long input all streams together read per turn of the event loop. */
+  reading: TurnBudget | undefined;
   readonly #session: LinkSession;
+  /** The bytes sent since the last input or wait for a turn. A high count means a long reply. */
+  #sentBytes = 0;
+  /** The bytes received since the last write. A high count means a long reply. */
+  #receivedBytes = 0;
+  #awaitsSendingTurn = false;
+  #awaitsReadingTurn = false;
+  #isPaused = false;
   #handler: StreamHandler | undefined;
   /** Output waits here, because a session closes if its own queue grows too long. */
   readonly #queue: Uint8Array[] = [];
@@ -37,14 +54,18 @@ export class SessionStream implements ByteStream, SessionHandler {
       this.#queue.push(bytes.subarray(at, at + MAX_UNSENT_BYTES));
     }
     this.#queuedBytes += bytes.length;
+    this.#receivedBytes = 0;
     this.#flush();
   }
 
   #flush(): void {
     const session = this.#session;
     while (this.#queue.length !== 0 && session.bufferedBytes <= MAX_UNSENT_BYTES) {
+      if (this.#mustAwaitTurn()) break;
       const part = this.#queue.shift()!;
       this.#queuedBytes -= part.length;
+      this.#sentBytes += part.length;
+      this.sending?.spend(part.length);
       sendMessage(session, part);
     }
     if (this.#isEnding && this.#queuedBytes === 0) this.destroy();
@@ -52,17 +73,37 @@ export class SessionStream implements ByteStream, SessionHandler {
     this.#awaitsDrain = true;
     session.whenDrained(() => {
       this.#awaitsDrain = false;
-      this.#flush();
-      if (this.#queuedBytes === 0) this.#handler?.drained();
+      this.#sendMore();
     });
   }
 
+  #sendMore(): void {
+    this.#flush();
+    if (this.#queuedBytes === 0) this.#handler?.drained();
+  }
+
+  /** Returns true if the output must wait for a turn. A stream may always send MAX_UNSENT_BYTES. */
+  #mustAwaitTurn(): boolean {
+    if (this.sending === undefined || this.#sentBytes < MAX_UNSENT_BYTES) return false;
+    if (this.#awaitsSendingTurn) return true;
+    if (this.sending.isAvailable) return false;
+    this.#awaitsSendingTurn = true;
+    this.sending.wait(() => {
+      this.#awaitsSendingTurn = false;
+      this.#sentBytes = 0;
+      if (this.#session.isOpen) this.#sendMore();
+    });
+    return true;
+  }
+
   pause(): void {
+    this.#isPaused = true;
     this.#session.pause();
   }
 
   resume(): void {
-    this.#session.resume();
+    this.#isPaused = false;
+    if (!this.#awaitsReadingTurn) this.#session.resume();
   }
 
   end(): void {
@@ -77,7 +118,24 @@ export class SessionStream implements ByteStream, SessionHandler {
 
   received(body: Uint8Array): void {
     this.#reportAnswer(true);
+    this.#sentBytes = 0;
+    this.#receivedBytes += body.length;
+    if (this.reading !== undefined && this.#receivedBytes > MAX_UNSENT_BYTES)
+      this.#countLongInput(this.reading, body.length);
     this.#handler?.received(body);
+  }
+
+  #countLongInput(budget: TurnBudget, bytes: number): void {
+    budget.spend(bytes);
+    if (budget.isAvailable || this.#awaitsReadingTurn) return;
+    this.#awaitsReadingTurn = true;
+    this.#session.pause();
+    budget.wait(() => {
+      this.#awaitsReadingTurn = false;
+      if (this.#isPaused) return;
+      budget.spend(CHUNK_BYTES);
+      this.#session.resume();
+    });
   }
 
   closed(): void {

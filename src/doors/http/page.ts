@@ -28,6 +28,8 @@ export interface HttpClient {
   readonly isLocal: boolean;
   /** The sender's address, as "host:port". */
   readonly remoteAddress: string;
+  /** The time since the first request on the same connection, in ms. Default: 0. */
+  readonly connectionAgeMs?: number;
   /**
    * The raw path and query, if the runtime has them. A Request normalizes "." and ".." segments
    * away.
@@ -43,6 +45,18 @@ export interface HttpClient {
    * RingletError if there is not enough memory. Runtimes that stream request bodies pass it.
    */
   readonly chargeBody?: (bytes: number) => void;
+  /**
+   * Passed by runtimes that buffer a response until the client reads it. They abort the request's
+   * signal once the response has been sent.
+   */
+  readonly socket?: ResponseSocket | undefined;
+}
+
+export interface ResponseSocket {
+  /** See ByteStream.writeProgress. */
+  writeProgress(): number;
+  /** Closes the connection, and discards the response. */
+  destroy(): void;
 }
 
 /** Answers a request for /console/<name>. */

@@ -1,11 +1,13 @@
 // A memcached client connection. It buffers incomplete requests, runs complete ones, and sends
 // their replies in batches.
 
+import { ABANDONED } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
 import type { MemcachedRequests } from "../../codec/memcached.ts";
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { ClientConnection, type ConnectionDoor } from "../client-connection.ts";
+import { ClientConnection, type ConnectionDoor, MANY_REPLY_BYTES } from "../client-connection.ts";
+import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
 import type { OpenConnection } from "../open-connections.ts";
 import { BINARY_HEADER_BYTES, isBinary, refuseBinary } from "./binary.ts";
 import type { MemcachedCommands } from "./commands.ts";
@@ -37,6 +39,8 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
   /** True until the first bytes have been parsed. */
   #isNew = true;
   keysDone = 0;
+  /** True if the next value is large, and waits for the budget. */
+  #wantsLarge = false;
   /** True if no more requests will run. The connection closes once its replies are sent. */
   #ending = false;
   /** True if the client has closed its side of the connection. */
@@ -59,7 +63,13 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
 
   get mustWait(): boolean {
     const bytes = this.stream.bufferedBytes + this.replies.length;
-    return bytes > this.#door.outputLimitBytes || this.#door.isOverBudget;
+    if (bytes > this.#door.outputLimitBytes) return true;
+    return this.#door.delaysReplies && (this.#wantsLarge || this.heldReplyBytes > MANY_REPLY_BYTES);
+  }
+
+  defers(bytes: number): boolean {
+    this.#wantsLarge = bytes >= LARGE_REPLY_BYTES && this.#door.delaysReplies;
+    return this.#wantsLarge;
   }
 
   protected get isEnding(): boolean {
@@ -164,10 +174,20 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
         this.#setQueued(bytes.length);
         continue;
       }
+      const checked = this.origin?.untilChecked();
+      if (checked !== undefined) {
+        this.#waitFor(checked.then(() => "held"));
+        break;
+      }
+      if (this.origin?.isGone) {
+        this.#end();
+        break;
+      }
       if (this.mustWait) {
         this.hold(this.#pendingBytes);
         break;
       }
+      this.#wantsLarge = false;
       const ran = this.#door.commands.run(request, this);
       if (ran instanceof Promise) this.#waitFor(ran);
       else this.#done(ran);
@@ -196,6 +216,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
       .then((outcome) => {
         this.isWaiting = false;
         if (this.isClosed) return;
+        if (outcome === "answered") this.origin?.noteAnswer();
         this.#done(outcome);
         this.resume();
       })
@@ -221,9 +242,15 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     this.#setQueued(copy.length);
   }
 
+  get #hasUnrunInput(): boolean {
+    return this.#next < this.#requests.length || this.#pendingBytes + this.origin!.heldBytes !== 0;
+  }
+
   #end(): void {
+    const isAbandoned = !this.#ending && this.origin?.isGone === true && this.#hasUnrunInput;
     this.#ending = true;
     this.replies.flush();
+    if (isAbandoned) this.write(new TextEncoder().encode(`SERVER_ERROR ${ABANDONED}\r\n`));
     this.stream.end();
   }
 

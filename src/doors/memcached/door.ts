@@ -11,6 +11,7 @@ import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, refuseClient } from "../open-connections.ts";
 import type { RespDoorLimits } from "../resp/door.ts";
+import type { WatchedStream } from "../watch/watched-stream.ts";
 import { MemcachedCommands } from "./commands.ts";
 import { MemcachedConnection, type MemcachedOwner } from "./connection.ts";
 import { Items, type StrictItems } from "./items.ts";
@@ -44,6 +45,7 @@ export class MemcachedDoor implements MemcachedOwner {
     const { store, runtime, log } = node;
     this.#parts = parts;
     this.log = log;
+    dispatcher.statistics.memcachedWrites = () => this.statistics.writes;
     const { ring } = dispatcher;
     this.#items = new Items(
       store,
@@ -90,8 +92,8 @@ export class MemcachedDoor implements MemcachedOwner {
     return this.#parts.limits.outputLimitBytes;
   }
 
-  get isOverBudget(): boolean {
-    return this.#open.isOverBudget;
+  get delaysReplies(): boolean {
+    return this.#open.output.delaysReplies;
   }
 
   /** The open connections. */
@@ -105,7 +107,7 @@ export class MemcachedDoor implements MemcachedOwner {
   }
 
   /** Accepts a client, or refuses it with an error reply. */
-  accept(stream: ByteStream): void {
+  accept(stream: ByteStream, origin?: WatchedStream): void {
     const refusal = this.#refusal(stream);
     if (refusal !== undefined) {
       this.#reject(stream, refusal);
@@ -115,6 +117,7 @@ export class MemcachedDoor implements MemcachedOwner {
     const { remoteAddress } = stream;
     const served = this.#serve(stream);
     const connection = new MemcachedConnection(this, served, { id: this.#nextId++, remoteAddress });
+    connection.watchThrough(origin);
     this.#open.add(connection);
     this.#parts.node.wake();
     served.start(connection);
@@ -157,7 +160,10 @@ export class MemcachedDoor implements MemcachedOwner {
     if (dispatcher.access.isPending || dispatcher.access.users?.isDefined) {
       return "the cluster has ACL users, and the memcached protocol cannot log in";
     }
-    if (this.#open.all.size >= limits.maxClients) return "max number of clients reached";
+    if (this.#open.all.size >= limits.maxClients) {
+      dispatcher.clientLimit.noteRefusal(limits.maxClients);
+      return "max number of clients reached";
+    }
     if (limits.protectedMode && !isLoopback(stream.remoteAddress)) {
       return "this node answers only clients on its own machine, since the memcached protocol has no password. Set --protected-mode no if only trusted machines can reach it, or connect from loopback.";
     }
@@ -196,15 +202,17 @@ export class MemcachedDoor implements MemcachedOwner {
   }
 
   noteReplies(connection: MemcachedConnection): void {
-    this.#open.noteReplies(connection, this.now());
+    this.#open.output.note(connection, this.now());
+    this.#parts.node.wake();
   }
 
   hold(connection: MemcachedConnection): void {
     this.#open.hold(connection);
   }
 
-  drained(): void {
-    this.#open.drained();
+  drained(connection: MemcachedConnection): void {
+    this.#open.output.drained(connection);
+    this.#open.resumeHeld();
   }
 
   addPending(bytes: number): void {

@@ -34,7 +34,10 @@ export async function listenMemcached(
   addMemcachedMetrics(metrics, door);
   if (!isRelayed) addMemcachedCommandMetrics(metrics, door);
   const listener = await listen(
-    (stream) => door.accept(served.held(stream)),
+    (stream) => {
+      const origin = served.watched(stream);
+      door.accept(served.held(origin ?? stream), origin);
+    },
     (connection) => served.refused(connection, door),
   );
   port = listener.port;

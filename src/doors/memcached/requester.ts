@@ -9,6 +9,8 @@ export interface Requester {
   keysDone: number;
   /** True if output must drain before more replies are written. */
   readonly mustWait: boolean;
+  /** Returns true if a value of this size must wait for other clients to read their replies. */
+  defers?(bytes: number): boolean;
 }
 
 /**

@@ -34,6 +34,7 @@ export class Retrieval {
         const all = keys.slice(client.keysDone).map((each) => each.slice());
         return this.#getElsewhere(all, outcome, operation, cas, client);
       }
+      if (client.defers?.(outcome.item?.value.length ?? 0) === true) return "held";
       this.#value(key, outcome, operation, cas, client);
     }
     client.keysDone = 0;

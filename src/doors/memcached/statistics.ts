@@ -37,6 +37,17 @@ const COUNTERS = [
 
 export type CounterName = (typeof COUNTERS)[number];
 
+/** The counters of the requests that may change a key. */
+const WRITES: readonly CounterName[] = [
+  "cmd_set",
+  "cmd_flush",
+  "cmd_touch",
+  "cmd_meta",
+  "delete_hits",
+  "incr_hits",
+  "decr_hits",
+];
+
 /** The values other than counters that "stats" reports. */
 export interface Measured {
   readonly store: EmbeddedStore;
@@ -68,6 +79,11 @@ export class MemcachedStatistics {
   /** Returns a counter's total since the node started, ignoring resets. */
   total(name: CounterName): number {
     return this.#counts.get(name)!;
+  }
+
+  /** The number of requests that may have changed a key since the node started. */
+  get writes(): number {
+    return WRITES.reduce((sum, name) => sum + this.total(name), 0);
   }
 
   /** Returns the fields of "stats" without arguments. */

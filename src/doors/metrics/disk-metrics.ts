@@ -10,7 +10,7 @@ export function addDiskMetrics(
   persisted: PersistedTable,
   dispatcher: Dispatcher,
 ): void {
-  const { counters } = persisted;
+  const totals = dispatcher.diskTotals!;
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
@@ -22,32 +22,39 @@ export function addDiskMetrics(
     type: "gauge",
     unit: "bytes",
     help: "Size of the data files, which a restart must read.",
-    read: () => persisted.persistedBytes,
+    read: () => totals.files().bytes,
   });
   metrics.add({
     name: "ringlet_disk_unsynced_bytes",
     type: "gauge",
     unit: "bytes",
     help: "Unsynced changes, which a power failure would lose.",
-    read: () => persisted.unsyncedBytes,
+    read: () => totals.unsyncedBytes,
   });
   metrics.add({
     name: "ringlet_disk_written_bytes",
     type: "counter",
     unit: "bytes",
     help: "Bytes of changes written to disk.",
-    read: () => counters.writtenBytes,
+    read: () => totals.count("writtenBytes"),
   });
   metrics.add({
     name: "ringlet_disk_syncs",
     type: "counter",
-    help: "Disk syncs (fsync), except those of Raft logs.",
-    read: () => counters.syncs,
+    help: "Disk syncs (fsync) of changes, including the Raft log of the strict databases.",
+    read: () => totals.count("syncs"),
+  });
+  metrics.add({
+    name: "ringlet_disk_sync_duration_seconds",
+    type: "histogram",
+    unit: "seconds",
+    help: "Duration of the syncs of all data files, including snapshots.",
+    read: () => (persisted.disk.meter ? [{ counts: persisted.disk.meter.syncs }] : []),
   });
   metrics.add({
     name: "ringlet_disk_failures",
     type: "counter",
     help: "Failed disk writes and syncs.",
-    read: () => counters.failures,
+    read: () => totals.count("failures"),
   });
 }

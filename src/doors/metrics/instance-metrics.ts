@@ -7,6 +7,7 @@ const ROLES = ["waiting", "standby", "joining", "owner", "stopped"] as const;
 export function addInstanceMetrics(
   metrics: MetricRegistry,
   status: () => { readonly role: (typeof ROLES)[number]; readonly isReady: boolean },
+  clientLimit: { readonly isReached: boolean },
 ): void {
   metrics.add({
     name: "ringlet_instance_role",
@@ -19,5 +20,11 @@ export function addInstanceMetrics(
     type: "gauge",
     help: "Is 1 if this instance is ready, as /readyz reports it, and otherwise 0.",
     read: () => Number(status().isReady),
+  });
+  metrics.add({
+    name: "ringlet_instance_clients_limit_reached",
+    type: "gauge",
+    help: "Is 1 for 20 seconds after this instance has refused one of its own clients at maxclients.",
+    read: () => Number(clientLimit.isReached),
   });
 }

@@ -7,6 +7,7 @@ import type { MetricRegistry } from "../../base/metrics.ts";
 import { TICKET_OUTCOMES } from "../../server/access.ts";
 import { searchCounter } from "../../server/commands/info/search.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
+import { memoryUse } from "../../server/memory-use.ts";
 import { isOutOfMemory } from "../../server/storage-faults.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { RespDoor } from "../resp/door.ts";
@@ -61,6 +62,19 @@ export function addNodeMetrics(
     read: () => clients.rejected,
   });
   metrics.add({
+    name: "ringlet_clients_disconnected",
+    type: "counter",
+    help: "Clients disconnected at a limit on buffers: input (the size of a request), output (their unread replies or messages) or budget (--in-flight-budget).",
+    read: () =>
+      Object.entries(clients.disconnected).map(([limit, value]) => ({ labels: { limit }, value })),
+  });
+  metrics.add({
+    name: "ringlet_clients_limit_reached",
+    type: "gauge",
+    help: "Is 1 for 20 seconds after a connection was refused at maxclients.",
+    read: () => Number(dispatcher.clientLimit.isReached),
+  });
+  metrics.add({
     name: "ringlet_clients_slowed",
     type: "counter",
     help: "Times that a client was throttled by its rate limits.",
@@ -97,7 +111,7 @@ export function addNodeMetrics(
       let output = 0;
       for (const connection of door.connections) {
         input += connection.pendingInputBytes;
-        output += connection.pendingOutputBytes;
+        output += connection.outputMemoryBytes;
       }
       return [
         { labels: { direction: "input" }, value: input },
@@ -192,6 +206,19 @@ export function addNodeMetrics(
     unit: "bytes",
     help: "The maxmemory setting, or 0 if there is no limit.",
     read: () => store.maxMemoryBytes,
+  });
+  metrics.add({
+    name: "ringlet_memory_capacity_bytes",
+    type: "gauge",
+    unit: "bytes",
+    help: "Used memory at which the node evicts keys or refuses writes, because of maxmemory or its memory ceiling.",
+    read: () => memoryUse(dispatcher).capacityBytes,
+  });
+  metrics.add({
+    name: "ringlet_memory_nearly_full",
+    type: "gauge",
+    help: "Is 1 if the node has used 80% of its capacity, and cannot evict keys.",
+    read: () => Number(memoryUse(dispatcher).isNearlyFull),
   });
   metrics.add({
     name: "ringlet_memory_full",

@@ -5,14 +5,14 @@
 import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
+import { type CommandCost, chunkThreshold } from "../../server/latency/command-timings.ts";
+import { summaryOf } from "../../server/latency/logged-words.ts";
 import { ChunkMeasurement } from "./chunk-measurement.ts";
 import { ChunkRequests, type Span } from "./chunk-requests.ts";
 import { ChunkSampler } from "./chunk-sampler.ts";
 
 /** The most chunks that are logged in a tick, so that logging cannot deepen an overload. */
 const MAX_LOGGED_CHUNKS = 200;
-/** The most command names that describe a pipeline. */
-const MAX_PIPELINE_NAMES = 8;
 const MAX_FREE_MEASUREMENTS = 512;
 
 const IN_KERNEL: ReadonlySet<string> = new Set(KERNEL_COMMANDS.slice(1));
@@ -52,13 +52,13 @@ export class ChunkMeter {
   ran(chunk: ChunkMeasurement, consumed: number): void {
     chunk.bytes = chunk.readableBytes = consumed;
     const { timings } = this.#host;
-    const { threshold } = timings.logs["large-request"];
+    const threshold = chunkThreshold(timings.logs["large-request"]);
     if (consumed < threshold) return;
     const input = new ChunkRequests(chunk.parts, consumed);
     for (const request of fastRequests(chunk, input.list())) {
       const requestBytes = request.end - request.start;
       if (requestBytes < threshold) continue;
-      timings.report(chunk.session!, input.wordsOf(request), { requestBytes });
+      timings.reportChunk(chunk.session!, input.wordsOf(request), { requestBytes });
     }
   }
 
@@ -66,9 +66,9 @@ export class ChunkMeter {
     if (chunk.bytes !== 0) {
       const ms = Math.max(0, chunk.ms - chunk.hostMs);
       const replyBytes = chunk.sharesReplies ? -1 : chunk.replyBytes - chunk.hostReplyBytes;
-      if (this.#loggedLeft > 0 && this.#host.timings.isNotable(ms, -1, replyBytes)) {
+      if (this.#loggedLeft > 0 && this.#host.timings.isNotableChunk(ms, replyBytes)) {
         this.#loggedLeft--;
-        this.#log(chunk, this.#count(chunk, ms, 1), { ms, replyBytes });
+        this.#log(chunk, this.#count(chunk, ms, 1), { ms, replyBytes, hasWaited: chunk.hasWaited });
       } else {
         const weight = this.#sampler.weightOf(chunk.parts[0]!);
         if (weight !== 0) this.#count(chunk, ms, weight);
@@ -114,14 +114,10 @@ export class ChunkMeter {
    * followed by a summary of its commands. A transaction that has waited for other members is shown
    * as EXEC, as the dispatcher shows it.
    */
-  #log(
-    chunk: ChunkMeasurement,
-    byName: ReadonlyMap<string, Calls>,
-    cost: { ms: number; replyBytes: number },
-  ): void {
+  #log(chunk: ChunkMeasurement, byName: ReadonlyMap<string, Calls>, cost: CommandCost): void {
     const exec = chunk.hasWaited && byName.has("multi") ? execOfSoleTransaction(chunk) : undefined;
     if (exec !== undefined) {
-      this.#host.timings.report(chunk.session!, exec, cost);
+      this.#host.timings.reportChunk(chunk.session!, exec, cost);
       return;
     }
     const rarestFirst = [...byName]
@@ -131,11 +127,10 @@ export class ChunkMeter {
     if (rarest === undefined) return;
     const words = new ChunkRequests(chunk.parts, chunk.readableBytes).wordsOf(rarest.first);
     if (rarestFirst.length > 1 || rarest.count > 1) {
-      const names = rarestFirst.map(([name, { count }]) => `${count} ${name}`);
-      if (names.length > MAX_PIPELINE_NAMES) names.splice(MAX_PIPELINE_NAMES, names.length, "...");
-      words.push(`... (pipeline of ${names.join(", ")})`);
+      const calls = rarestFirst.map(([name, { count }]) => ({ name, count }));
+      words.push(summaryOf("pipeline", calls));
     }
-    this.#host.timings.report(chunk.session!, words, cost);
+    this.#host.timings.reportChunk(chunk.session!, words, cost);
   }
 }
 

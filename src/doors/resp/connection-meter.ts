@@ -95,5 +95,6 @@ export class ConnectionMeter {
     this.released();
     if (isWaiting) this.#session.awaited?.replied(0);
     this.answered();
+    this.#session.observer?.closed();
   }
 }

@@ -15,8 +15,9 @@ import type {
   Pipeline,
   RestOfReply,
 } from "../../engine/kernel-driver.ts";
-import { ComesAgain, laterBytes } from "../../engine/kernel-driver.ts";
+import { ComesAgain, lateBytes } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
+import type { RelayBudget } from "../../proxy/backend-stream.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import type { ClientHandle } from "../../server/clients.ts";
 import { setReplies } from "../../server/commands/client/reply.ts";
@@ -27,17 +28,21 @@ import type { Arguments } from "../../store/arguments.ts";
 import type { ChangeFeed } from "../../store/changes/feed.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { ClientConnection } from "../client-connection.ts";
+import { ClientConnection, MANY_REPLY_BYTES } from "../client-connection.ts";
 import type { Sent } from "../pace.ts";
+import { startsBacklog } from "../push-backlog.ts";
+import { refuseAbandoned } from "./abandoned-input.ts";
 import { ChunkRequests } from "./chunk-requests.ts";
 import { ConnectionMeter } from "./connection-meter.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import type { DeferredMessages } from "./deferred-messages.ts";
 import { HeldOutput } from "./held-output.ts";
 import { MessageFinder } from "./message-finder.ts";
-import { PendingInput, splitParts, tail } from "./pending-input.ts";
+import { PendingInput, splitParts } from "./pending-input.ts";
 import { PipelineSlice } from "./pipeline-slice.ts";
+import { ReplyAdmission } from "./reply-admission.ts";
 import { SkippedReplies } from "./skipped-replies.ts";
+import { SubscriptionChanges } from "./subscription-changes.ts";
 
 /** Text encoder for the few replies that do not come from a writer. */
 const TEXT = new TextEncoder();
@@ -67,12 +72,23 @@ export class RespConnection
   readonly #pushes = new ClientPushes();
   /** The unsent remainder of a reply that is sent in parts, if any. */
   #rest: RestOfReply | undefined;
+  /** The most memory that this remainder has held. A reply is freed only after its last part. */
+  #restBytes = 0;
+  /** The push that is being written, if other clients may receive the same array. */
+  #sharedPush: Uint8Array | undefined;
+  readonly #admission: ReplyAdmission;
+  /** Set in proxy mode. */
+  readonly relayBudget: RelayBudget | undefined;
+  /** Passes the deferred requests on to the backend. */
+  #resumeRelay: (() => void) | undefined;
   /** Runs the commands that a strict database has accepted but has not answered yet, if any. */
   #nextAnswer: (() => void) | undefined;
   /** True if more input followed the last command that the host ran. */
   #hasMoreCommands = false;
   /** True while the awaited reply may stand for several commands, so that no error can replace it. */
   #awaitsSeveral = false;
+  /** True while the connection waits for something other than a reply. */
+  #isPausing = false;
   /** True if the awaited reply belongs to a command that is back in the input. */
   #discardsReply = false;
   /**
@@ -88,9 +104,13 @@ export class RespConnection
   readonly #finder: MessageFinder | undefined;
   /** Created on first use. */
   #heldOutput: HeldOutput | undefined;
+  /** Created when a client of a cluster member has subscribed. */
+  #subscriptions: SubscriptionChanges | undefined;
   /** The number of feeds for the input that is running. */
   #feeds = 0;
   endsFeed = false;
+  /** True if the client can be expected to connect again, and to subscribe again, after a close. */
+  canReconnect = false;
   readonly #hasPace: boolean;
   readonly #meter: ConnectionMeter;
   readonly #slice: PipelineSlice;
@@ -110,11 +130,17 @@ export class RespConnection
     this.#hasPace = hasPace;
     this.#meter = new ConnectionMeter(door.meter, session);
     this.#pending = new PendingInput(door);
+    this.#admission = new ReplyAdmission(door, session);
     this.#slice = new PipelineSlice(door.dispatcher, session);
     this.kernelConnection = session.kernelConnection;
     const { ring, strict, backend } = door.dispatcher;
     const isReplicated = (ring ?? strict) !== undefined && backend === undefined;
     this.#finder = isReplicated ? new MessageFinder(door.dispatcher, session) : undefined;
+    if (backend === undefined || this.#isHidden) return;
+    this.relayBudget = {
+      defers: (requests, hasEarlier, goOn) => this.#defersRelayed(requests, hasEarlier, goOn),
+      answered: () => this.#admission.hasForecast && this.#endForecast(),
+    };
   }
 
   get fastRules(): ClientState["fastRules"] {
@@ -167,9 +193,42 @@ export class RespConnection
 
   get mustWait(): boolean {
     if (this.#rest !== undefined) {
-      return this.stream.bufferedBytes > MAX_AHEAD_BYTES && !this.#rest.isPressed;
+      const aheadBytes = this.#door.delaysReplies ? MANY_REPLY_BYTES : MAX_AHEAD_BYTES;
+      return this.writtenBytes > aheadBytes && !this.#rest.isPressed;
     }
-    return this.#isFull() || (this.#door.isOverBudget && !this.#isHidden);
+    if (this.#isHidden) return false;
+    if (this.#isFull() || this.#admission.mustWait) return true;
+    return this.#door.delaysReplies && this.#unsentReplyBytes > MANY_REPLY_BYTES;
+  }
+
+  defers(bytes: number): boolean {
+    return !this.#isHidden && this.#admission.defers(bytes);
+  }
+
+  /** Counts the part of an HTTP reply that is not encoded yet. A negative size ends that. */
+  countUnencodedReply(bytes: number): void {
+    this.#door.largeReplies.expect(bytes);
+  }
+
+  defersCommand(args: Arguments): boolean {
+    return !this.#isHidden && this.#admission.defersCommand(args);
+  }
+
+  #defersRelayed(requests: Uint8Array, hasEarlier: boolean, goOn: () => void): boolean {
+    const admission = this.#admission;
+    if (admission.defersRelayed(requests, this.replyBytes)) {
+      this.#resumeRelay = goOn;
+      this.hold(0);
+      return true;
+    }
+    if (!admission.hasForecast) return false;
+    if (hasEarlier) admission.ignoreSize();
+    this.#awaitForecastReply();
+    return false;
+  }
+
+  get #unsentReplyBytes(): number {
+    return super.heldReplyBytes + (this.#door.gate?.waitingBytes(this.kernelConnection) ?? 0);
   }
 
   /** Returns true if the unsent replies exceed the output limit. */
@@ -179,11 +238,54 @@ export class RespConnection
 
   get unsentBytes(): number {
     const gatedBytes = this.#door.gate?.waitingBytes(this.kernelConnection) ?? 0;
-    return this.pendingOutputBytes + gatedBytes + (this.#heldOutput?.bytes ?? 0);
+    const heldBytes = (this.#heldOutput?.bytes ?? 0) + (this.#subscriptions?.heldBytes ?? 0);
+    return this.pendingOutputBytes + gatedBytes + heldBytes;
   }
 
   override get pendingOutputBytes(): number {
     return super.pendingOutputBytes + (this.#rest?.heldBytes ?? 0) + this.#pushes.heldBytes;
+  }
+
+  override get heldOutputBytes(): number {
+    return super.heldOutputBytes + this.#unwrittenReplyBytes + this.#pushes.memoryBytes;
+  }
+
+  override get heldReplyBytes(): number {
+    return super.heldReplyBytes + this.#unwrittenReplyBytes;
+  }
+
+  get #unwrittenReplyBytes(): number {
+    return this.#restBytes + this.#admission.reservedBytes;
+  }
+
+  /** True if pushes are queued, so that a further push causes no write. */
+  get hasBacklog(): boolean {
+    return this.backlog !== undefined && this.backlog.bytes !== 0;
+  }
+
+  override noteTaken(now: number): number {
+    this.#admission.expire(now);
+    if (this.#rest !== undefined) this.#restBytes = Math.max(this.#restBytes, this.#rest.heldBytes);
+    return super.noteTaken(now);
+  }
+
+  /** Reports a change of the output that has not been written. */
+  #noteUnwritten(): void {
+    if (this.isClosed) return;
+    if (this.heldOutputBytes > MANY_REPLY_BYTES) this.#door.noteReplies(this);
+    else this.#door.recount(this);
+  }
+
+  /** Reserves the memory for a reply that arrives later. */
+  #awaitForecastReply(): void {
+    this.#admission.awaitReply(this.replyBytes);
+    if (this.#admission.reservedBytes !== 0) this.#noteUnwritten();
+  }
+
+  /** Ends the reservation for a reply that has arrived. */
+  #endForecast(): void {
+    this.#admission.answered(this.replyBytes + (this.#rest?.heldBytes ?? 0));
+    this.#noteUnwritten();
   }
 
   protected get isEnding(): boolean {
@@ -199,7 +301,7 @@ export class RespConnection
       const total = pending.bytes + bytes.length;
       this.#single[0] = bytes;
       if (pending.bytes === 0) this.#run(this.#single, total);
-      else pending.take((parts) => this.#run([...parts, bytes], total));
+      else pending.takeWith(bytes, (parts) => this.#run(parts, total));
       this.#single[0] = EMPTY;
       return;
     }
@@ -219,6 +321,7 @@ export class RespConnection
 
   protected forget(): void {
     this.#meter.closed(this.isWaiting);
+    this.#admission.answered(0);
     this.#pending.take();
     this.session.watched.clear();
     this.#door.addPending(-(this.#deferred?.bytes ?? 0));
@@ -240,6 +343,8 @@ export class RespConnection
 
   push(write: (push: RespWriter) => void): void {
     if (this.isClosed) return;
+    const { isPushing } = this;
+    this.isPushing = true;
     try {
       if (this.#rest === undefined && !this.#awaitsScriptWrites && !this.#isMuted) {
         this.#door.writeLate(this, write);
@@ -247,8 +352,11 @@ export class RespConnection
       }
       this.#pushes.hold(this.protocol, write);
       this.#sendHeldPushes();
+      this.#noteUnwritten();
     } catch (error) {
       this.giveUp(error);
+    } finally {
+      this.isPushing = isPushing;
     }
   }
 
@@ -256,13 +364,38 @@ export class RespConnection
     if (this.isClosed) return;
     const changes = this.#door.dispatcher.unstoredScriptChanges;
     if (changes !== undefined && !this.#awaitsScriptWrites) void this.#holdUntilScriptEnds(changes);
-    if (this.#holdsMessages) this.#pushes.holdBytes(bytes.slice());
-    else this.#sendPush(bytes);
+    if (this.#holdsMessages) {
+      this.#pushes.holdBytes(bytes.slice());
+      this.#noteUnwritten();
+    } else this.#sendPush(bytes);
   }
 
   #sendPush(bytes: Uint8Array): void {
-    if (this.#isMuted) this.write(bytes);
-    else this.send(bytes);
+    const { isPushing } = this;
+    this.isPushing = true;
+    this.#sharedPush = bytes;
+    try {
+      if (this.#isMuted) this.write(bytes);
+      else this.send(bytes);
+    } finally {
+      this.isPushing = isPushing;
+      this.#sharedPush = undefined;
+    }
+  }
+
+  protected override transmit(bytes: Uint8Array): void {
+    const { stream } = this;
+    const isShared = bytes === this.#sharedPush;
+    if (this.hasBacklog) {
+      this.backlog!.add(bytes, isShared);
+      return;
+    }
+    // The replies of a backend bypass this connection, and must not get into a queued push.
+    if (isShared && startsBacklog(stream, bytes) && this.#door.dispatcher.backend === undefined) {
+      this.backlog ??= this.#door.newBacklog(stream);
+      this.backlog.add(bytes, true);
+      this.backlog.send();
+    } else stream.write(bytes);
   }
 
   get #holdsMessages(): boolean {
@@ -294,13 +427,18 @@ export class RespConnection
     return this.#pushes.add(pusher);
   }
 
+  addQueue(size: () => number): () => void {
+    return this.#pushes.addQueue(size);
+  }
+
   execute(args: Arguments, reply: RespWriter): Outcome {
     const { driver, dispatcher } = this.#door;
     const isInTransaction = dispatcher.isInTransaction === true;
     const turn =
       this.#slice.admit(isInTransaction) ??
       this.#door.untilServed(this.#isHidden) ??
-      this.#untilGateOpens(args, isInTransaction);
+      this.#untilGateOpens(args, isInTransaction) ??
+      this.#subscriptionChanges?.before(args, this.inputBytes, driver.bytesAfterCommand);
     if (turn !== undefined) return new ComesAgain(turn);
     const before = reply.length;
     const { bytesAfterCommand } = driver;
@@ -320,6 +458,17 @@ export class RespConnection
     }
     if (bytesAfterCommand !== 0) this.#planRest(outcome === undefined, bytesAfterCommand);
     return outcome;
+  }
+
+  get #subscriptionChanges(): SubscriptionChanges | undefined {
+    if (this.session.subscriber === undefined || this.#finder === undefined) return undefined;
+    this.#subscriptions ??= new SubscriptionChanges(
+      this.#door.dispatcher.clustering.channelsOf(this.session),
+      this.session,
+      (bytes) => this.#writeOut(bytes),
+      () => this.#pushes.drained(),
+    );
+    return this.#subscriptions;
   }
 
   /**
@@ -369,7 +518,8 @@ export class RespConnection
   get #maySkip(): boolean {
     if (this.session.replies !== "skip-next") return false;
     const { backend, monitors } = this.#door.dispatcher;
-    return backend === undefined && !monitors.isActive && !this.#isGated();
+    const isShown = !monitors.isActive || this.session.observer !== undefined;
+    return backend === undefined && isShown && !this.#isGated();
   }
 
   /** Returns the input without its requests CLIENT REPLY SKIP, if it starts with a skipped command. */
@@ -380,6 +530,7 @@ export class RespConnection
     const skipped = SkippedReplies.of(joined(parts), isPlain);
     if (skipped === undefined) return undefined;
     this.#skipped = skipped;
+    this.session.observer?.showAhead(skipped.source, skipped.remaining);
     setReplies(this.session, "on");
     table.get("client|reply")!.counters.calls.total += skipped.removed;
     statistics.hostCommands.total += skipped.removed;
@@ -415,6 +566,7 @@ export class RespConnection
   forward(run: ForwardedRun): LaterReply {
     const { ring, tracking } = this.#door.dispatcher;
     this.#awaitsSeveral = true;
+    run.origin = this.origin;
     return ring!.forward(this, run, tracking);
   }
 
@@ -426,13 +578,14 @@ export class RespConnection
 
   mayReplyMuch(args: Arguments): boolean {
     // Writes such as GETEX have large replies too, which shows in the client's unsent bytes.
-    const hasManyUnsent = this.#isFull() || this.unsentBytes > MAX_AHEAD_BYTES;
+    const hasManyUnsent = this.#isFull() || this.#unsentReplyBytes > MAX_AHEAD_BYTES;
     return hasManyUnsent || this.#door.dispatcher.mayReplyMuch(args);
   }
 
   send(bytes: Uint8Array): void {
     const isGated = this.#isGated();
     this.#meter.sending(isGated ? 0 : bytes.length);
+    this.session.observer?.sending(bytes);
     if (this.#isMuted) return;
     if (!isGated) this.write(bytes);
     else if (this.takesReplies) this.#door.gate!.append(this.kernelConnection, bytes);
@@ -449,6 +602,12 @@ export class RespConnection
       if (this.#skipped.isDone) this.#skipped = undefined;
       if (bytes.length === 0) return;
     }
+    const subscriptions = this.#subscriptionChanges;
+    if (subscriptions === undefined) this.#writeOut(bytes);
+    else subscriptions.write(bytes);
+  }
+
+  #writeOut(bytes: Uint8Array): void {
     if (this.#heldOutput === undefined) super.write(bytes);
     else this.#heldOutput.write(bytes, this.#door.outputLimitBytes);
   }
@@ -463,7 +622,9 @@ export class RespConnection
   released(): void {
     this.#meter.released();
     this.#pushes.drained();
-    if (this.#endsWhenReleased && !this.isClosed) this.stream.end();
+    if (this.#admission.hasForecast && !this.isWaiting) this.#endForecast();
+    if (this.waiting && !this.isWaiting) this.#door.largeReplies.resumeSoon();
+    if (this.#endsWhenReleased && !this.isClosed) this.endStream();
   }
 
   /** Counts input that bypasses this connection on its way to the backend. */
@@ -515,7 +676,7 @@ export class RespConnection
     const removed = this.#skipped ?? this.#deferred;
     this.#skipped = undefined;
     this.#endDeferring();
-    return removed?.restore(input) ?? input;
+    return joined([removed?.restore(input) ?? input, ...(this.origin?.takeHeld() ?? [])]);
   }
 
   /** Closes the connection, either after sending the pending replies or immediately. */
@@ -529,15 +690,21 @@ export class RespConnection
 
   /** Closes the connection once the pending replies are sent. */
   #endAfterReplies(): void {
+    this.#subscriptions?.flush();
+    if (this.origin?.isGone && !this.session.closing)
+      refuseAbandoned([this.takeInput()], (replies) => this.send(replies));
     this.#heldOutput?.flush();
     if (this.#isGated()) this.#endsWhenReleased = true;
-    else this.stream.end(this.closeGraceMs);
+    else this.endStream(this.closeGraceMs);
   }
 
   /** Runs the buffered input, after an asynchronous reply or at the end of a client pause. */
   #runPending(): void {
     const { bytes } = this.#pending;
     if (bytes === 0 || this.isHalted) return;
+    const checked = this.origin?.untilChecked();
+    if (checked !== undefined) this.#pauseUntil(checked);
+    if (checked !== undefined || this.origin?.isGone) return;
     this.#door.updateClock();
     this.#pending.take((parts) => this.#run(parts, bytes));
   }
@@ -598,6 +765,7 @@ export class RespConnection
   }
 
   #pauseUntil(end: Promise<void>): void {
+    this.#isPausing = true;
     this.#waitFor(end.then(() => () => {}));
   }
 
@@ -635,6 +803,10 @@ export class RespConnection
       return undefined;
     }
     const { later, stopped, again } = outcome;
+    if (this.#admission.hasForecast) {
+      if (later !== undefined || this.awaitsReply) this.#awaitForecastReply();
+      else this.#endForecast();
+    }
     // A subscriber with RESP3 can run scripts on the fast paths, which bypass execute().
     if (this.session.subscriber?.isActive && (later || this.isWaiting) && !this.#waitsOnHost) {
       this.#awaitsScript ||= hasScript(new ChunkRequests(parts, outcome.consumed));
@@ -643,6 +815,7 @@ export class RespConnection
     if (this.endsFeed && later === undefined && outcome.consumed !== total) return outcome.consumed;
     if (outcome.consumed !== total) this.#keep(parts, total, outcome);
     if (again !== undefined) this.#pending.begin(again);
+    this.#isPausing = again !== undefined;
     if (later !== undefined) this.#waitFor(later);
     if (stopped) this.hold(this.#pending.bytes);
     if (startMs === undefined || this.waiting || this.closing) return undefined;
@@ -652,6 +825,9 @@ export class RespConnection
   }
 
   #feed(parts: readonly Uint8Array[], total: number): FeedOutcome {
+    const admission = this.#admission;
+    if (!this.#isHidden && admission.defersInput(parts, total, this.replyBytes)) return DEFERRED;
+    if (admission.hasForecast && this.#isGated()) admission.ignoreSize();
     if (total >= BULK_BYTES) return this.#feedBulk(parts, total);
     return this.#door.driver.feed(this, parts, total);
   }
@@ -707,7 +883,7 @@ export class RespConnection
       this.#refuseTooLong();
       return;
     }
-    this.#pending.begin(tail(parts, outcome.consumed, left), true);
+    this.#pending.keep(parts, outcome.consumed, left, isOne ? outcome.wanted : 0);
     if (!isOne) return;
     this.#pending.neededBytes = left + outcome.wanted;
     this.#pending.scannedBytes = this.#door.readBytes(this.kernelConnection);
@@ -721,7 +897,7 @@ export class RespConnection
     const pending = this.#pending;
     let wanted: number;
     try {
-      wanted = this.#door.driver.scan(this, pending.unread());
+      wanted = this.#door.driver.scan(this, pending.unscanned());
     } catch (error) {
       this.#refuseForMemory(error);
       return false;
@@ -757,7 +933,9 @@ export class RespConnection
 
   answer(replies: Uint8Array): void {
     if (replies.length > MAX_AHEAD_BYTES) {
-      this.#waitFor(laterBytes(Promise.resolve(replies.slice())));
+      const pool = this.#door.dispatcher.runtime.buffers;
+      const copy = pool?.passOn(pool.copy(replies)) ?? replies.slice();
+      this.#waitFor(Promise.resolve(lateBytes(copy, pool)));
       return;
     }
     this.isWaiting = false;
@@ -768,6 +946,7 @@ export class RespConnection
     this.session.awaited?.replied(replies.length);
     try {
       this.send(replies);
+      if (this.#admission.hasForecast) this.#endForecast();
       this.#isAnswered();
     } catch (error) {
       this.giveUp(error);
@@ -777,6 +956,12 @@ export class RespConnection
   protected resume(): void {
     if (this.#rest !== undefined) {
       this.#replyOn(this.#rest);
+      return;
+    }
+    const resumeRelay = this.#resumeRelay;
+    if (resumeRelay !== undefined) {
+      this.#resumeRelay = undefined;
+      resumeRelay();
       return;
     }
     const next = this.#nextAnswer;
@@ -806,12 +991,20 @@ export class RespConnection
     if (this.isClosed && this.#deferred !== undefined) this.#drain(write);
     else if (this.closing) write.rest?.abandon();
     if (this.isClosed) return;
+    const before = this.replyBytes;
     this.#door.writeLate(this, (reply) => {
       if (!this.#discardsReply) write(reply);
       this.session.awaited?.replied(reply.length);
     });
     if (write.unrun !== undefined) this.#pending.begin(write.unrun());
     this.#rest = this.session.closing ? undefined : write.rest;
+    const restBytes = this.#restBytes;
+    this.#restBytes =
+      this.#rest === undefined
+        ? 0
+        : Math.max(restBytes, this.#rest.heldBytes + this.replyBytes - before);
+    if (this.#admission.hasForecast) this.#endForecast();
+    else if (this.#restBytes !== restBytes) this.#noteUnwritten();
     if (this.#rest !== undefined) {
       this.#replyOn(this.#rest);
       return;
@@ -822,6 +1015,8 @@ export class RespConnection
   /** Continues after an asynchronous reply has been sent completely. */
   #isAnswered(): void {
     this.#awaitsSeveral = false;
+    if (!this.#isPausing) this.origin?.noteAnswer();
+    this.#isPausing = false;
     if (this.#nextAnswer === undefined) this.#awaitsScript = false;
     this.#meter.answered();
     this.#sendHeldPushes();
@@ -856,6 +1051,15 @@ export class RespConnection
 }
 
 const EMPTY = new Uint8Array(0);
+/** The outcome for input that waits for the budget. */
+const DEFERRED: Readonly<FeedOutcome> = {
+  consumed: 0,
+  wanted: 0,
+  later: undefined,
+  stopped: true,
+  again: undefined,
+  broken: false,
+};
 const RUNS_SCRIPT = /^(?:eval|exec|fcall)/;
 const hasScript = (input: ChunkRequests): boolean =>
   input.list().some((request) => RUNS_SCRIPT.test(input.nameOf(request)));

@@ -17,11 +17,15 @@ import { MAX_REPLY_BYTES } from "../../store/reply.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
 import { Pace, type PaceLimits } from "../pace.ts";
+import { PushBacklog } from "../push-backlog.ts";
+import type { WatchedStream } from "../watch/watched-stream.ts";
 import { ChunkMeter } from "./chunk-meter.ts";
 import { RespConnection } from "./connection.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { InputBlocks } from "./input-blocks.ts";
+import { LargeReplies } from "./large-replies.ts";
 import type { ReplyGate } from "./reply-gate.ts";
+import { ReplySizes } from "./reply-sizes.ts";
 
 /** The dependencies of the RESP door. */
 export interface RespDoorParts {
@@ -46,8 +50,8 @@ export interface RespDoorLimits extends PaceLimits {
   /** Maximum size of a command including all arguments, in bytes. */
   readonly maxRequestBytes: number;
   /**
-   * Maximum total bytes of incomplete commands and unread replies. Beyond it, reading from the
-   * largest clients pauses.
+   * Maximum total bytes of incomplete commands, unread replies and unread pushes. Beyond it, reading
+   * from the largest clients pauses, large replies wait, and stalled subscribers are disconnected.
    */
   readonly inFlightBudgetBytes: number;
   /**
@@ -76,7 +80,9 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly gate: ReplyGate | undefined;
   readonly pace: Pace;
   readonly meter: ChunkMeter;
-  readonly inputBlocks = new InputBlocks();
+  readonly inputBlocks: InputBlocks;
+  readonly replySizes: ReplySizes;
+  readonly largeReplies: LargeReplies;
   readonly log: Logger;
   readonly #node: RingletNode;
   readonly #limits: RespDoorLimits;
@@ -87,7 +93,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly #byAddress = new Map<number, RespConnection>();
   /** Clients that are currently throttled. */
   readonly #slowed = new Set<RespConnection>();
-  readonly #late = new RespWriter();
+  readonly #late: RespWriter;
   #nextId = 1;
   #embeddedCount = 0;
   #isClosed = false;
@@ -98,6 +104,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.#node = parts.node;
     this.#limits = parts.limits;
     this.#serve = parts.serve;
+    this.inputBlocks = new InputBlocks(parts.node.runtime.buffers);
+    this.#late = new RespWriter(parts.node.runtime.buffers);
     const { ring } = parts.node;
     this.gate = ring?.replies;
     const driver = new KernelDriver(parts.node.store, ring);
@@ -106,7 +114,14 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       this.driver = (parts.dispatcher.forwarding ?? strict).inFrontOf(driver);
     });
     ring?.replies.onRelease(this);
-    this.#open = new OpenConnections(parts.limits, this.log);
+    this.#open = new OpenConnections(parts.limits, this.log, parts.node.runtime.buffers);
+    this.replySizes = new ReplySizes(parts.dispatcher, this.#open.output);
+    this.largeReplies = new LargeReplies({
+      runtime: parts.node.runtime,
+      limits: parts.limits,
+      output: this.#open.output,
+      resumeHeld: () => this.#resumeHeld(),
+    });
     this.pace = new Pace(parts.limits, parts.node.runtime, this.log);
     this.meter = new ChunkMeter(parts.dispatcher);
     const { store } = parts.node;
@@ -116,6 +131,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
         this.meter.tick();
         this.#keepPace();
         this.#open.tick(store.now, mayIdle);
+        this.replySizes.tick();
       },
       () => (this.#slowed.size === 0 ? this.#open.idleMs(store.now, mayIdle) : 0),
     );
@@ -129,8 +145,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     return this.#limits.maxRequestBytes;
   }
 
-  get isOverBudget(): boolean {
-    return this.#open.isOverBudget;
+  get delaysReplies(): boolean {
+    return this.#open.output.delaysReplies;
   }
 
   /** Total bytes buffered for clients. */
@@ -151,6 +167,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     stream: ByteStream,
     trust: Trust = false,
     known?: KnownClient,
+    origin?: WatchedStream,
   ): RespConnection | undefined {
     const isTrusted = trust !== false;
     const role = typeof trust === "string" ? trust : undefined;
@@ -184,8 +201,10 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     );
     session.isTrusted = isTrusted;
     session.isEncrypted = stream.isEncrypted === true;
+    session.origin = origin;
     const served = this.#serve(stream, session);
     const connection = new RespConnection(this, served, session, !isTrusted, role);
+    connection.watchThrough(origin);
     if (!isHidden(role)) this.#open.add(connection);
     if (role === "embedded") this.#embeddedCount++;
     this.#node.wake();
@@ -214,6 +233,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     }
     if (role !== undefined) return undefined;
     if (this.#open.all.size - this.#embeddedCount >= this.#limits.maxClients) {
+      this.dispatcher.clientLimit.noteRefusal(this.#limits.maxClients);
       return { text: "ERR max number of clients reached", why: "full" };
     }
     if (this.#clientsAt(hostOf(stream.remoteAddress)) >= this.#limits.clientsPerAddress) {
@@ -330,16 +350,34 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   }
 
   noteReplies(connection: RespConnection): void {
-    this.#open.noteReplies(connection, this.now());
+    this.#open.output.note(connection, this.now());
     this.#node.wake();
+  }
+
+  recount(connection: RespConnection): void {
+    this.#open.output.recount(connection);
+  }
+
+  newBacklog(stream: ByteStream): PushBacklog {
+    const budgetBytes = () => this.#limits.inFlightBudgetBytes;
+    return new PushBacklog(stream, this.#open.output.blocks, budgetBytes);
   }
 
   hold(connection: RespConnection): void {
     this.#open.hold(connection);
   }
 
-  drained(): void {
-    this.#open.drained();
+  drained(connection: RespConnection): void {
+    this.#open.output.drained(connection);
+    this.#open.resumeHeld();
+  }
+
+  #resumeHeld(): void {
+    try {
+      this.#open.resumeHeld();
+    } catch (error) {
+      this.#node.traps.absorb(error);
+    }
   }
 
   addPending(bytes: number): void {

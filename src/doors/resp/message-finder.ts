@@ -53,6 +53,7 @@ export class MessageFinder {
     if (!this.#mayHaveMessage(requests, bytes.length)) return undefined;
     const messages: MessagePosition[] = [];
     let sectionEnd = 0;
+    let requestCount = 0;
     let isWorthwhile = false;
     let isQueued = false;
     const ordersOwners = node.ring?.ordersOwners(session) === true;
@@ -71,11 +72,12 @@ export class MessageFinder {
         if (role === "multi" || role === "exec") isQueued = role === "multi";
         isWorthwhile ||= !isQueued && messages.length !== 0;
       }
-      if (!isQueued) sectionEnd = end;
+      if (!isQueued) [sectionEnd, requestCount] = [end, index + 1];
       start = end;
     }
     if (!isWorthwhile || !allowsDeferring(node)) return undefined;
     this.#budget = BUDGET;
+    session.observer?.showAhead(bytes.subarray(0, sectionEnd), requestCount - messages.length);
     const publish = (request: Uint8Array) => publishDeferred(node, session, request);
     return new DeferredMessages(
       bytes.subarray(0, sectionEnd),

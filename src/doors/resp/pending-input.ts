@@ -4,6 +4,10 @@
 import type { InputBlocks } from "./input-blocks.ts";
 
 const EMPTY = new Uint8Array(0);
+/** Input of at least this length is collected in one block, so that it need not be joined. */
+const LONG_BYTES = 16 * 1024;
+/** The space in such a block for the arguments that follow a long value. */
+const TRAILER_BYTES = 1024;
 
 /** The services that the buffer needs from the door. */
 export interface InputOwner {
@@ -42,7 +46,7 @@ export class PendingInput {
 
   /** Appends a copy of `bytes`. */
   push(bytes: Uint8Array): void {
-    if (!this.#putInBlock(bytes)) this.#parts.push(bytes.slice());
+    if (!this.#putInBlock(bytes) && !this.#putInLongerBlock(bytes)) this.#parts.push(bytes.slice());
     this.#bytes += bytes.length;
     this.#door.addPending(bytes.length);
   }
@@ -57,6 +61,38 @@ export class PendingInput {
     if (at !== 0) this.#parts.pop();
     this.#parts.push(this.#inBlock);
     return true;
+  }
+
+  /** Moves a long command that has outgrown its block to a block of at least twice the size. */
+  #putInLongerBlock(bytes: Uint8Array): boolean {
+    if (this.neededBytes < LONG_BYTES) return false;
+    const length = this.#bytes + bytes.length;
+    const size = Math.max(this.neededBytes + TRAILER_BYTES, length, 2 * this.#bytes);
+    return this.#gather([...this.#parts, bytes], 0, length, size);
+  }
+
+  /** Replaces #parts with a copy of the end of `parts`, if a block of `size` bytes is available. */
+  #gather(parts: readonly Uint8Array[], offset: number, length: number, size: number): boolean {
+    const { inputBlocks } = this.#door;
+    const block = inputBlocks.lendLong(size);
+    if (block === undefined) return false;
+    copyTail(parts, offset, block);
+    if (this.#block !== undefined) inputBlocks.takeBack(this.#block);
+    this.#block = block;
+    this.#inBlock = block.subarray(0, length);
+    this.#parts = [this.#inBlock];
+    return true;
+  }
+
+  /**
+   * Replaces the buffer with a copy of the last `length` bytes of `parts`, which start at `offset`.
+   * At least `wanted` more bytes will follow.
+   */
+  keep(parts: readonly Uint8Array[], offset: number, length: number, wanted: number): void {
+    const size = length + wanted;
+    const isGathered =
+      size >= LONG_BYTES && this.#gather(parts, offset, length, size + TRAILER_BYTES);
+    this.#set(isGathered ? this.#parts : [tail(parts, offset, length)], length);
   }
 
   /** Prepends `bytes`, or replaces the whole buffer with them if `replaces` is set. */
@@ -76,6 +112,17 @@ export class PendingInput {
     } finally {
       if (block !== undefined) this.#door.inputBlocks.takeBack(block);
     }
+  }
+
+  /** Like take(), with `bytes` after the contents. */
+  takeWith(bytes: Uint8Array, use: (parts: readonly Uint8Array[]) => void): void {
+    const isInBlock = this.#block !== undefined && this.#putInBlock(bytes);
+    this.take(isInBlock ? use : (parts) => use([...parts, bytes]));
+  }
+
+  /** Like unread(), but the result may be a view that is valid until the buffer changes. */
+  unscanned(): Uint8Array {
+    return this.#parts.length === 1 ? this.#parts[0]!.subarray(this.scannedBytes) : this.unread();
   }
 
   /** Returns a copy of the input that the kernel has not scanned. */
@@ -103,13 +150,18 @@ export function tail(parts: readonly Uint8Array[], offset: number, length: numbe
   if (length === 0) return EMPTY;
   if (parts.length === 1) return parts[0]!.slice(offset);
   const bytes = new Uint8Array(length);
+  copyTail(parts, offset, bytes);
+  return bytes;
+}
+
+/** Copies the bytes of `parts` from `offset` on to the start of `bytes`. */
+function copyTail(parts: readonly Uint8Array[], offset: number, bytes: Uint8Array): void {
   let start = 0;
   for (const part of parts) {
     const from = Math.max(0, offset - start);
     if (from < part.length) bytes.set(part.subarray(from), start + from - offset);
     start += part.length;
   }
-  return bytes;
 }
 
 /** Returns views of the bytes of `parts` before an offset, and of those from the offset on. */

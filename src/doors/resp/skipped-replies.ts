@@ -19,6 +19,8 @@ export class SkippedReplies {
   /** The input without the requests CLIENT REPLY SKIP, and the number of those requests. */
   readonly input: Uint8Array;
   readonly removed: number;
+  /** The part of the original input up to the last request whose reply is discarded. */
+  readonly source: Uint8Array;
   /** For each leading request of `input`, whether its reply is discarded. */
   readonly #discards: readonly boolean[];
   /** The index of the request whose reply is next. */
@@ -62,13 +64,25 @@ export class SkippedReplies {
     if (input === undefined) return undefined;
     discards.length = count;
     input.copyWithin(length, done);
-    return new SkippedReplies(input.subarray(0, length + bytes.length - done), removed, discards);
+    const shortened = input.subarray(0, length + bytes.length - done);
+    return new SkippedReplies(bytes.subarray(0, done), shortened, removed, discards);
   }
 
-  private constructor(input: Uint8Array, removed: number, discards: readonly boolean[]) {
+  private constructor(
+    source: Uint8Array,
+    input: Uint8Array,
+    removed: number,
+    discards: readonly boolean[],
+  ) {
+    this.source = source;
     this.input = input;
     this.removed = removed;
     this.#discards = discards;
+  }
+
+  /** The number of requests of `source` that are also in `input`. */
+  get remaining(): number {
+    return this.#discards.length;
   }
 
   /** True once the last skipped reply has been removed. */

@@ -8,12 +8,12 @@ import type { RespValue } from "../../codec/resp-value.ts";
 import { type Endpoint, endpointAt } from "./endpoints.ts";
 import { singleLineEvent, standardEvent } from "./event-formats.ts";
 import { EVENT_STREAM_TYPE, EventStream } from "./event-stream.ts";
-import { errorJson, JSON_TYPE, type ReplyFormat, type WebBody } from "./formats.ts";
+import { errorJson, JSON_TYPE, type ReplyFormat } from "./formats.ts";
 import type { JsonCommand } from "./json-command.ts";
 import type { Target } from "./path-command.ts";
 import { asOneCommand, scanWithTypes, withoutTypeOption } from "./typed-scan.ts";
 import { type BatchKind, whyUnanswerable } from "./unanswerable.ts";
-import type { WrittenReply } from "./written-reply.ts";
+import type { WebBody, WrittenReply } from "./written-reply.ts";
 
 export { takesJson } from "./endpoints.ts";
 
@@ -25,6 +25,8 @@ export interface WebAnswer {
   readonly body: WebBody | ReadableStream<Uint8Array>;
   /** The error reply that the body contains, if the request has failed as a whole. */
   readonly error?: string;
+  /** True if a command was refused because this member lacks a majority. */
+  readonly isRefused?: boolean;
 }
 
 /** Defines how an endpoint parses and runs a request. */

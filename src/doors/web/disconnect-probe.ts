@@ -8,7 +8,8 @@
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { WebAnswer } from "./commands.ts";
-import type { ReplyFormat, WebBody } from "./formats.ts";
+import type { ReplyFormat } from "./formats.ts";
+import { type WebBody, wholeBody } from "./written-reply.ts";
 
 export interface DisconnectProbeParts {
   readonly openPipe: () => TransformStream<Uint8Array, Uint8Array>;
@@ -83,7 +84,8 @@ export class DisconnectProbe {
   }
 
   #write(body: WebBody): Promise<void> {
-    return this.#writer!.write(typeof body === "string" ? TEXT.encode(body) : body).catch(() => {
+    const whole = wholeBody(body);
+    return this.#writer!.write(typeof whole === "string" ? TEXT.encode(whole) : whole).catch(() => {
       this.#hasFailed = true;
     });
   }

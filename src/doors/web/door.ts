@@ -10,13 +10,15 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { MemoryClient } from "../../client/memory-client.ts";
+import { TurnBudget } from "../../base/turn-budget.ts";
+import type { MemoryClient } from "../../client/memory-client.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import type { RequestLimits } from "../../codec/request-writer.ts";
 import { hostOf } from "../../link/failure.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
 import { CLOSINGS, type ClosingReason } from "../../transport/closing.ts";
 import type { ByteStream } from "../../transport/stream.ts";
+import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
 import type { HttpClient, HttpRefusal } from "../http/stats.ts";
 import { readBody } from "./body.ts";
 import { failure, pageAt, reply, takesJson, type WebAnswer, type WebPage } from "./commands.ts";
@@ -25,9 +27,11 @@ import { errorJson, formatOf, JSON_TYPE } from "./formats.ts";
 import { hasTooManyValues, MAX_JSON_VALUES } from "./json-command.ts";
 import { foreignOrigin, isAllowedOrigin, refusePage } from "./origins.ts";
 import { readTarget, type Target } from "./path-command.ts";
+import { ResponseClient } from "./response-client.ts";
+import { streamOf, WrittenReply, wholeBody } from "./written-reply.ts";
 
 export interface WebDoorParts {
-  readonly runtime: Pick<Runtime, "after" | "every">;
+  readonly runtime: Pick<Runtime, "after" | "every" | "nextTurn" | "buffers">;
   readonly settings: Settings;
   readonly codec: ClientCodec;
   /** The size limits of a command. */
@@ -40,10 +44,20 @@ export interface WebDoorParts {
   /** Returns true if ACL users are defined. */
   readonly hasUsers: () => boolean;
   /** Hands a client to the RESP door. Returns its connection, unless the door refuses it. */
-  readonly accept: (
-    stream: ByteStream,
-  ) => { readonly session: { readonly isRestricted: boolean } } | undefined;
+  readonly accept: (stream: ByteStream) =>
+    | {
+        readonly session: { readonly isRestricted: boolean };
+        readonly origin?: { readonly isRefused: boolean } | undefined;
+        countBufferedReplies?(): void;
+        countUnencodedReply?(bytes: number): void;
+      }
+    | undefined;
+  /** Returns true if a refused client's HTTP connection of this age should be closed. */
+  readonly isDueToClose?: (ageMs: number) => boolean;
 }
+
+/** Encoding this much as JSON delays the other clients by up to 10 ms. */
+const ENCODED_TURN_BYTES = 1024 * 1024;
 
 /** The outcomes of a request: "ok", or the reason why it failed. */
 export const WEB_OUTCOMES = ["ok", "error", "origin", "password", "request"] as const;
@@ -62,11 +76,13 @@ export class WebDoor {
   /** Counts of WebSockets that this node closed, by close code. */
   readonly socketsClosed = new Map<number, number>();
   readonly #said: RepeatedLog;
+  readonly #encoding: TurnBudget;
   socketsAccepted = 0;
   socketsRefused = 0;
 
   constructor(parts: WebDoorParts) {
     this.#parts = parts;
+    this.#encoding = new TurnBudget(parts.runtime, ENCODED_TURN_BYTES);
     this.#said = new RepeatedLog(parts.log);
     for (const { code } of Object.values(CLOSINGS)) this.socketsClosed.set(code, 0);
   }
@@ -116,11 +132,16 @@ export class WebDoor {
       );
       const { remoteAddress, openPipe } = client;
       const probe = openPipe && new DisconnectProbe({ openPipe, runtime, format, signal });
-      const peer = { remoteAddress, probePeer: probe?.isConnected };
+      const peer = { remoteAddress, probePeer: probe?.isConnected, socket: client.socket };
       const answered = this.#asClient(request, peer, target, (connection) =>
         run(connection, commands, format, { runtime, method }),
       );
-      return this.#respondWith(await (probe?.respond(answered) ?? answered), origin);
+      const answer = await (probe?.respond(answered) ?? answered);
+      const response = this.#respondWith(answer, origin, client.socket !== undefined);
+      // A load balancer chooses another member only for a new connection.
+      if (answer.isRefused && this.#parts.isDueToClose?.(client.connectionAgeMs ?? 0))
+        response.headers.set("connection", "close");
+      return response;
     } catch (error) {
       const reason = error instanceof RingletError ? error.message : "the request failed";
       const status = error instanceof RingletError ? STATUS_OF.get(error.code) : undefined;
@@ -184,18 +205,35 @@ export class WebDoor {
   /** Runs `work` on a connection that has the request's credentials and closes with the request. */
   async #asClient(
     request: Request,
-    peer: Pick<ByteStream, "remoteAddress" | "probePeer">,
+    {
+      socket,
+      ...peer
+    }: Pick<ByteStream, "remoteAddress" | "probePeer"> & Pick<HttpClient, "socket">,
     target: Target,
     work: (connection: MemoryClient, isRestricted: () => boolean) => Promise<WebAnswer>,
   ): Promise<WebAnswer> {
-    const { codec, limits } = this.#parts;
-    const connection = new MemoryClient({ codec, limits, ...peer, isWhole: true });
+    const { codec, limits, runtime } = this.#parts;
+    const connection = new ResponseClient({ codec, limits, ...peer, isWhole: true });
     const hangUp = () => connection.hangUp();
     request.signal.addEventListener("abort", hangUp);
     if (request.signal.aborted) hangUp();
-    const end = (answer?: WebAnswer): void => {
-      // A streamed response keeps its connection until the request is aborted.
-      if (answer?.body instanceof ReadableStream) return;
+    let accepted: ReturnType<WebDoorParts["accept"]>;
+    if (socket !== undefined) {
+      const countWaiting = (bytes: number) => accepted?.countUnencodedReply?.(bytes);
+      connection.pacing = { budget: this.#encoding, pool: runtime.buffers, countWaiting };
+    }
+    const end = (body: WebAnswer["body"] = ""): void => {
+      // A streamed or long response keeps its connection until the request is aborted.
+      if (body instanceof ReadableStream) {
+        // A subscriber that had to wait for its turn would fall behind the publishers.
+        connection.endPacing();
+        return;
+      }
+      if (socket !== undefined && body.length >= LARGE_REPLY_BYTES) {
+        connection.holdResponse(socket, body.length);
+        accepted?.countBufferedReplies?.();
+        return;
+      }
       request.signal.removeEventListener("abort", hangUp);
       hangUp();
     };
@@ -208,13 +246,15 @@ export class WebDoor {
       // it refuses.
       const known = token === undefined ? undefined : reply(connection, ["AUTH", token]);
       const done = work(connection, () => accepted?.session.isRestricted !== false);
-      const accepted = this.#parts.accept(connection);
+      accepted = this.#parts.accept(connection);
       done.catch(() => {});
       const greeting = await known;
       answer = greeting?.type === "error" ? failure(greeting.text) : await done;
-      return answer;
+      return accepted?.origin?.isRefused ? { ...answer, isRefused: true } : answer;
     } finally {
-      end(answer);
+      end(answer?.body);
+      // The listener above shares this scope, and would keep a second copy of the body in memory.
+      answer = undefined;
     }
   }
 
@@ -222,8 +262,15 @@ export class WebDoor {
     return isAllowedOrigin(origin, this.#parts.settings.get("webOrigins"));
   }
 
-  #respondWith(answer: WebAnswer, origin: string | null): Response {
-    return this.#respond(OUTCOME_OF.get(answer.status) ?? "error", answer, origin);
+  /** `takesParts` is true if the runtime sends a stream with the length that its header declares. */
+  #respondWith(answer: WebAnswer, origin: string | null, takesParts = false): Response {
+    const outcome = OUTCOME_OF.get(answer.status) ?? "error";
+    const { body } = answer;
+    if (!takesParts || !(body instanceof WrittenReply) || body.length < LARGE_REPLY_BYTES)
+      return this.#respond(outcome, answer, origin);
+    const response = this.#respond(outcome, { ...answer, body: streamOf(body) }, origin);
+    response.headers.set("content-length", String(body.length));
+    return response;
   }
 
   #respond(outcome: WebOutcome, answer: WebAnswer, origin: string | null): Response {
@@ -257,7 +304,7 @@ export function refuseLogin(
 function responseOf({ status, type = JSON_TYPE, body }: WebAnswer, origin: string | null) {
   const who = status === 401 ? { "www-authenticate": "Bearer" } : {};
   const headers = { "content-type": type, ...COMMON_HEADERS, ...who, ...sharedWith(origin) };
-  return new Response(body, { status, headers });
+  return new Response(body instanceof ReadableStream ? body : wholeBody(body), { status, headers });
 }
 
 const preflightResponse = (origin: string | null): Response =>

@@ -68,13 +68,13 @@ export class EventStream {
 
   /** Reports the unread bytes to the node, which disconnects the client if there are too many. */
   #noteUnread(): void {
-    this.#client.unreadBytes = Math.max(0, -(this.#controller.desiredSize ?? 0));
+    this.#client.noteUnread(Math.max(0, -(this.#controller.desiredSize ?? 0)));
   }
 
   #end(): void {
     this.#timer.cancel();
     try {
-      if (this.#client.unreadBytes === 0) this.#controller.close();
+      if (this.#client.bufferedBytes === 0) this.#controller.close();
       else this.#controller.error(new Error("the client is not reading its events"));
     } catch {
       // The client has already disconnected.

@@ -6,13 +6,12 @@ import type { Elements, ReplyMaker } from "../../client/reply-reader.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { jsonElement, jsonReply } from "./json-reply.ts";
+import { LongJsonString } from "./long-json-string.ts";
 import type { Target } from "./path-command.ts";
-import { joinPieces, type Piece, WrittenReply } from "./written-reply.ts";
+import { joinPieces, type Piece, type WebBody, WrittenReply } from "./written-reply.ts";
 
 /** The request header that selects base64 for the strings in JSON. */
 const ENCODING = "upstash-encoding";
-
-export type WebBody = string | Uint8Array<ArrayBuffer>;
 
 export interface ReplyFormat {
   readonly type: string;
@@ -70,6 +69,7 @@ export function formatOf(
       maker: {
         whole: (value) => jsonElement(value, isBase64),
         begin: () => listOf(mostBytes, { head: "[", between: ",", end: "]" }),
+        beginString: () => new LongJsonString(isBase64, mostBytes),
       },
       one: (value) => joinPieces(item(value)),
       all: (values) =>
@@ -101,6 +101,10 @@ export function formatOf(
         const heads = { array: `*${length}`, set: `~${length}`, map: `%${length / 2}` };
         const head = heads[protocol === 3 ? type : "array"];
         return listOf(mostBytes, { head: TEXT.encode(`${head}\r\n`) });
+      },
+      beginString: (length) => {
+        const { add, end } = listOf(mostBytes, { head: `$${length}\r\n`, end: "\r\n" });
+        return { add: (bytes) => add(new Uint8Array(bytes)), end };
       },
     },
     one: (value) => all([value]),

@@ -4,7 +4,7 @@ import { encodeBase64 } from "../../base/base64.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { doubleText } from "../../codec/resp-writer.ts";
 
-const UTF8 = new TextDecoder();
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Encodes a reply as JSON. Integers keep all their digits, and maps become arrays of alternating

@@ -45,6 +45,7 @@ export function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boole
     limits,
     maxBodyBytes: isTrusted ? Infinity : settings.get("webMessageBytes"),
     accept: (stream) => served.accept(stream, isTrusted),
+    isDueToClose: (ageMs) => served.watch?.cutOff.isDue(runtime.monotonic() - ageMs) === true,
     isOpen: () => dispatcher.access.isOpen,
     hasUsers: () => dispatcher.access.users?.isDefined === true,
   });

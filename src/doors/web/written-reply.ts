@@ -1,6 +1,6 @@
 // Accumulates a long HTTP reply in chunks, with a limit on the memory that it uses.
 
-import { concat } from "../../codec/concat.ts";
+import { concat, joined } from "../../codec/concat.ts";
 
 /** A fragment of an encoded reply. */
 export type Piece = string | Uint8Array | WrittenReply;
@@ -30,6 +30,7 @@ export class WrittenReply {
     return this.#length;
   }
 
+  /** Appends a piece, whose bytes must not change afterwards. */
   add(piece: Piece): void {
     if (typeof piece === "string") {
       if (this.#shortBytes !== 0) this.#endPart();
@@ -62,7 +63,7 @@ export class WrittenReply {
       this.#keep([part], part.length);
     }
     if (this.#shortBytes !== 0) {
-      this.#keep([concat(this.#short)], this.#shortBytes);
+      this.#keep([joined(this.#short)], this.#shortBytes);
       this.#short = [];
       this.#shortBytes = 0;
     }
@@ -75,12 +76,27 @@ export class WrittenReply {
   }
 }
 
+export type WebBody = string | WrittenReply;
+
 /** Joins pieces into one body, which is a string if all pieces are strings. */
-export function joinPieces(pieces: readonly Piece[]): string | Uint8Array<ArrayBuffer> {
+export function joinPieces(pieces: readonly Piece[]): WebBody {
   if (pieces.every((piece) => typeof piece === "string")) return pieces.join("");
   const whole = new WrittenReply(Number.POSITIVE_INFINITY);
   for (const piece of pieces) whole.add(piece);
-  return concat(whole.takeParts());
+  return whole;
 }
+
+/** Returns a body as one string or array. This consumes the body, as streamOf() does. */
+export const wholeBody = (body: WebBody): string | Uint8Array<ArrayBuffer> =>
+  typeof body === "string" ? body : concat(body.takeParts());
+
+/** Returns the parts of a body as a stream, which a Response does not copy. */
+export const streamOf = (body: WrittenReply): ReadableStream<Uint8Array> =>
+  new ReadableStream({
+    start(controller) {
+      for (const part of body.takeParts()) controller.enqueue(part);
+      controller.close();
+    },
+  });
 
 const TEXT = new TextEncoder();

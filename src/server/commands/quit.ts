@@ -19,7 +19,8 @@ export const quit: SessionCommand = {
   redisServer: { way: "local" },
   run({ session, reply }) {
     session.closing = true;
-    // The socket may stay open for a while, but receives no more invalidations.
+    // The socket may stay open for a while, but receives no more messages or invalidations.
+    session.subscriber?.keepOnly(undefined);
     session.tracker?.stop();
     reply.ok();
   },

@@ -11,7 +11,7 @@ import type { CommandTable } from "../../engine/command-table.ts";
 import type { ScriptLogs } from "../../scripts/script-host.ts";
 import { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
-import { CommandLog } from "./command-log.ts";
+import { CommandLog, type LogEntry, type LoggedCommand } from "./command-log.ts";
 import { Durations } from "./durations.ts";
 import { LatencyEvent } from "./latency-event.ts";
 import { type CommandWords, loggedWords, requestBytesOf } from "./logged-words.ts";
@@ -29,10 +29,30 @@ export interface CommandCost {
   readonly ms?: number;
   readonly requestBytes?: number;
   readonly replyBytes?: number;
+  /** True if `ms` includes a wait for other members, or for the turns of other clients. */
+  readonly hasWaited?: boolean;
 }
+
+/** A slow run on the table of the strict databases, whose client may still report its own entry. */
+interface OpenRun {
+  readonly words: readonly string[];
+  /** The end of the run, in ms of Runtime.monotonic(). */
+  readonly at: number;
+  readonly entry: LogEntry | undefined;
+}
+
+/** The client of a slow run. The address is the one that Redis shows for a client without a socket. */
+const LOG_CLIENT = { address: "?:0", clientName: "strict-log" } as const;
+/** Shorter runs are never logged, so that a very low threshold does not log other members' commands. */
+const MIN_SLOW_RUN_MS = 1;
+const MAX_OPEN_RUNS = 64;
 
 /** The first bound of the metrics' histogram, as a power of two in µs. */
 const FIRST_POWER = Math.log2(Math.round(LATENCY_BOUNDS_SECONDS[0]! * 1e6));
+
+/** A log whose threshold is 0 gets the commands of the fast paths one by one, and not their chunks. */
+export const chunkThreshold = ({ threshold }: CommandLog): number =>
+  threshold || Number.POSITIVE_INFINITY;
 
 export class CommandTimings implements ScriptLogs {
   /** The logs, by their type in COMMANDLOG. */
@@ -47,17 +67,24 @@ export class CommandTimings implements ScriptLogs {
   readonly byCommand = new Map<string, Durations>();
   /** The percentiles that INFO reports. */
   percentiles: readonly number[] = [];
-  /** True if a log takes every command, which only the host can measure one by one. */
+  /** True if a log takes every command, so that commands must be measured one by one. */
   logsAll = false;
   /** True if a threshold is so low that the commands of a transaction are timed one by one. */
   timesQueued = false;
+  /** True on a node with strict databases, where one slow command makes all others wait. */
+  separatesWaits = false;
+  /** The shortest run time that must be passed to reportRun(). */
+  slowRunMs = Number.POSITIVE_INFINITY;
   readonly #parts: TimingsParts;
+  readonly #openRuns: OpenRun[] = [];
   /** The histogram of all commands. CONFIG RESETSTAT does not reset it. */
   readonly #cells = new Float64Array(LATENCY_BOUNDS_SECONDS.length + 1);
   #isTracking = true;
   #eventMs = Number.POSITIVE_INFINITY;
   /** The shortest duration that is logged or is a latency event. */
   #notableMs = Number.POSITIVE_INFINITY;
+  /** The same without a slow log that takes every command. */
+  #notableChunkMs = Number.POSITIVE_INFINITY;
 
   /** Throws SettingError. */
   constructor(parts: TimingsParts) {
@@ -81,6 +108,8 @@ export class CommandTimings implements ScriptLogs {
     this.#isTracking = settings.get("latencyTracking");
     this.#eventMs = settings.get("latencyMonitorMs") || Number.POSITIVE_INFINITY;
     this.#notableMs = Math.min(slow.threshold / 1000, this.#eventMs);
+    this.#notableChunkMs = Math.min(chunkThreshold(slow) / 1000, this.#eventMs);
+    this.slowRunMs = Math.max(MIN_SLOW_RUN_MS, this.#notableChunkMs);
     this.timesQueued = this.#notableMs < LATENCY_SETTINGS.slowlogMicroseconds.default / 1000;
     this.logsAll = [slow, requests, replies].some(({ threshold }) => threshold === 0);
     for (const { session } of clients) session.setHostOnly("logged", this.logsAll);
@@ -144,20 +173,89 @@ export class CommandTimings implements ScriptLogs {
     );
   }
 
+  /** Returns true if a chunk of a fast path must be passed to reportChunk(). */
+  isNotableChunk(ms: number, replyBytes: number): boolean {
+    return ms >= this.#notableChunkMs || replyBytes >= chunkThreshold(this.logs["large-reply"]);
+  }
+
   /** Adds a command to each log whose threshold it reaches, and to the latency monitor. */
   report(session: ClientState, words: readonly string[], cost: CommandCost): void {
-    const { ms = -1, requestBytes = -1, replyBytes = -1 } = cost;
-    const timeMs = this.#parts.runtime.now();
+    this.#offer(session, words, cost, () => true);
+    this.#addEvent(words, cost.ms ?? -1);
+  }
+
+  /** Like report(), but omits the logs whose threshold is 0. */
+  reportChunk(session: ClientState, words: readonly string[], cost: CommandCost): void {
+    this.#offer(session, words, cost, (log) => log.threshold !== 0);
+    this.#addEvent(words, cost.ms ?? -1);
+  }
+
+  /** Adds one command of a chunk to the logs whose threshold is 0. */
+  reportObserved(session: ClientState, words: readonly string[], cost: CommandCost): void {
+    this.#offer(session, words, cost, (log) => log.threshold === 0);
+  }
+
+  /**
+   * Logs the time that a command has run on the table of the strict databases. If its client is on
+   * this member (`isHeard`), the client's own report later replaces the entry.
+   */
+  reportRun(words: string[], summary: string | undefined, ms: number, isHeard: boolean): void {
+    const { runtime } = this.#parts;
+    const { slow } = this.logs;
     const command = {
-      timeMs,
+      timeMs: runtime.now(),
+      words: summary === undefined ? words : [...words, summary],
+      ...LOG_CLIENT,
+    };
+    const isLogged = ms >= this.slowRunMs && slow.threshold !== 0;
+    const entry = isLogged ? slow.offer(Math.round(ms * 1000), command) : undefined;
+    this.#addEvent(words, ms);
+    if (!isHeard) return;
+    const count = this.#openRuns.push({ words, at: runtime.monotonic(), entry });
+    if (count > MAX_OPEN_RUNS) this.#openRuns.shift();
+  }
+
+  #offer(
+    session: ClientState,
+    words: readonly string[],
+    { ms = -1, requestBytes = -1, replyBytes = -1, hasWaited = false }: CommandCost,
+    takes: (log: CommandLog) => boolean,
+  ): void {
+    const { slow, "large-request": requests, "large-reply": replies } = this.logs;
+    const command = {
+      timeMs: this.#parts.runtime.now(),
       words,
       address: session.facts.remoteAddress,
       clientName: session.name,
     };
-    this.logs.slow.offer(Math.round(ms * 1000), command);
-    this.logs["large-request"].offer(requestBytes, command);
-    this.logs["large-reply"].offer(replyBytes, command);
+    if (takes(slow)) this.#offerDuration(ms, command, hasWaited);
+    if (takes(requests)) requests.offer(requestBytes, command);
+    if (takes(replies)) replies.offer(replyBytes, command);
+  }
+
+  #offerDuration(ms: number, command: LoggedCommand, hasWaited: boolean): void {
+    const { slow } = this.logs;
+    const microseconds = Math.round(ms * 1000);
+    if (microseconds < slow.threshold) return;
+    const run = this.#takeRun(command.words, ms);
+    if (run?.entry !== undefined && slow.amend(run.entry, microseconds, command)) return;
+    const isWait = hasWaited && run === undefined && this.separatesWaits && slow.threshold !== 0;
+    slow.offer(microseconds, command, isWait);
+  }
+
+  /** Removes and returns the slow run of a command that has just ended after `ms`. */
+  #takeRun(words: readonly string[], ms: number): OpenRun | undefined {
+    if (this.#openRuns.length === 0) return undefined;
+    const start = this.#parts.runtime.monotonic() - ms;
+    const index = this.#openRuns.findIndex(
+      (run) => run.at >= start && run.words.every((word, at) => word === words[at]),
+    );
+    return index < 0 ? undefined : this.#openRuns.splice(index, 1)[0];
+  }
+
+  #addEvent(words: readonly string[], ms: number): void {
     if (ms < this.#eventMs) return;
+    const timeMs = this.#parts.runtime.now();
     const isFast = this.#parts.table.get(words[0]!.toLowerCase())?.facts.flags.includes("fast");
     const name = isFast ? "fast-command" : "command";
     if (!this.events.has(name)) this.events.set(name, new LatencyEvent());

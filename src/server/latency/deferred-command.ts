@@ -56,6 +56,6 @@ export class DeferredCommand extends ReplyMeasurement {
     this.#timings.count(name, ms);
     if (!this.#timings.isNotable(ms, requestBytes, replyBytes)) return;
     const words = this.#words ?? loggedWords(listedWords(this.#routedWords!));
-    this.#timings.report(this.#session, words, { ms, requestBytes, replyBytes });
+    this.#timings.report(this.#session, words, { ms, requestBytes, replyBytes, hasWaited: true });
   }
 }

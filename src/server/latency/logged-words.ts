@@ -1,10 +1,13 @@
 // Shortens a command for the command logs, with the same limits and markers as Redis.
 
 import { latin1 } from "../../base/latin1.ts";
+import { leadingWords } from "../../engine/split-requests.ts";
 import { withoutSecrets } from "../secrets.ts";
 
 export const MAX_LOGGED_WORDS = 32;
 export const MAX_LOGGED_WORD_BYTES = 128;
+/** The most command names in a summary. */
+const MAX_SUMMARY_NAMES = 8;
 
 /** The words of a command, including its name. */
 export interface CommandWords {
@@ -37,6 +40,22 @@ export function loggedWords(command: CommandWords, available = command.length): 
   const logged = withoutSecrets(words);
   if (shown < length) logged.push(`... (${length - shown} more arguments)`);
   return logged;
+}
+
+/** Like loggedWords(), for an encoded request. */
+export function loggedRequest(request: Uint8Array): string[] {
+  const { words, length } = leadingWords(request, MAX_LOGGED_WORDS);
+  return loggedWords({ ...listedWords(words), length });
+}
+
+/** Returns the last word of an entry that stands for several commands. */
+export function summaryOf(
+  whole: "pipeline" | "batch",
+  calls: readonly { readonly name: string; readonly count: number }[],
+): string {
+  const names = calls.slice(0, MAX_SUMMARY_NAMES).map(({ name, count }) => `${count} ${name}`);
+  if (calls.length > MAX_SUMMARY_NAMES) names.push("...");
+  return `... (${whole} of ${names.join(", ")})`;
 }
 
 const headOf = (word: Uint8Array): string =>

@@ -7,18 +7,20 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
-import type { MessageLinks } from "../../ring/messages/message-links.ts";
+import type { ExchangeScope, MessageLinks } from "../../ring/messages/message-links.ts";
 import { Glob } from "../../store/glob.ts";
 import { EventAudience } from "./event-audience.ts";
 import type { Subscriber } from "./subscriber.ts";
 import { Tape } from "./tape.ts";
 
 export interface ChannelsParts {
-  readonly runtime: Pick<Runtime, "endOfTurn" | "after" | "monotonic">;
+  readonly runtime: Pick<Runtime, "after" | "buffers" | "endOfTurn" | "monotonic">;
   /** The links to other ring members. Undefined on a standalone node. */
   readonly elsewhere: MessageLinks | undefined;
   /** Returns the output buffer limit of a subscriber, in bytes. */
   readonly limitBytes: () => number;
+  /** See OwnClients.notifies(). */
+  readonly notifies?: () => boolean;
 }
 
 /** Selects whether counts cover the subscribers of this member or of all members. */
@@ -60,10 +62,11 @@ export class Channels {
   };
   /** Compiled patterns of other members' clients. Cleared when most of them are out of use. */
   readonly #remoteGlobs = new Map<string, Glob>();
-  readonly #tapes = { 2: new Tape(2), 3: new Tape(3) };
+  readonly #tapes: Readonly<Record<2 | 3, Tape>>;
   /** Subscribers with buffered messages. */
   #pending: Subscriber[] = [];
   #isScheduled = false;
+  #isFlushing = false;
   /** The monotonic time until which messages are buffered. */
   #restsUntil = 0;
   readonly eventAudience = new EventAudience();
@@ -71,8 +74,11 @@ export class Channels {
 
   constructor(parts: ChannelsParts) {
     this.#parts = parts;
+    const { buffers } = parts.runtime;
+    this.#tapes = { 2: new Tape(2, buffers), 3: new Tape(3, buffers) };
     parts.elsewhere?.serve({
       told: (kind, channel, text) => this.deliver(kind, channel, text),
+      notifies: () => parts.notifies?.() === true,
       tellAll: (each) => {
         for (const kind of SUBSCRIPTION_KINDS) {
           for (const { name, subscribers } of this.#all[kind].values()) {
@@ -93,6 +99,7 @@ export class Channels {
       subscriber.leave = subscriber.client.addPusher({ drained: () => {}, closed });
     }
     names.add(name);
+    subscriber.hasChanged = true;
     const all = this.#all[kind];
     let subscription = all.get(name);
     if (subscription === undefined) {
@@ -113,6 +120,7 @@ export class Channels {
     if (!subscriber.names[kind].delete(name)) return;
     // Buffered messages must arrive before the unsubscribe confirmation.
     this.sendBuffered(subscriber);
+    subscriber.hasChanged = true;
     const subscription = this.#all[kind].get(name)!;
     subscription.subscribers.delete(subscriber);
     if (subscription.subscribers.size === 0) {
@@ -134,6 +142,11 @@ export class Channels {
     this.#parts.elsewhere?.publish(kind, channel, text);
     this.counters.published++;
     return this.deliver(kind, channel, text) + this.#countElsewhere(kind, channel);
+  }
+
+  /** See MessageLinks.exchange(). */
+  exchange(scope: ExchangeScope): Promise<void> | undefined {
+    return this.#parts.elsewhere?.exchange(scope);
   }
 
   /** Returns false if a message is too long for publish(). */
@@ -255,12 +268,18 @@ export class Channels {
   }
 
   #flush(): void {
+    if (this.#isFlushing) return;
     const { runtime, limitBytes } = this.#parts;
     const start = runtime.monotonic();
-    const pending = this.#pending;
-    this.#pending = [];
     const most = limitBytes();
-    for (const subscriber of pending) subscriber.flush(most);
+    this.#isFlushing = true;
+    try {
+      // A write can cause further messages, which must be sent before the tapes are cleared.
+      for (const subscriber of this.#pending) subscriber.flush(most);
+      this.#pending = [];
+    } finally {
+      this.#isFlushing = false;
+    }
     this.#tapes[2].clear();
     this.#tapes[3].clear();
     const end = runtime.monotonic();

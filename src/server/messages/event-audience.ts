@@ -1,8 +1,5 @@
 /** Counts the channels and patterns of this node's clients that a keyspace notification may match. */
-import type { SubscriptionKind } from "../../ring/messages/audience.ts";
-
-/** The common start of the channels of all keyspace notifications. */
-const PREFIX = "__key";
+import { mayMatchEvents, type SubscriptionKind } from "../../ring/messages/audience.ts";
 
 export class EventAudience {
   #subscriptions = 0;
@@ -19,15 +16,9 @@ export class EventAudience {
 
   /** Reports the first subscriber of a channel or pattern with 1, and the loss of the last with -1. */
   count(kind: SubscriptionKind, name: string, change: 1 | -1): void {
-    if (!mayMatch(kind, name)) return;
+    if (!mayMatchEvents(kind, name)) return;
     const wasEmpty = this.isEmpty;
     this.#subscriptions += change;
     if (this.isEmpty !== wasEmpty) for (const listener of this.#listeners) listener();
   }
-}
-
-function mayMatch(kind: SubscriptionKind, name: string): boolean {
-  if (name.startsWith(PREFIX)) return kind !== "shard";
-  const special = kind === "pattern" ? name.search(/[*?[\\]/) : -1;
-  return special >= 0 && PREFIX.startsWith(name.slice(0, special));
 }

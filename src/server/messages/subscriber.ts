@@ -12,7 +12,12 @@ import type { Tape } from "./tape.ts";
 /** The connection that a subscriber's messages are written to. */
 export interface SubscribedClient extends PushedClient {
   readonly protocol: 2 | 3;
-  /** Sends already encoded pushes after all earlier replies. */
+  /** True if earlier pushes are queued, so that pushBytes() only adds to that queue. */
+  readonly hasBacklog?: boolean;
+  /**
+   * Sends already encoded pushes after all earlier replies. Clients that get the same array share
+   * one copy of it, so an array must not be passed again with other contents.
+   */
   pushBytes(bytes: Uint8Array): void;
   /**
    * Closes the connection of a client that reads too slowly. `limit` names the setting and its
@@ -42,6 +47,8 @@ export class Subscriber {
   };
   /** Ends the client's exemption from the idle timeout. */
   leave: (() => void) | undefined;
+  /** True from a change of `names` until the connection waits for other members to learn of it. */
+  hasChanged = false;
   #tape: Tape | undefined;
   /**
    * The last range of the tape to send. `#before` holds earlier ranges as alternating starts and
@@ -99,12 +106,17 @@ export class Subscriber {
     if (tape === undefined) return;
     this.#tape = undefined;
     const last = tape.part(this.#start, this.#end);
-    const bytes = this.#before.length === 0 ? last : concat([...this.#parts(tape), last]);
+    const parts = this.#before.length === 0 ? undefined : [...this.#parts(tape), last];
     this.#before.length = 0;
-    const waiting = this.client.unsentBytes;
-    if (waiting !== 0 && waiting + bytes.length > limitBytes) {
-      this.client.cutOff(`client-output-buffer-limit pubsub: ${limitBytes}`);
-    } else this.client.pushBytes(bytes);
+    const { client } = this;
+    const waiting = client.unsentBytes;
+    const length = parts?.reduce((sum, part) => sum + part.length, 0) ?? last.length;
+    if (waiting !== 0 && waiting + length > limitBytes) {
+      client.cutOff(`client-output-buffer-limit pubsub: ${limitBytes}`);
+    } else if (parts === undefined) client.pushBytes(last);
+    // Joined parts take one write, but other subscribers could not share them.
+    else if (client.hasBacklog) for (const part of parts) client.pushBytes(part);
+    else client.pushBytes(concat(parts));
   }
 
   *#parts(tape: Tape): Generator<Uint8Array> {

@@ -2,12 +2,16 @@
  * A buffer of encoded Pub/Sub messages for one protocol version. Each message is encoded once,
  * however many subscribers receive it.
  */
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 
 export class Tape {
-  readonly #writer = new RespWriter();
+  readonly #writer: RespWriter;
+  /** The views that part() has returned since the last change, by their start. */
+  readonly #parts = new Map<number, Uint8Array>();
 
-  constructor(protocol: 2 | 3) {
+  constructor(protocol: 2 | 3, pool?: BufferPool) {
+    this.#writer = new RespWriter(pool);
     this.#writer.protocol = protocol;
   }
 
@@ -26,6 +30,7 @@ export class Tape {
     text: Uint8Array,
   ): void {
     const writer = this.#writer;
+    if (this.#parts.size !== 0) this.#parts.clear();
     writer.push(pattern === undefined ? 3 : 4);
     writer.latin1(kind);
     if (pattern !== undefined) writer.bulk(pattern);
@@ -33,12 +38,21 @@ export class Tape {
     writer.bulk(text);
   }
 
-  /** Returns a view of a byte range. The view is valid until the next write. */
+  /**
+   * Returns a view of a byte range, which is valid until the next write. Subscribers with the same
+   * range get the same array.
+   */
   part(start: number, end: number): Uint8Array {
-    return this.#writer.view().subarray(start, end);
+    let part = this.#parts.get(start);
+    if (part?.length !== end - start) {
+      part = this.#writer.view().subarray(start, end);
+      this.#parts.set(start, part);
+    }
+    return part;
   }
 
   clear(): void {
+    if (this.#parts.size !== 0) this.#parts.clear();
     this.#writer.clear();
   }
 }

@@ -8,6 +8,8 @@ const NONE: readonly Uint8Array[] = [];
 
 export class ClientPushes {
   readonly #pushers = new Set<Pusher>();
+  /** Each returns the bytes that a source holds back until the client reads. */
+  #queues: Set<() => number> | undefined;
   #held: Uint8Array[] = [];
   /** The bytes of pushes that are being held. */
   heldBytes = 0;
@@ -15,6 +17,19 @@ export class ClientPushes {
   /** The number of sources of pushes. */
   get count(): number {
     return this.#pushers.size;
+  }
+
+  /** The memory of all pushes that have not been written, including those at their sources. */
+  get memoryBytes(): number {
+    let bytes = this.heldBytes;
+    for (const size of this.#queues ?? []) bytes += size();
+    return bytes;
+  }
+
+  addQueue(size: () => number): () => void {
+    this.#queues ??= new Set();
+    this.#queues.add(size);
+    return () => this.#queues!.delete(size);
   }
 
   add(pusher: Pusher): () => void {

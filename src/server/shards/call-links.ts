@@ -79,6 +79,7 @@ export class CallLinks {
     const exchange = new Exchange(member, (signal) =>
       this.#signal(member, signal === "more" ? MORE : CANCEL, id),
     );
+    exchange.origin = call.caller.origin;
     this.#peerOf(member).sent.set(id, exchange);
     const head = this.#head.clear().u8(CALL).u32(id);
     writeCall(head, call);
@@ -108,6 +109,16 @@ export class CallLinks {
     const isBusy = ({ mayCall, served }: Peer) => mayCall || served.size !== 0;
     while ([...this.#peers.values()].some(isBusy) || !this.#channel.isIdle) {
       await sleep(this.#runtime, DRAIN_POLL_MS);
+    }
+  }
+
+  /** Cancels the calls of clients that have given up, which a stalled member has yet to read. */
+  tick(): void {
+    for (const { sent } of this.#peers.values()) {
+      for (const exchange of sent.values()) {
+        const { origin } = exchange;
+        if (origin?.untilChecked() === undefined && origin?.isGone) exchange.cancel();
+      }
     }
   }
 
@@ -176,7 +187,9 @@ export class CallLinks {
       // The caller has given up the calls of an earlier link.
       if (this.#peers.get(from) !== peer) return;
       const head = this.#head.clear().u8(ANSWER).u32(id).u8(ANSWER_KINDS.indexOf(kind));
-      this.#channel.send(from, head.u32(bytes.length).done(), bytes);
+      // Other clients do not wait for all large values that were requested before their commands.
+      const isLastOfRead = kind === "done" && call.kind === "requests" && !call.writes;
+      this.#channel.send(from, head.u32(bytes.length).done(), bytes, isLastOfRead);
     });
     if (this.#isLeaving) served.cancel("member");
     peer.served.set(id, served);

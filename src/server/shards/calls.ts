@@ -30,9 +30,9 @@ const CALL_KINDS = [
 
 export type CallKind = (typeof CALL_KINDS)[number];
 
-/** The state of a client that travels with its calls. */
+/** The state of a client that travels with its calls. Its `origin` stays at its own member. */
 export type Caller = Pick<Client, "id" | "database" | "protocol" | "noTouch" | "reads"> &
-  Partial<Pick<Client, "scriptPermissions" | "numbered">>;
+  Partial<Pick<Client, "scriptPermissions" | "numbered" | "origin">>;
 
 /** The caller of the work that no client has asked for. */
 export const NOBODY: Caller = { id: 0, database: 0, protocol: 2, noTouch: true, reads: "newest" };
@@ -118,12 +118,13 @@ export function readCall(reader: FieldReader): Call {
 }
 
 /** Returns the settings of a client at this moment, without permissions or a write number. */
-export const callerOf = ({ id, database, protocol, noTouch, reads }: Caller): Caller => ({
+export const callerOf = ({ id, database, protocol, noTouch, reads, origin }: Caller): Caller => ({
   id,
   database,
   protocol,
   noTouch,
   reads,
+  origin,
 });
 
 /** A blocked command's timeout in ms, and the request with which it continues in another member. */

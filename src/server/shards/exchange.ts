@@ -1,4 +1,5 @@
 /** The two ends of a call that is in progress. */
+import type { Origin } from "../../engine/origin.ts";
 import type { Answer, Call } from "./calls.ts";
 
 /** The caller's end of a call. */
@@ -10,6 +11,8 @@ export class Exchange {
   #take: ((answer: Answer) => void) | undefined;
   /** True once the last answer has arrived. */
   isOver = false;
+  /** The client for which the call was sent, until the call is cancelled. */
+  origin: Origin | undefined;
 
   constructor(member: string, signal: (signal: "more" | "cancel") => void) {
     this.member = member;
@@ -44,6 +47,7 @@ export class Exchange {
 
   /** Asks the member to stop. A last answer still arrives. */
   cancel(): void {
+    this.origin = undefined;
     if (!this.isOver) this.#signal("cancel");
   }
 }

@@ -126,6 +126,7 @@ export class ForwardingDriver implements RequestDriver {
       slots,
       writes,
     };
+    session.observer?.starting(requests.bytes);
     const abort = () => host.clients.get(session.id)?.kill(false);
     client.answerInPart(new ForwardedPipeline(router, callerOf(session), requests, abort).next());
     return consumedOnly(end);

@@ -56,8 +56,13 @@ export class Forwarding implements ShardForwarding {
   readonly #slotsAtConnect = new WeakMap<ClientState, OwnedSlots | undefined>();
   #maxTimeoutMs = Number.POSITIVE_INFINITY;
 
-  /** `strict` must have shards. */
-  constructor(node: RingletNode, host: CommandHost, strict: StrictKeyspace) {
+  /** `strict` must have shards. For `untilCaughtUp`, see ClientWatch. */
+  constructor(
+    node: RingletNode,
+    host: CommandHost,
+    strict: StrictKeyspace,
+    untilCaughtUp: () => Promise<void> | undefined,
+  ) {
     const { runtime, settings, monitors, log } = host;
     const shards = strict.shards!;
     const { map } = shards;
@@ -68,6 +73,7 @@ export class Forwarding implements ShardForwarding {
       host,
       strict,
       shards,
+      untilCaughtUp,
       search: (call) => serveSearch(host, strict.store!, call),
       changes: changesServer(strict, runtime),
       announced: ({ kind, body }) =>
@@ -124,7 +130,10 @@ export class Forwarding implements ShardForwarding {
     });
     map.onChange(() => changes.followMap());
     map.onChange(() => definitions.compareSoon());
-    node.onTick(() => definitions.tick());
+    node.onTick(() => {
+      definitions.tick();
+      links.tick();
+    });
   }
 
   inFrontOf(driver: KernelDriver): RequestDriver {

@@ -1,7 +1,7 @@
 /**
  * Carries packets of any size between members, in order. The packets of one event loop turn share a
  * frame. A sender has at most WINDOW_BYTES unacknowledged, so that large replies cannot overflow a
- * link that also carries the Raft logs.
+ * link that also carries the Raft logs. Only a packet that is sent with `mayBePassed` can be overtaken.
  *
  * A frame is a sequence of pieces, as byte strings. Each piece starts with a u8: LAST or PARTIAL
  * before the bytes of a packet, or ACK.
@@ -24,9 +24,22 @@ export interface PacketListener {
   linkChanged(member: string, isUp: boolean): void;
 }
 
+interface Piece {
+  readonly kind: number;
+  /** The head of a packet in its first piece, and otherwise empty. */
+  readonly head: Uint8Array;
+  readonly data: Uint8Array;
+}
+
 interface Peer {
   /** The pieces that wait for the window. */
-  readonly queued: Uint8Array[];
+  readonly queued: Piece[];
+  /**
+   * The pieces of long packets that others may overtake. They enter `queued` one packet at a time,
+   * and `lastOfLong` is the last piece of the packet that is there.
+   */
+  readonly long: Piece[][];
+  lastOfLong: Piece | undefined;
   unacknowledgedBytes: number;
   /** The full frames of this turn, and the frame that is being filled. */
   readonly frames: Uint8Array[];
@@ -50,12 +63,15 @@ const FRAME_BYTES = 768 * 1024;
 const ACK_BYTES = 512 * 1024;
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
+const EMPTY = new Uint8Array(0);
+const ACK_PIECE: Piece = { kind: ACK, head: EMPTY, data: EMPTY };
+const lengthOf = ({ head, data }: Piece): number => 1 + head.length + data.length;
+
 export class PacketChannel {
   readonly #links: ChannelLinks;
   readonly #runtime: Pick<Runtime, "endOfTurn">;
   readonly #listener: PacketListener;
   readonly #peers = new Map<string, Peer>();
-  readonly #piece = new FieldWriter();
   readonly #slab = new Slab();
   #isFlushDue = false;
 
@@ -70,23 +86,28 @@ export class PacketChannel {
     });
   }
 
-  /** Sends a packet that consists of a short `head` and a `body`. The caller may reuse both. */
-  send(to: string, head: Uint8Array, body: Uint8Array): void {
+  /**
+   * Sends a packet that consists of a short `head` and a `body`. The caller may reuse both. With
+   * `mayBePassed`, later packets need not wait for it if it is long, and the body must not change.
+   */
+  send(to: string, head: Uint8Array, body: Uint8Array, mayBePassed = false): void {
     const peer = this.#peerOf(to);
+    const isLong = mayBePassed && body.length > PIECE_BYTES;
+    const queue = isLong && peer.lastOfLong !== undefined ? [] : peer.queued;
     for (let at = 0; at === 0 || at < body.length; at += PIECE_BYTES) {
       const isLast = at + PIECE_BYTES >= body.length;
       const data = at === 0 && isLast ? body : body.subarray(at, at + PIECE_BYTES);
-      const headBytes = at === 0 ? head.length : 0;
-      const writer = this.#piece.clear().u8(isLast ? LAST : PARTIAL);
-      writer.skip(headBytes + data.length);
-      const piece = writer.done();
-      if (at === 0) piece.set(head, 1);
-      piece.set(data, 1 + headBytes);
+      const piece = { kind: isLast ? LAST : PARTIAL, head: at === 0 ? head : EMPTY, data };
       if (peer.queued.length === 0 && peer.unacknowledgedBytes < WINDOW_BYTES) {
-        peer.unacknowledgedBytes += piece.length;
+        peer.unacknowledgedBytes += lengthOf(piece);
         this.#write(peer, piece);
-      } else peer.queued.push(piece.slice());
+      } else {
+        const kept = isLong ? data : new Uint8Array(data);
+        queue.push({ kind: piece.kind, head: new Uint8Array(piece.head), data: kept });
+      }
     }
+    if (queue !== peer.queued) peer.long.push(queue);
+    else if (isLong) peer.lastOfLong = queue.at(-1);
   }
 
   /** True if every packet has been passed to its link. */
@@ -96,12 +117,13 @@ export class PacketChannel {
     );
   }
 
-  #write({ frames, frame }: Peer, piece: Uint8Array): void {
-    if (frame.length + piece.length > FRAME_BYTES) {
+  #write({ frames, frame }: Peer, piece: Piece): void {
+    const length = lengthOf(piece);
+    if (frame.length + length > FRAME_BYTES) {
       frames.push(frame.done().slice());
       frame.clear();
     }
-    frame.bytes(piece);
+    frame.u32(length).u8(piece.kind).raw(piece.head).raw(piece.data);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#runtime.endOfTurn(this.#flush);
@@ -134,15 +156,19 @@ export class PacketChannel {
       peer.unacknowledgedBytes -= ACK_BYTES;
       let count = 0;
       for (; count < peer.queued.length && peer.unacknowledgedBytes < WINDOW_BYTES; count++) {
-        peer.unacknowledgedBytes += peer.queued[count]!.length;
+        peer.unacknowledgedBytes += lengthOf(peer.queued[count]!);
         this.#write(peer, peer.queued[count]!);
+        if (peer.queued[count] !== peer.lastOfLong) continue;
+        const next = peer.long.shift() ?? [];
+        peer.lastOfLong = next.at(-1);
+        for (const one of next) peer.queued.push(one);
       }
       peer.queued.splice(0, count);
       return;
     }
     peer.receivedBytes += piece.length;
     for (; peer.receivedBytes >= ACK_BYTES; peer.receivedBytes -= ACK_BYTES) {
-      this.#write(peer, Uint8Array.of(ACK));
+      this.#write(peer, ACK_PIECE);
     }
     let packet = this.#slab.copy(piece.subarray(1));
     if (piece[0] === PARTIAL || peer.partial.length !== 0) {
@@ -156,7 +182,13 @@ export class PacketChannel {
   #peerOf(member: string): Peer {
     let peer = this.#peers.get(member);
     if (peer === undefined) {
-      const unsent = { queued: [], frames: [], frame: new FieldWriter() };
+      const unsent = {
+        queued: [],
+        long: [],
+        lastOfLong: undefined,
+        frames: [],
+        frame: new FieldWriter(),
+      };
       peer = { ...unsent, unacknowledgedBytes: 0, receivedBytes: 0, partial: [] };
       this.#peers.set(member, peer);
     }

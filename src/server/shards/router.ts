@@ -63,7 +63,8 @@ export class Router {
     const first = preferred ?? (shard === map.own ? links.self : map.leaderOf(shard));
     const { members } = shard;
     const start = Math.max(0, members.indexOf(first ?? "")) + count;
-    for (let step = 0; step < members.length; step++) {
+    const isWanted = call.caller.origin?.isGone !== true;
+    for (let step = 0; isWanted && step < members.length; step++) {
       const member = members[(start + step) % members.length]!;
       if (links.isServing(member)) return links.open(member, call);
     }

@@ -40,6 +40,8 @@ export interface ShardServerParts {
   readonly search: (call: Call) => Promise<Uint8Array>;
   readonly changes: (served: ServedCall) => Promise<Answer>;
   readonly announced: (call: Call) => void;
+  /** See ClientWatch.untilCaughtUp(). */
+  readonly untilCaughtUp: () => Promise<void> | undefined;
 }
 
 /** The calls that the shard does not check against the version of its slots. */
@@ -81,7 +83,8 @@ export class ShardServer {
     return {
       get: (id) => {
         if (id >= 0) return clients.get(id);
-        return { isFinishing: this.#blocking.get(id)?.served.cancelledBy !== undefined };
+        const isFinishing = this.#blocking.get(id)?.served.cancelledBy !== undefined;
+        return { isFinishing, origin: { untilChecked: this.#parts.untilCaughtUp } };
       },
       setWaiting: (id, release, giveUp, timeoutMs) => {
         if (id >= 0) return clients.setWaiting(id, release, giveUp, timeoutMs);
@@ -99,8 +102,21 @@ export class ShardServer {
       this.#parts.announced(call);
       return done(NOTHING);
     }
+    // After a stall, the cancellation or the end of the link may follow the call in the input.
+    const caughtUp = this.#parts.untilCaughtUp();
+    if (caughtUp !== undefined) {
+      await caughtUp;
+      if (served.cancelledBy === "caller") return NOT_RUN;
+    }
     if (!this.#owns(call)) return NOT_RUN;
     const standIn = new StandIn(--this.#lastId, call.caller);
+    standIn.origin ??= {
+      get isGone() {
+        // A blocking command is also cancelled at its timeout, and ends by itself.
+        return served.cancelledBy === "caller" && standIn.onBlocked === undefined;
+      },
+      untilChecked: this.#parts.untilCaughtUp,
+    };
     if (call.kind === "requests") {
       const replies = await this.#runRequests(served, standIn);
       if (replies !== undefined) return replies;

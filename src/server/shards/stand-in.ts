@@ -2,6 +2,7 @@
 import type { Client, NumberedWrite, ReadsFrom } from "../../engine/client.ts";
 import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
 import { contentOf, itemsOf } from "../../engine/encoded-replies.ts";
+import type { Origin } from "../../engine/origin.ts";
 import { WatchedKeys } from "../../engine/transaction.ts";
 import { type Arguments, ListedArguments } from "../../store/arguments.ts";
 import type { WaitRequest } from "../../store/waits/wait-request.ts";
@@ -21,6 +22,7 @@ export class StandIn implements Client {
   readonly isMoved = false;
   readonly isPlainAndStrict = true;
   readonly transaction = undefined;
+  origin: Origin | undefined;
   strictSeries = undefined;
   numbered: NumberedWrite | undefined;
   onBlocked: ((request: WaitRequest) => void) | undefined;
@@ -36,6 +38,7 @@ export class StandIn implements Client {
     this.reads = caller.reads;
     this.scriptPermissions = caller.scriptPermissions;
     this.numbered = caller.numbered;
+    this.origin = caller.origin;
   }
 
   onSlotsMoved(): void {

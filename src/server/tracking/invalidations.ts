@@ -61,6 +61,8 @@ export class Invalidations {
   #isScheduled = false;
   /** Runs while the messages wait for the reply to a write. */
   #writeTimer: Timer | undefined;
+  /** Set while the queue counts as output of a recipient that does not read. Ends that. */
+  #uncount: (() => void) | undefined;
 
   constructor(host: InvalidationsHost, client: TrackedClient) {
     this.#host = host;
@@ -86,6 +88,8 @@ export class Invalidations {
   }
 
   clear(): void {
+    this.#uncount?.();
+    this.#uncount = undefined;
     this.#keys.clear();
     this.#bytes = 0;
     this.#isFlush = false;
@@ -146,6 +150,7 @@ export class Invalidations {
     const target = this.#target();
     if (target === undefined) this.#reportBroken();
     else if (target.unsentBytes > MAX_UNSENT_BYTES) {
+      if ("session" in target) this.#uncount ??= target.addQueue?.(() => this.#bytes);
       this.#schedule(RETRY_MS);
       return;
     } else if (

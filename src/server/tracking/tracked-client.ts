@@ -12,6 +12,11 @@ export interface Levels {
 }
 
 export interface TrackedClient extends SubscribedClient {
+  /**
+   * Counts pushes that wait for this client to read against the budget, until the returned function
+   * is called. `size` returns their memory in bytes.
+   */
+  addQueue?(size: () => number): () => void;
   readonly session: {
     readonly database: number;
     readonly transaction: Transaction | undefined;

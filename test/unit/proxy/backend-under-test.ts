@@ -285,7 +285,7 @@ export class BackendNode {
   connect(): BackendClient {
     const { dialler, acceptor } = this.network.pair(`127.0.0.1:${this.#nextPort++}`, "node:8102");
     this.#accept(acceptor);
-    return new BackendClient(this.world, dialler);
+    return new BackendClient(this.world, dialler, acceptor);
   }
 
   /** Returns the value of a field of INFO backend. */
@@ -300,11 +300,14 @@ export class BackendNode {
 /** A client that collects its replies as text. */
 export class BackendClient implements StreamHandler {
   readonly stream: MemoryStream;
+  /** The node's end of the connection. */
+  readonly accepted: MemoryStream;
   text = "";
   isClosed = false;
   readonly #world: TestWorld;
 
-  constructor(world: TestWorld, stream: MemoryStream) {
+  constructor(world: TestWorld, stream: MemoryStream, accepted: MemoryStream) {
+    this.accepted = accepted;
     this.#world = world;
     this.stream = stream;
     stream.start(this);

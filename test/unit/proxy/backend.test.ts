@@ -335,6 +335,29 @@ describe("when the backend does not answer correctly, a client", () => {
     expect(await node.info("server_connects")).toBe("2");
   });
 
+  it("does not time out while long replies arrive, but does if they trickle", async () => {
+    const node = await BackendNode.start({ settings: { requestTimeoutMs: 500 } });
+    const [large, small] = [node.connect(), node.connect()];
+    const part = "v".repeat(100_000);
+    const sendInParts = async (length: number, text: string) => {
+      await large.ask("NOTHING");
+      await small.ask("SET a 1");
+      const { connection } = node.server.seen.at(-1)!;
+      node.server.say(connection, `$${length}\r\n`);
+      for (let left = 20; left > 0; left--) {
+        node.server.say(connection, text);
+        await node.world.advance(100);
+      }
+      node.server.unblock(connection, "\r\n");
+      await node.world.advance(50);
+    };
+    await sendInParts(20 * part.length, part);
+    expect(large.text).toBe(`$2000000\r\n${part.repeat(20)}\r\n`);
+    expect(small.text).toBe("+OK\r\n");
+    await sendInParts(20, "v");
+    expect(small.text).toContain("no reply within 500 ms");
+  });
+
   it("still gets a reply that arrives just as the timeout expires", async () => {
     const node = await BackendNode.start({ settings: { requestTimeoutMs: 500 } });
     const client = node.connect();
@@ -486,6 +509,22 @@ describe("a client that does not read its replies", () => {
     slow.stream.resume();
     await node.world.advance(1000);
     expect(slow.text).toBe(`$1000\r\n${"v".repeat(1000)}\r\n`.repeat(100));
+  });
+
+  it("stays connected for as long as the network takes parts of a long write", async () => {
+    const settings = { outputLimitBytes: 100_000, stalledRequestMs: 1000 };
+    const node = await BackendNode.start({ settings });
+    const slow = node.connect();
+    node.server.data.set("0:v", "v".repeat(1_000_000));
+    slow.stream.pause();
+    slow.send("GET v");
+    for (let writeProgress = 1; writeProgress <= 30; writeProgress++) {
+      Object.assign(slow.accepted, { writeProgress });
+      await node.world.advance(100);
+    }
+    expect(node.served.dispatcher.clients.size).toBe(1);
+    await node.world.advance(2000);
+    expect(node.served.dispatcher.clients.size).toBe(0);
   });
 
   it("is disconnected if the replies to its in-flight commands exceed the buffer limits", async () => {

@@ -7,6 +7,7 @@ import { ChunkMeasurement } from "../../../src/doors/resp/chunk-measurement.ts";
 import { ChunkRequests } from "../../../src/doors/resp/chunk-requests.ts";
 import { type Grant, readGrant } from "../../../src/engine/permissions/grant.ts";
 import type { ClientHandle } from "../../../src/server/clients.ts";
+import { CommandLog } from "../../../src/server/latency/command-log.ts";
 import { encodeRequest } from "../store/harness.ts";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 
@@ -154,6 +155,22 @@ describe("the slow log", () => {
     expect(logged()).toContain(shown);
     expect(monitor.take()).not.toContain("secret");
   });
+});
+
+it("commands that have only waited displace older entries from at most half of the log", () => {
+  const log = new CommandLog();
+  log.configure(1, 4);
+  const offer = (names: string, isWait: boolean) => {
+    for (const name of names)
+      log.offer(1, { timeMs: 0, words: [name], address: "", clientName: "" }, isWait);
+    return log
+      .newest(9)
+      .map(({ words }) => words[0])
+      .join("");
+  };
+  expect(offer("ABCDE", false)).toBe("EDCB");
+  expect(offer("uvwxyz", true)).toBe("zyED");
+  expect(offer("FGHI", false)).toBe("IHGF");
 });
 
 it("logs the large requests of a pipeline one by one, and a large reply", () => {

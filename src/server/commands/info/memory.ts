@@ -19,7 +19,7 @@ export const memory: Section = {
     const peak = Math.max(used, statistics.peakBytes);
     const limit = settings.get("maxMemoryBytes");
     let buffered = 0;
-    for (const handle of clients) buffered += handle.pendingInputBytes + handle.pendingOutputBytes;
+    for (const handle of clients) buffered += handle.pendingInputBytes + handle.outputMemoryBytes;
     let forLinks = 0;
     for (const link of ring?.ring.hub?.sessions() ?? []) forLinks += link.bufferedBytes;
     // The allocator is the kernel's: its pages that hold data, and all of its linear memory.

@@ -87,13 +87,14 @@ export function lastSaveSeconds(host: CommandHost): number {
 }
 
 function fileLines(host: CommandHost): readonly Line[] {
-  const { persisted, statistics, runtime } = host;
+  const { persisted, diskTotals, statistics, runtime } = host;
   const { activity } = statistics;
+  const files = diskTotals?.files();
   const counters = persisted?.counters;
   const startedAt = counters?.rewriteStartedAt;
   const lines: Line[] = [
     ["aof_enabled", persisted === undefined ? 0 : 1],
-    ["aof_rewrite_in_progress", persisted?.isWritingTable === true ? 1 : 0],
+    ["aof_rewrite_in_progress", files?.isRewriting === true ? 1 : 0],
     ["aof_rewrite_scheduled", 0],
     ["aof_last_rewrite_time_sec", seconds(counters?.lastRewriteMs)],
     ["aof_current_rewrite_time_sec", seconds(startedAt && runtime.monotonic() - startedAt)],
@@ -103,15 +104,15 @@ function fileLines(host: CommandHost): readonly Line[] {
     ["aof_last_write_status", hasDiskFailure(host) ? "err" : "ok"],
     ...zeros("aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"),
   ];
-  if (persisted === undefined) return lines;
+  if (diskTotals === undefined || files === undefined) return lines;
   return [
     ...lines,
-    ["aof_current_size", persisted.persistedBytes],
-    ["aof_base_size", persisted.tableBytes],
+    ["aof_current_size", files.bytes],
+    ["aof_base_size", files.snapshotBytes],
     // A rewrite never waits for a save, and changes are written before the reply of INFO is sent.
     ...zeros("aof_pending_rewrite", "aof_buffer_length"),
-    ["aof_pending_bio_fsync", persisted.counters.runningSyncs],
+    ["aof_pending_bio_fsync", diskTotals.count("runningSyncs")],
     ["aof_delayed_fsync", activity.sinceReset("slowSyncs")],
-    ["aof_unsynced_bytes", persisted.unsyncedBytes],
+    ["aof_unsynced_bytes", diskTotals.unsyncedBytes],
   ];
 }

@@ -1,7 +1,8 @@
 // INFO ringlet: fields that Redis does not have, namely kernel and host command counts and kernel
 // memory.
 
-import { leastCapacityBytes } from "../../../store/fullness.ts";
+import { pageCapacityOf } from "../../../store/capacity.ts";
+import { memoryWarning } from "../../memory-use.ts";
 import { isOutOfMemory } from "../../storage-faults.ts";
 import type { Section } from "./section.ts";
 
@@ -12,16 +13,21 @@ export const ringlet: Section = {
     const { store, statistics, settings, keyspaces } = host;
     const byKernel = statistics.kernelCommandsSinceReset;
     const byHost = statistics.hostCommands.sinceReset;
-    const stores = store.databases.map(({ index }) => keyspaces.of(index).store);
+    const capacities = store.databases.map(({ index }) =>
+      pageCapacityOf(keyspaces.of(index).store === store ? store : undefined, settings),
+    );
+    const warning = memoryWarning(host);
     const held = store.kernel.heldBytes();
+    const { slowWrites = "no", bottlenecks = ["none"] } = host.state.writeFindings?.() ?? {};
     return [
       ["kernel_commands", byKernel],
       ["host_commands", byHost],
       ["host_commands_percent", ((byHost * 100) / Math.max(1, byKernel + byHost)).toFixed(2)],
       ["kernel_memory_bytes", store.kernel.memory.buffer.byteLength],
       ["kernel_memory_ceiling_bytes", settings.get("ceilingBytes")],
-      ["kernel_memory_capacity_bytes", leastCapacityBytes(settings, store, stores)],
+      ["kernel_memory_capacity_bytes", Math.min(...capacities)],
       ["kernel_memory_full", Number(isOutOfMemory(host))],
+      ...(warning === undefined ? [] : [["memory_warning", warning] as const]),
       ["kernel_held_bytes", held],
       ["kernel_live_bytes", store.counter("liveBytes")],
       ["arena_segments", store.counter("segments")],
@@ -29,6 +35,9 @@ export const ringlet: Section = {
       ["records_moved", statistics.counterSinceReset("moved")],
       // The kernel stores every value. The field remains for monitoring tools that read it.
       ["host_objects", 0],
+      ["slow_writes", slowWrites],
+      ["bottlenecks", bottlenecks.join()],
+      ["maxclients_reached", Number(host.clientLimit.isReached)],
       ...store.sharedFacts,
     ];
   },

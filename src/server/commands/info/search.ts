@@ -10,6 +10,7 @@ export const search: Section = {
   lines: (host) => [
     ["search_number_of_indexes", searchCounter(host, "indexes")],
     ["search_building_indexes", searchCounter(host, "buildingIndexes")],
+    ["search_deferred_indexes", searchCounter(host, "deferredIndexes")],
     ["search_documents", searchCounter(host, "documents")],
     ["search_pending_keys", searchCounter(host, "pendingKeys")],
     ["search_unlinked_vectors", searchCounter(host, "unlinkedVectors")],

@@ -1,6 +1,7 @@
 // RINGLET: the container for commands that are specific to Ringlet.
 
 import { container, type SessionCommand } from "../../session-command.ts";
+import { activity } from "./activity.ts";
 import { changes } from "./changes.ts";
 import { collection } from "./collection.ts";
 import { consistency } from "./consistency.ts";
@@ -32,6 +33,7 @@ export const ringletCommand: SessionCommand = container(
     summary: "Provides the commands that are specific to Ringlet.",
   },
   [
+    activity,
     changes,
     collection,
     consistency,

@@ -6,6 +6,8 @@ import { writeFields } from "../../facts.ts";
 import type { SessionCall, SessionCommand } from "../../session-command.ts";
 import { commonFields, type NamedCluster, ofSentinel } from "./family.ts";
 
+const NO_LEADER = "IDONTKNOW this member knows no leader; ask another Sentinel";
+
 export const getMasterAddrByName: SessionCommand = ofSentinel(
   {
     name: "get-master-addr-by-name",
@@ -14,10 +16,12 @@ export const getMasterAddrByName: SessionCommand = ofSentinel(
     summary:
       "Returns the address of the Raft leader, or of a ring member if there are no strict databases. Without --open-sentinel, every name refers to this cluster.",
   },
-  (reply, { master: { address } }) => {
+  (reply, watched, call) => {
+    if (isOutdated(watched, call)) return reply.error(NO_LEADER);
+    const { host, port } = watched.master.address;
     reply.array(2);
-    reply.bulk(address.host);
-    reply.bulk(String(address.port));
+    reply.bulk(host);
+    reply.bulk(String(port));
   },
 );
 
@@ -28,7 +32,10 @@ export const master: SessionCommand = ofSentinel(
     syntax: "name:string",
     summary: "Describes the master.",
   },
-  (reply, watched, call) => writeFields(reply, masterFields(watched, call), true),
+  (reply, watched, call) =>
+    isOutdated(watched, call)
+      ? reply.error(NO_LEADER)
+      : writeFields(reply, masterFields(watched, call), true),
 );
 
 export const masters: SessionCommand = ofSentinel(
@@ -40,10 +47,28 @@ export const masters: SessionCommand = ofSentinel(
   },
   (reply, watched, call) => {
     const { names } = call.host.clustering.news;
+    // redis-py asks the next Sentinel about a master that is down, but raises an error reply.
+    const master = isOutdated(watched, call) ? { ...watched.master, isUp: false } : watched.master;
     reply.array(names.size);
-    for (const name of names) writeFields(reply, masterFields({ ...watched, name }, call), true);
+    for (const name of names) {
+      writeFields(reply, masterFields({ ...watched, master, name }, call), true);
+    }
   },
 );
+
+/**
+ * Returns true if the client should ask another Sentinel, because this member may be cut off from a
+ * newer leader. Otherwise a former leader would attract the clients that it has just disconnected.
+ * A member with ring databases or shards may still serve them, so it always names a master.
+ */
+function isOutdated(
+  { master }: NamedCluster,
+  { host: { strict, settings } }: SessionCall,
+): boolean {
+  if (strict === undefined || strict.shards !== undefined) return false;
+  if (settings.get("strictDatabases") !== "all" || strict.group.leader !== undefined) return false;
+  return master.isSelf || strict.group.outageReason !== undefined;
+}
 
 function masterFields({ name, master, replicas, sentinels }: NamedCluster, { host }: SessionCall) {
   return {

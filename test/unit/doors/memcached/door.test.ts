@@ -322,6 +322,20 @@ describe("limits", () => {
     expect(client.closed).toBe(true);
   });
 
+  it("delay only large values while unread replies exceed the budget", () => {
+    const node = new MemcachedNode({ inFlightBudgetBytes: 1024 * 1024 });
+    const [other, ...readers] = [1, 2, 3, 4].map(() => node.memcached());
+    ask(other!, `set a 0 0 600000\r\n${"x".repeat(600_000)}\r\nset b 0 0 1\r\nx\r\n`);
+    for (const client of readers) {
+      client.isReading = false;
+      client.sendBytes("get a\r\n");
+    }
+    expect(readers.map((client) => client.take().length > 0)).toEqual([true, true, false]);
+    expect(ask(other!, "get b\r\n")).toBe("VALUE b 0 1\r\nx\r\nEND\r\n");
+    readers[0]!.takeAll();
+    expect(readers[2]!.take().length).toBeGreaterThan(600_000);
+  });
+
   it("refuse a write when memory is full, and change nothing", () => {
     const node = new MemcachedNode({ maxMemoryBytes: 1 });
     const client = node.memcached();

@@ -353,6 +353,7 @@ describe("limits", () => {
     expect(writer.raw("CONFIG", "GET", "maxclients")).toContain("10000");
     for (let round = 0; round < 40; round++) {
       for (const client of clients) if (client.bufferedBytes !== 0) client.takeAll();
+      await node.runtime.advance(0);
       expect(waiting()).toBeLessThan(6 * MIB);
     }
     for (const client of clients) expect(client.take()).toMatch(/x\r\n\+PONG\r\n$/);

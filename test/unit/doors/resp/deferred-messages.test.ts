@@ -2,85 +2,27 @@
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { DeferredMessages } from "../../../../src/doors/resp/deferred-messages.ts";
-import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
-import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { breadth } from "../../../breadth.ts";
-import { type RingOptions, startRing, TWO_PER_RACK } from "../../ring/commands/simulated-ring.ts";
-import { strictServices } from "../../ring/membership/strict-ring.ts";
-import { TestClient, TestNode } from "../../server/node-under-test.ts";
-import { encodeRequest } from "../../store/harness.ts";
+import { type RingOptions, TWO_PER_RACK } from "../../ring/commands/simulated-ring.ts";
+import { TestNode } from "../../server/node-under-test.ts";
 import { RandomSource } from "../../store/random-source.ts";
+import {
+  LATENCY_MS,
+  MODES,
+  type Mode,
+  messagesOf,
+  range,
+  requests,
+  start,
+  times,
+} from "./cluster-clients.ts";
 
-const LATENCY_MS = 10;
-const END = "$3\r\nend\r\n";
-const range = (length: number) => Array.from({ length }, (_, i) => `${i}`);
-const requests = (text: string) =>
-  text
-    .split(", ")
-    .map((line) => encodeRequest(line.split(" ")))
-    .join("");
-/** Repeats commands, with the number of the repetition in place of "#". */
-const times = (count: number, text: string) =>
-  range(count)
-    .map((i) => text.replaceAll("#", i))
-    .join(", ");
 const PAIRS = times(20, "INCR key#, PUBLISH news #");
 const AT_DC_ONE: RingOptions = {
   places: TWO_PER_RACK,
   settings: { readConsistency: "dc_one", writeConsistency: "dc_one" },
 };
 
-function strict(strictShards: boolean): RingOptions {
-  const settings = { strictDatabases: "all", strictShards, diskReserveBytes: 4096 };
-  return { settings, services: strictServices(settings), disks: true };
-}
-
-async function start(options: RingOptions = {}) {
-  const services = () => ({ commands: nodeCommands });
-  const ring = await startRing({ latencyMs: () => LATENCY_MS, services, ...options });
-  await ring.until(() =>
-    ring.nodes.every(({ served }) => served!.dispatcher.strict?.group.isReady ?? true),
-  );
-  const roundTrips = (count: number) => ring.world.until(() => false, count * 2 * LATENCY_MS);
-
-  function connect(node: SimNode): TestClient {
-    const client = new TestClient("127.0.0.1:50000");
-    node.served!.accept(client);
-    return client;
-  }
-  /** Sends commands, and returns all output up to their last reply. */
-  async function ask(client: TestClient, text?: string): Promise<string> {
-    client.sendBytes(requests(text === undefined ? "ECHO end" : `${text}, ECHO end`));
-    let output = "";
-    await ring.until(() => {
-      output += client.take();
-      return output.endsWith(END);
-    });
-    return output.slice(0, -END.length);
-  }
-  /** Returns a function that takes the messages that have arrived. */
-  async function subscribe(node: SimNode): Promise<() => string[]> {
-    const client = connect(node);
-    await ask(client, "HELLO 3, PSUBSCRIBE news other __key*, SSUBSCRIBE news");
-    await roundTrips(1);
-    return () => messagesOf(client);
-  }
-  return { ...ring, roundTrips, connect, ask, subscribe };
-}
-
-const messagesOf = (client: TestClient): string[] =>
-  client
-    .take()
-    .split(">")
-    .slice(1)
-    .map((push) => push.split("\r\n").at(-2)!);
-
-type Mode = [name: string, options: RingOptions];
-const MODES: Mode[] = [
-  ["a ring", {}],
-  ["strict databases", strict(false)],
-  ["strict shards", { ...strict(true), places: TWO_PER_RACK }],
-];
 const BY_KEY: Mode = [
   "a ring of six",
   { places: TWO_PER_RACK, settings: { pipelineOrder: "key" } },

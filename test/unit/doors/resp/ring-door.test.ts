@@ -88,6 +88,7 @@ class RingClient {
       outputBytes: 0,
       pendingInputBytes: 0,
       pendingOutputBytes: 0,
+      outputMemoryBytes: 0,
       lastInputAt: 0,
       kill: () => {},
       finish: () => {},

@@ -18,6 +18,7 @@ function memberAt(index: number) {
   const whenDrained: (() => void)[] = [];
   const session = {
     isOpen: true,
+    capability: () => 1,
     get bufferedBytes() {
       return frames.reduce((sum, { length }) => sum + length, 0);
     },
@@ -28,10 +29,13 @@ function memberAt(index: number) {
     topology: { self: MEMBERS[index], members: MEMBERS, memberAt: () => MEMBERS[1 - index] },
     onRequest: requests.onRequest.bind(requests),
     onMembers: () => {},
+    linkTo: () => session,
+    longCommands: { progress: () => {} },
     tell: (_: unknown, frame: Uint8Array) => requests.tellFrame(session, frame),
   } as unknown as RingLinks;
-  const links = new RingGroupLinks(ring, {} as LinkCrypto);
   const tasks: (() => void)[] = [];
+  const runtime = { nextTurn: (task: () => void) => void tasks.push(task) } as Runtime;
+  const links = new RingGroupLinks(ring, {} as LinkCrypto, runtime);
   const received: Uint8Array[] = [];
   const channel = new PacketChannel(
     links,
@@ -71,4 +75,25 @@ it.each([
   const indexes = receiver.received.map((one) => packets.findIndex((sent) => sent.equals(one)));
   expect(indexes).toEqual([...packets.keys()]);
   expect(sender.channel.isIdle).toBe(true);
+});
+
+it("a short packet waits for only one of the long packets that may be passed", () => {
+  const [one, other] = [memberAt(0), memberAt(1)];
+  const send = (name: number, bytes: number, mayBePassed: boolean) =>
+    one.channel.send("other", Uint8Array.of(name), new Uint8Array(bytes), mayBePassed);
+  for (const name of [1, 2, 3]) send(name, 5 * MIB, true);
+  send(4, 10, true);
+  send(5, MIB, false);
+  for (let round = 0; round < 20; round++) {
+    one.sendTo(other);
+    other.sendTo(one);
+  }
+  expect(other.received.map((packet) => [packet[0], packet.length - 1])).toEqual([
+    [1, 5 * MIB],
+    [4, 10],
+    [5, MIB],
+    [2, 5 * MIB],
+    [3, 5 * MIB],
+  ]);
+  expect(one.channel.isIdle).toBe(true);
 });

@@ -1,0 +1,129 @@
+/**
+ * Closes the connections that a member without a majority cannot serve. Clients reconnect after a
+ * closed connection, and a load balancer or a Sentinel then gives them another member. After an
+ * error reply, they stay.
+ */
+import { latin1 } from "../../base/latin1.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import { isError, itemEnd } from "../../engine/encoded-replies.ts";
+import type { ClientState } from "../../server/client-state.ts";
+import type { RespConnection } from "../resp/connection.ts";
+import type { ClientWatch } from "./client-watch.ts";
+
+/** The state of the two kinds of databases at this member. */
+export interface Majorities {
+  /** True if commands may be refused now, or soon. */
+  readonly isInDoubt: boolean;
+  /** True if this member has lacked a majority for some seconds. */
+  readonly isCutOff: boolean;
+  /** Returns true if the client's commands on its selected database cannot be served. */
+  affects(session: ClientState): boolean;
+}
+
+export interface CutOffClientsParts {
+  readonly runtime: Pick<Runtime, "monotonic">;
+  readonly log: Logger;
+  readonly watch: ClientWatch;
+  readonly majorities: Majorities;
+  readonly connections: Iterable<RespConnection>;
+  /** Returns true for a command with which an operator inspects or repairs the cluster. */
+  isOperatorCommand(name: string): boolean;
+  /** Returns true for a connection of the `ringlet` command, which waits for the end of an outage. */
+  isOfTool(session: ClientState): boolean;
+}
+
+/**
+ * A connection stays open for at least as long as the outage had lasted when it was accepted, within
+ * these limits in ms. Clients that find no working member therefore reconnect less and less often.
+ */
+const MIN_AGE_MS = 3000;
+const MAX_AGE_MS = 60_000;
+/** Spreads the reconnections of many clients over several ticks. */
+const MAX_CLOSED_PER_TICK = 200;
+
+const REFUSAL =
+  /^-(UNKNOWN |EXECABORT .*|ERR )?(CLUSTERDOWN |Dynomite: Failed to achieve Quorum|Peer: Peer Node )/;
+const MAX_REFUSAL_PREFIX_BYTES = 128;
+
+export class CutOffClients {
+  readonly #parts: CutOffClientsParts;
+  /** The start of the outage in ms of Runtime.monotonic(). Undefined while there is none. */
+  #since: number | undefined;
+  #isLogged = false;
+
+  constructor(parts: CutOffClientsParts) {
+    this.#parts = parts;
+  }
+
+  /** Must be called several times a second. */
+  tick(): void {
+    const { runtime, watch, majorities, connections } = this.#parts;
+    const { isCutOff } = majorities;
+    const mayRefuse = isCutOff || majorities.isInDoubt;
+    if (!mayRefuse && watch.findRefusal !== undefined) {
+      for (const { origin } of connections) if (origin !== undefined) origin.isRefused = false;
+    }
+    watch.findRefusal = mayRefuse ? hasRefusal : undefined;
+    if (!isCutOff) {
+      this.#since = undefined;
+      this.#isLogged = false;
+      return;
+    }
+    this.#since ??= runtime.monotonic();
+    let closed = 0;
+    for (const connection of [...connections]) {
+      if (!this.#mustLeave(connection)) continue;
+      connection.explain("cutOff");
+      connection.finish();
+      if (++closed === MAX_CLOSED_PER_TICK) break;
+    }
+    if (closed !== 0) this.#logOnce();
+  }
+
+  /** Returns true if a connection that was accepted at this time is old enough to be closed. */
+  isDue(acceptedAt: number): boolean {
+    if (this.#since === undefined) return false;
+    const ageMs = Math.min(Math.max(MIN_AGE_MS, acceptedAt - this.#since), MAX_AGE_MS);
+    return this.#parts.runtime.monotonic() - acceptedAt >= ageMs;
+  }
+
+  #mustLeave(connection: RespConnection): boolean {
+    const { origin, session } = connection;
+    if (origin === undefined || !connection.canReconnect) return false;
+    if (connection.isFinishing || connection.closing || origin.isBeingChecked) return false;
+    if (session.transaction !== undefined || session.watched.size !== 0) return false;
+    if (!this.isDue(origin.acceptedAt) || this.#parts.isOfTool(session)) return false;
+    const isAffected = () => this.#parts.majorities.affects(session);
+    if (connection.waiting || connection.awaitsReply)
+      return session.isBlockedOnKeys && isAffected();
+    if (session.subscriber?.isActive === true && isAffected()) return true;
+    if (origin.isRefused && this.#isOperator(connection)) origin.isRefused = false;
+    return origin.isRefused;
+  }
+
+  /** The fast paths do not record their commands, so the last command counts only if it is recent. */
+  #isOperator({ session, lastInputAt }: RespConnection): boolean {
+    return (
+      session.lastCommandAt >= lastInputAt && this.#parts.isOperatorCommand(session.lastCommand)
+    );
+  }
+
+  #logOnce(): void {
+    if (this.#isLogged) return;
+    this.#isLogged = true;
+    this.#parts.log.warn(
+      "This member cannot serve commands, and closes the connections of the affected clients so that they reconnect to another member.",
+    );
+  }
+}
+
+/** Returns true if one of the replies is an error for the lack of a majority. */
+export function hasRefusal(replies: Uint8Array): boolean {
+  for (let at = 0; at < replies.length; at = itemEnd(replies, at)) {
+    if (!isError(replies.subarray(at))) continue;
+    const length = Math.min(replies.length - at, MAX_REFUSAL_PREFIX_BYTES);
+    if (REFUSAL.test(latin1(replies, at, length))) return true;
+  }
+  return false;
+}

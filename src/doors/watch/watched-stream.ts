@@ -1,0 +1,206 @@
+/** The stream of a network client, which knows whether the client has given up on its commands. */
+import type { Origin } from "../../engine/origin.ts";
+import { ForwardingStream } from "../../transport/forwarding-stream.ts";
+import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
+
+/**
+ * A command counts as delayed after a stall or a wait of this many ms. A client that closes its
+ * connection earlier may simply not be interested in the replies.
+ */
+export const DELAY_MS = 1000;
+
+/** A step of a check is quiet if less input arrives. A closed socket's backlog arrives faster. */
+const QUIET_BYTES = 32 * 1024;
+/** A check ends after this many quiet steps in a row, or after MAX_STEPS. */
+const QUIET_STEPS = 3;
+const MAX_STEPS = 60;
+/** The socket buffers of both ends hold less, so a client that sends more is still connected. */
+const MAX_CHECKED_BYTES = 16 * 1024 * 1024;
+
+/** The services that a stream needs from its ClientWatch. */
+export interface StreamWatch {
+  readonly findRefusal: ((replies: Uint8Array) => boolean) | undefined;
+  /** Calls noteStall() of all streams if the process has stalled. Returns Runtime.monotonic(). */
+  look(): number;
+  wasTroubledSince(time: number): boolean;
+  /** Calls the stream's stepCheck() periodically, until its check has ended. */
+  beginCheck(stream: WatchedStream): void;
+  /** Counts the input that checks hold, or releases it. Returns false if there is too much. */
+  hold(bytes: number): boolean;
+  forget(stream: WatchedStream): void;
+}
+
+interface Check {
+  steps: number;
+  quietSteps: number;
+  /** The held bytes at the previous step. */
+  bytesBefore: number;
+  readonly waiting: (() => void)[];
+}
+
+export class WatchedStream extends ForwardingStream implements StreamHandler, Origin {
+  /** The reader of this stream. `waiting` is true while earlier commands delay new input. */
+  reader: { readonly waiting: boolean; readonly pendingInputBytes?: number } | undefined;
+  /** The time at which the connection was accepted, in ms of Runtime.monotonic(). */
+  readonly acceptedAt: number;
+  /** True if the client has been sent an error because this member lacks a majority. */
+  isRefused = false;
+  readonly #watch: StreamWatch;
+  #handler: StreamHandler | undefined;
+  /** The time at which the oldest unanswered command began to wait. */
+  #progressAt: number;
+  #isDelayed = false;
+  #hasLeft = false;
+  #isPaused = false;
+  #check: Check | undefined;
+  #checkedAt = Number.NEGATIVE_INFINITY;
+  /** The input that has arrived during the check. It stays here if the client has left. */
+  #held: Uint8Array[] = [];
+  #heldBytes = 0;
+
+  constructor(inner: ByteStream, watch: StreamWatch) {
+    super(inner);
+    this.#watch = watch;
+    this.acceptedAt = watch.look();
+    this.#progressAt = this.acceptedAt;
+  }
+
+  get isGone(): boolean {
+    if (!this.#hasLeft) return false;
+    this.#isDelayed ||= this.#hasWaitedLong(this.#watch.look());
+    return this.#isDelayed;
+  }
+
+  untilChecked(): Promise<void> | undefined {
+    const now = this.#watch.look();
+    // A stream that is not being read does not report its end.
+    const isUnknown = this.#isPaused && now - this.#checkedAt >= DELAY_MS;
+    const mayRead = isUnknown && (this.reader?.pendingInputBytes ?? 0) <= MAX_CHECKED_BYTES;
+    if (mayRead && this.#check === undefined && this.#hasWaitedLong(now)) this.noteStall();
+    const check = this.#check;
+    return check && new Promise((resolve) => check.waiting.push(resolve));
+  }
+
+  get isBeingChecked(): boolean {
+    return this.#check !== undefined;
+  }
+
+  /** Records that a reply has been sent, after which the next command begins to wait. */
+  noteAnswer(): void {
+    if (this.isGone) return;
+    const now = this.#watch.look();
+    if (this.#isPaused) void this.untilChecked();
+    if (this.#check === undefined) this.#isDelayed = false;
+    this.#progressAt = now;
+  }
+
+  #hasWaitedLong(now: number): boolean {
+    return now - this.#progressAt >= DELAY_MS && this.#watch.wasTroubledSince(this.#progressAt);
+  }
+
+  /** Marks the client's commands as delayed, and begins a check. */
+  noteStall(): void {
+    this.#isDelayed = true;
+    if (this.#hasLeft) return;
+    const waiting = this.#check?.waiting ?? [];
+    this.#check = { steps: 0, quietSteps: 0, bytesBefore: this.#heldBytes, waiting };
+    if (this.#isPaused) this.inner.resume();
+    this.#watch.beginCheck(this);
+  }
+
+  stepCheck(): void {
+    const check = this.#check;
+    if (check === undefined) return;
+    const isQuiet = this.#heldBytes - check.bytesBefore < QUIET_BYTES;
+    check.quietSteps = isQuiet ? check.quietSteps + 1 : 0;
+    check.bytesBefore = this.#heldBytes;
+    if (check.quietSteps >= QUIET_STEPS || ++check.steps >= MAX_STEPS) this.release();
+  }
+
+  /** Ends the check of a client that is still connected, and delivers the held input. */
+  release(): void {
+    if (this.#check === undefined) return;
+    this.#checkedAt = this.#watch.look();
+    this.#endCheck();
+    if (this.#isPaused) this.inner.pause();
+    for (const bytes of this.takeHeld()) this.#handler?.received(bytes);
+    if (this.#check === undefined && this.reader?.waiting !== true) this.#isDelayed = false;
+  }
+
+  #endCheck(): void {
+    for (const resolve of this.#check?.waiting ?? []) resolve();
+    this.#check = undefined;
+  }
+
+  /** Removes and returns the input that has not been delivered. */
+  takeHeld(): Uint8Array[] {
+    const held = this.#held;
+    this.#watch.hold(-this.#heldBytes);
+    this.#held = [];
+    this.#heldBytes = 0;
+    return held;
+  }
+
+  // ---- StreamHandler, called by the inner stream ------------------------------------------------
+
+  received(bytes: Uint8Array): void {
+    const now = this.#watch.look();
+    if (this.reader?.waiting !== true) this.#progressAt = now;
+    if (this.#check === undefined) {
+      this.#handler!.received(bytes);
+      return;
+    }
+    this.#held.push(new Uint8Array(bytes));
+    this.#heldBytes += bytes.length;
+    if (!this.#watch.hold(bytes.length) || this.#heldBytes > MAX_CHECKED_BYTES) this.release();
+  }
+
+  ended(): void {
+    this.#leave();
+    this.#handler!.ended();
+  }
+
+  drained(): void {
+    if (!this.#hasLeft && !this.#isDelayed) this.#progressAt = this.#watch.look();
+    this.#handler!.drained();
+  }
+
+  closed(error?: Error): void {
+    this.#leave();
+    this.takeHeld();
+    this.#watch.forget(this);
+    this.#handler!.closed(error);
+  }
+
+  #leave(): void {
+    this.#watch.look();
+    this.#hasLeft = true;
+    this.#endCheck();
+  }
+
+  // ---- ByteStream, called by the reader ---------------------------------------------------------
+
+  override get heldBytes(): number {
+    return super.heldBytes + this.#heldBytes;
+  }
+
+  override start(handler: StreamHandler): void {
+    this.#handler = handler;
+    this.inner.start(this);
+  }
+
+  override write(bytes: Uint8Array): void {
+    if (this.#watch.findRefusal?.(bytes) === true) this.isRefused = true;
+    this.inner.write(bytes);
+  }
+
+  override pause(): void {
+    this.#isPaused = true;
+    if (this.#check === undefined) this.inner.pause();
+  }
+
+  override resume(): void {
+    this.#isPaused = false;
+    this.inner.resume();
+  }
+}

@@ -1,0 +1,77 @@
+// RINGLET ACTIVITY: lets an import find out if other clients have written, through any member.
+
+import { RingletError } from "../../../base/errors.ts";
+import type { CommandRow } from "../../../engine/command-table.ts";
+import { REQUEST_KIND, type RingPort } from "../../../ring/ring-api.ts";
+import { CommandError } from "../../../store/command.ts";
+import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export interface Writers {
+  /** The calls of commands that may change keys, since CONFIG RESETSTAT. */
+  readonly writes: number;
+  /** The number of clients in a blocking command. */
+  readonly blocked: number;
+}
+
+/** The members that are up, by index. A member that has not reported its writers has null. */
+export type ActivityReport = Record<string, Writers | null>;
+
+const TIMEOUT_MS = 2000;
+/** These run other commands, which strict databases do not count. */
+const WRAPPERS: ReadonlySet<string> = new Set(["exec", "ringlet|once", "ringlet|sync-write"]);
+
+const mayWrite = ({ write, reads, facts, fullName }: CommandRow): boolean =>
+  write || (facts.group === "scripting" && !reads) || WRAPPERS.has(fullName);
+
+export function writersOf({
+  table,
+  statistics,
+  clients,
+}: Pick<CommandHost, "table" | "statistics" | "clients">): Writers {
+  let writes = statistics.memcachedWrites();
+  for (const row of table.allRows()) if (mayWrite(row)) writes += statistics.callsOf(row);
+  return { writes, blocked: clients.blocked };
+}
+
+export const activity: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "activity",
+    arity: 2,
+    since: "1.0.0",
+    summary:
+      "Returns the numbers of write commands and of blocked clients of each member, as JSON.",
+  },
+  ({ host, inTransaction, reply }) => {
+    const ring = host.ring?.ring;
+    const own = { [ring?.topology.self.index ?? 0]: writersOf(host) };
+    if (ring === undefined) return void reply.bulk(encode(own));
+    if (inTransaction) {
+      throw new CommandError("ERR RINGLET ACTIVITY is not possible in a transaction");
+    }
+    return askOthers(ring).then((others) => (later) => later.bulk(encode({ ...others, ...own })));
+  },
+);
+
+const encode = (report: ActivityReport) => new TextEncoder().encode(JSON.stringify(report));
+
+async function askOthers(ring: RingPort): Promise<ActivityReport> {
+  const { members, self } = ring.topology;
+  const report: ActivityReport = {};
+  const others = members.filter((member) => member !== self && ring.isUp(member));
+  await Promise.all(
+    others.map(async (member) => {
+      try {
+        const body = await ring.request(member, REQUEST_KIND.describe, NO_BODY, TIMEOUT_MS);
+        report[member.index] = JSON.parse(new TextDecoder().decode(body)).writers ?? null;
+      } catch (error) {
+        if (!(error instanceof RingletError)) throw error;
+        report[member.index] = null;
+      }
+    }),
+  );
+  return report;
+}
+
+const NO_BODY = new Uint8Array(0);
