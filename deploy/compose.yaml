@@ -1,4 +1,5 @@
-# Three cluster members on one machine, for Redis clients on ports 8102, 8103 and 8104.
+# Three cluster members on one machine. Redis clients connect to port 8100, where HAProxy chooses a
+# working member, or to the members' ports 8102, 8103 and 8104.
 # Set RINGLET_REQUIREPASS and RINGLET_CLUSTER_SECRET in the environment or in deploy/.env, then run:
 #   docker compose --file deploy/compose.yaml up --build --wait
 # See docs/operations/deployment.md.
@@ -23,6 +24,8 @@ x-member: &member
     RINGLET_CLUSTER_REDIRECTS: ${RINGLET_CLUSTER_REDIRECTS:-no}
     # For clients that detect the kind of server: plain, cluster, or sentinel, which opens port 28102.
     RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-any}
+    # For HAProxy's health checks. The port is not published.
+    RINGLET_STATS_LISTEN: 0.0.0.0:22222
     RINGLET_REQUIREPASS: ${RINGLET_REQUIREPASS:?set it to the password for clients}
     RINGLET_CLUSTER_SECRET: ${RINGLET_CLUSTER_SECRET:?set it to at least 16 random characters}
   restart: unless-stopped
@@ -46,6 +49,13 @@ services:
     <<: *member
     ports: ["127.0.0.1:8104:8102"]
     volumes: ["data3:/data", "/tmp"]
+  balancer:
+    image: haproxy:2.6
+    ports: ["127.0.0.1:8100:8100"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
 
 volumes:
   data1:

@@ -1,5 +1,6 @@
 # A cluster of three members. Before you apply this file, set the image, and create a Secret named
-# "ringlet" with the keys "password" and "cluster". See docs/operations/deployment.md#kubernetes.
+# "ringlet" with the keys "password" and "cluster". Clients connect to ringlet-balancer:8100.
+# See docs/operations/deployment.md#kubernetes.
 #
 # Choose the mode before the first start. Changing it later means copying the data.
 #   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
@@ -17,7 +18,8 @@ spec:
   selector: { app: ringlet }
   ports: [{ name: peers, port: 8101 }]
 ---
-# For clients. Routes only to members that are ready.
+# For clients that bypass the balancer. It routes new connections only to members that are ready, but
+# leaves existing connections at a frozen member.
 apiVersion: v1
 kind: Service
 metadata: { name: ringlet }
@@ -33,6 +35,9 @@ spec:
   replicas: 3
   # A member is ready only when a majority is running, so the pods must start together.
   podManagementPolicy: Parallel
+  # A restarted pod has a new address, and DNS may return the old one for 30 seconds. The balancer
+  # must know the new address before the next pod stops.
+  minReadySeconds: 35
   selector: { matchLabels: { app: ringlet } }
   template:
     metadata: { labels: { app: ringlet } }
@@ -127,3 +132,105 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: ringlet }
 spec: { maxUnavailable: 1, selector: { matchLabels: { app: ringlet } } }
+---
+# One address for clients. HAProxy moves them away from a member that is frozen or cut off.
+apiVersion: v1
+kind: Service
+metadata: { name: ringlet-balancer }
+spec:
+  selector: { app: ringlet-balancer }
+  ports: [{ name: redis, port: 8100 }]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: ringlet-balancer }
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: ringlet-balancer } }
+  template:
+    metadata: { labels: { app: ringlet-balancer } }
+    spec:
+      automountServiceAccountToken: false
+      # The image's user "haproxy".
+      securityContext:
+        { runAsNonRoot: true, runAsUser: 99, seccompProfile: { type: RuntimeDefault } }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchLabels: { app: ringlet-balancer } }
+      containers:
+        - name: haproxy
+          image: haproxy:2.6
+          resources: { requests: { memory: 128Mi } }
+          env:
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # HAProxy needs full names. Replace cluster.local if your cluster has another domain.
+            - { name: PEERS, value: "ringlet-peers.$(POD_NAMESPACE).svc.cluster.local" }
+            - { name: MEMBER1, value: "ringlet-0.$(PEERS)" }
+            - { name: MEMBER2, value: "ringlet-1.$(PEERS)" }
+            - { name: MEMBER3, value: "ringlet-2.$(PEERS)" }
+          ports: [{ name: redis, containerPort: 8100 }]
+          readinessProbe: { tcpSocket: { port: 8100 }, periodSeconds: 2 }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: config, mountPath: /usr/local/etc/haproxy }]
+      volumes: [{ name: config, configMap: { name: ringlet-balancer } }]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: ringlet-balancer }
+spec: { maxUnavailable: 1, selector: { matchLabels: { app: ringlet-balancer } } }
+---
+# A copy of deploy/haproxy.cfg, which explains the settings.
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: ringlet-balancer }
+data:
+  haproxy.cfg: |
+    global
+      presetenv MEMBER1 ringlet1
+      presetenv MEMBER2 ringlet2
+      presetenv MEMBER3 ringlet3
+      fd-hard-limit 65536
+      hard-stop-after 5s
+    resolvers dns
+      parse-resolv-conf
+      hold nx 1d
+      hold timeout 1d
+      hold refused 1d
+      hold other 1d
+    defaults
+      mode tcp
+      timeout client 24d
+      timeout server 24d
+      timeout client-fin 30s
+      option tcpka
+      timeout connect 1s
+      retries 3
+      option redispatch 1
+      default-server resolvers dns resolve-prefer ipv4 init-addr none
+    listen ringlet
+      bind :8100
+      balance roundrobin
+      option httpchk
+      http-check send meth GET uri-lf %[nbsrv(ready),iif(/readyz,/healthz)]
+      http-check expect error-status L7OKC ! rstring ^draining
+      http-check expect status 200
+      timeout check 1s
+      default-server inter 500ms fastinter 1s downinter 500ms fall 2 rise 1 on-marked-down shutdown-sessions
+      server member1 "${MEMBER1}:8102" check port 22222
+      server member2 "${MEMBER2}:8102" check port 22222
+      server member3 "${MEMBER3}:8102" check port 22222
+    backend ready
+      option httpchk GET /readyz
+      timeout check 500ms
+      default-server inter 250ms fall 1 rise 1
+      server member1 "${MEMBER1}:8102" check port 22222
+      server member2 "${MEMBER2}:8102" check port 22222
+      server member3 "${MEMBER3}:8102" check port 22222

@@ -49,12 +49,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} logs more than one slow command per second. See SLOWLOG GET."
       - alert: RingletMemoryNearLimit
-        expr: ringlet_memory_used_bytes / (ringlet_memory_limit_bytes > 0) > 0.9 unless rate(ringlet_evicted_keys_total[10m]) > 0
+        expr: ringlet_memory_nearly_full == 1
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses over 90% of maxmemory and is not evicting keys."
+          summary: "{{ $labels.instance }} has used 80% of its memory capacity, and cannot evict keys. ringlet status names the limit."
       # The average covers a node that hovers at its limit, and has no clients of its own.
       - alert: RingletOutOfMemory
         expr: >-
@@ -87,13 +87,39 @@ groups:
           severity: critical
         annotations:
           summary: "Commands fail at {{ $labels.instance }}, because it cannot use its bucket. See its log."
+      # The window bridges the time between rare writes, and the instant value that between rare scrapes.
+      - alert: RingletWritesSlow
+        expr: max_over_time(ringlet_slow_writes[1m]) == 1 or ringlet_slow_writes == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Writes at {{ $labels.instance }} take seconds or time out. Cause: {{ $labels.cause }}. See ringlet status."
+      - alert: RingletDiskSlow
+        expr: ringlet_bottleneck{resource="disk"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow. Check the limits of its volume."
+      - alert: RingletMaxClientsReached
+        expr: >-
+          max_over_time(ringlet_clients_limit_reached[1m]) == 1
+          or ringlet_clients_limit_reached == 1
+          or max_over_time(ringlet_instance_clients_limit_reached[1m]) == 1
+          or ringlet_instance_clients_limit_reached == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has reached maxclients, and refuses new connections. See CLIENT LIST."
       - alert: RingletClientsRejected
         expr: rate(ringlet_clients_rejected_total[5m]) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refuses connections. Check maxclients and protected mode."
+          summary: "{{ $labels.instance }} refuses connections. Check the limits on clients, TLS and protected mode."
   - name: ringlet-health
     rules:
       - alert: RingletClusterUnavailable
@@ -114,7 +140,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A member is down, slow or cannot store writes, as {{ $labels.instance }} sees the cluster. See ringlet status."
+          summary: "A member is down, slow, full or cannot store writes, as {{ $labels.instance }} sees the cluster. See ringlet status."
       - alert: RingletQuorumLost
         expr: ringlet_cluster_failure_tolerance{of="availability",unit="members"} < 0
         for: 2m

@@ -1,0 +1,89 @@
+// Checks that the files in deploy/ and the manual agree with what the tests run.
+import { runInNewContext } from "node:vm";
+import { expect, it } from "vitest";
+import { parse, parseAllDocuments } from "yaml";
+import { BULLMQ, IOREDIS, NODE_REDIS, REDIS_PY } from "../../../bench/client-failover/settings.ts";
+import {
+  composeMembers,
+  type DeployedMember,
+  kubernetesMembers,
+  podVariables,
+  readDeployFile,
+  type Variables,
+} from "../deploy-files.ts";
+import { blocksOf } from "../page-shell.ts";
+
+const SECRETS = { password: "password", cluster: "secret" };
+const CONFIG = readDeployFile("haproxy.cfg").replace(/^ *(#.*)?\n/gm, "");
+const PORT = Number(/bind :(\d+)/.exec(CONFIG)![1]);
+/** The folder in which HAProxy's image looks for haproxy.cfg. */
+const FOLDER = "/usr/local/etc/haproxy";
+
+/** Returns the distinct servers of the configuration, as "host:port, check port". */
+function serversOf(env: Variables): string[] {
+  const servers = [...CONFIG.matchAll(/server \w+ "\$\{(\w+)\}:(\d+)" check port (\d+)/g)];
+  const hostOf = (name: string) => env[name] ?? CONFIG.match(`presetenv ${name} (.*)`)![1];
+  return [...new Set(servers.map(([, name, port, check]) => `${hostOf(name!)}:${port}, ${check}`))];
+}
+
+/** Returns the same for a member, whose HTTP endpoints must listen on all interfaces. */
+function addressOf({ host, clientPort, args, env }: DeployedMember, domain = ""): string {
+  const flag = args.indexOf("--stats-listen");
+  const stats = flag < 0 ? env.RINGLET_STATS_LISTEN! : args[flag + 1]!;
+  return `${host}${domain}:${clientPort}, ${stats.replace("0.0.0.0:", "")}`;
+}
+
+it("compose.yaml publishes HAProxy in front of its members", () => {
+  const { ports, volumes } = parse(readDeployFile("compose.yaml")).services.balancer;
+  expect(ports).toEqual([`127.0.0.1:${PORT}:${PORT}`]);
+  expect(volumes).toEqual([`./haproxy.cfg:${FOLDER}/haproxy.cfg:ro`]);
+  expect(serversOf({})).toEqual(composeMembers(SECRETS).map((member) => addressOf(member)));
+});
+
+it("kubernetes.yaml has a Service for HAProxy, with the same configuration", () => {
+  const objects = parseAllDocuments(readDeployFile("kubernetes.yaml")).map((each) => each.toJS());
+  const find = (kind: string) =>
+    objects.find((one) => one.kind === kind && one.metadata.name === "ringlet-balancer");
+  const { metadata, spec } = find("Deployment").spec.template;
+  expect(find("Service").spec).toMatchObject({
+    selector: metadata.labels,
+    ports: [{ port: PORT }],
+  });
+  expect(find("ConfigMap").data).toEqual({ "haproxy.cfg": CONFIG });
+  expect(spec.volumes).toEqual([{ name: "config", configMap: find("ConfigMap").metadata }]);
+  expect(spec.containers[0].volumeMounts).toEqual([{ name: "config", mountPath: FOLDER }]);
+  expect(serversOf(podVariables(spec.containers[0].env, "balancer", SECRETS))).toEqual(
+    kubernetesMembers(SECRETS).map((member) => addressOf(member, ".shop.svc.cluster.local")),
+  );
+});
+
+it("haproxy.cfg lets connections be idle for weeks", () => {
+  expect(CONFIG.match(/timeout (client|server|tunnel) .*/g)).toEqual([
+    "timeout client 24d",
+    "timeout server 24d",
+  ]);
+});
+
+it("the manual recommends the client options that the tests use", () => {
+  const [javaScript, python] = blocksOf("docs/cluster/one-url.md", "Client options");
+  const url = "redis://host";
+  const calls: unknown[][] = [];
+  function record(...args: unknown[]) {
+    calls.push(args);
+  }
+  const names = { Redis: record, createClient: record, Queue: record };
+  runInNewContext(javaScript!.text, { url, ...names });
+  const text = (value: unknown) =>
+    JSON.stringify(value, (_, one) => (typeof one === "function" ? `returns ${one()}` : one));
+  expect(calls.map(text)).toEqual(
+    [
+      [url, IOREDIS.plain],
+      [{ url, ...NODE_REDIS.plain }],
+      ["emails", { connection: { url, ...BULLMQ } }],
+    ].map(text),
+  );
+  const { backoff, retries } = REDIS_PY.plain.retry;
+  expect(python!.text.replace(/\s+/g, " ")).toContain(
+    `from_url(url, retry=Retry(ConstantBackoff(${backoff}), ${retries}), retry_on_error=[redis.ConnectionError, redis.TimeoutError, OSError])`,
+  );
+});
