@@ -19,8 +19,8 @@ const TYPES = new Map([
   ["map<", "Map<string, "],
 ]);
 
-/** `rows` has each row with the path and the name of its export. */
-export function repliesText(rows, sourceOf) {
+/** `rows` has each row with the path and the name of its export. Editors complete `names`. */
+export function repliesText(rows, names, sourceOf) {
   const lines = rows.flatMap(({ path, exported, row }) => {
     const declaration = new RegExp(`export const ${exported}: \\w*Command<\\s*"([^"]*)"`);
     const declared = declaration.exec(sourceOf(path))?.[1];
@@ -31,6 +31,12 @@ export function repliesText(rows, sourceOf) {
 /** The reply of each command that declares one. \`S\` is the type of a bulk string. */
 export interface CommandReplies<S> {
 ${lines.sort().join("")}}
+
+/** The names of the commands that execute() can run. */
+export type CommandName = ${names
+    .map((name) => `"${name.toUpperCase()}"`)
+    .sort()
+    .join(" | ")};
 `;
 }
 

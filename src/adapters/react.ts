@@ -11,14 +11,12 @@ import type {
   LiveSource,
   LocalLiveOptions,
 } from "../client/live/live-api.ts";
-import type { CommandArgument } from "../client/pipelined-client.ts";
-import type { ReplyFormat } from "../client/reply-format.ts";
-import type { ReplyTo } from "../client/reply-types.ts";
+import type { AnyFormat } from "../client/reply-format.ts";
+import type { Words as Command, Completed, ReplyTo } from "../client/reply-types.ts";
 
 export type { LiveQuery, LiveResult, LiveSource, LocalLiveOptions };
 
 type Source = LiveSource | null | undefined;
-type Command = readonly CommandArgument[];
 
 /**
  * Runs a read command on a local database or an offline page, and renders the component again when
@@ -33,21 +31,27 @@ type Command = readonly CommandArgument[];
  */
 export function useRead<const C extends Command, F extends "text">(
   db: Source,
-  command: C | null | undefined,
+  command: Completed<C> | null | undefined,
   options?: LocalLiveOptions & Partial<As<F>>,
 ): LiveResult<ReplyTo<C, "text">>;
 /** Reads a live query that returns stored strings as Uint8Array. */
 export function useRead<const C extends Command, F extends "bytes">(
   db: Source,
-  command: C | null | undefined,
+  command: Completed<C> | null | undefined,
   options: LocalLiveOptions & As<F>,
 ): LiveResult<ReplyTo<C, "bytes">>;
+/** Reads a live query whose reply JSON.stringify() preserves. */
+export function useRead<const C extends Command, F extends "plain">(
+  db: Source,
+  command: Completed<C> | null | undefined,
+  options: LocalLiveOptions & As<F>,
+): LiveResult<ReplyTo<C, "plain">>;
 // The overloads above have two type parameters, so that useRead<string[]>() selects this one.
 /** Reads a live query whose reply has the type `T`, as for JSON. The type is not checked. */
 export function useRead<T = unknown>(
   db: Source,
-  command: Command | null | undefined,
-  options?: LocalLiveOptions & Partial<As<ReplyFormat>>,
+  command: Completed | null | undefined,
+  options?: LocalLiveOptions & Partial<As<AnyFormat>>,
 ): LiveResult<T>;
 export function useRead(
   db: Source,

@@ -7,7 +7,7 @@ import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
-import { REPLY_FORMATS, type ReplyFormat } from "./reply-format.ts";
+import { type AnyFormat, REPLY_FORMATS } from "./reply-format.ts";
 
 /** Options for a single command. */
 export interface ExecuteOptions {
@@ -50,7 +50,7 @@ export interface SetGetOptions extends SetOptions, SetConditions {
 }
 
 /** Every option that set() accepts. */
-export interface AnySetOptions extends SetOptions, SetConditions, Partial<As<ReplyFormat>> {
+export interface AnySetOptions extends SetOptions, SetConditions, Partial<As<AnyFormat>> {
   readonly get?: boolean;
 }
 
@@ -64,16 +64,67 @@ export interface TransactionOptions extends ExecuteOptions {
 }
 
 /** The option that selects the format of a reply. */
-export interface As<Format extends ReplyFormat> {
-  /** Returns stored strings as Uint8Array ("bytes", the default), as text, or as parsed JSON. */
+export interface As<Format extends AnyFormat> {
+  /**
+   * Returns stored strings as Uint8Array ("bytes", the default), as "text", or parsed as "json".
+   * "plain" is like "text", but returns maps as objects, so that JSON.stringify() preserves the reply.
+   * Among the options of a node or a client, `as` sets the default for its calls.
+   */
   readonly as: Format;
 }
 
 /** The default format of a reply. */
 export type AsBytes = Partial<As<"bytes">>;
 
+/** The option `as: Format`, which may be omitted if `Default` is such a format. */
+export type AsOrDefault<Format extends AnyFormat, Default> = [Default] extends [Format]
+  ? Partial<As<Format>>
+  : As<Format>;
+
+/**
+ * The last parameter of a call with `as: Format`. It may be omitted if `Default` is such a format.
+ * `Given` is a type parameter of the signature that stands for `Format`.
+ */
+export type OptionsFor<
+  Options,
+  Format extends AnyFormat,
+  Default,
+  Given extends AnyFormat = Format,
+> = [Default] extends [Format]
+  ? [options?: Options & Partial<As<Given>>]
+  : [options: Options & As<Given>];
+
+/**
+ * The default format of a client that was created with `as: F`. Options of the type `any` and
+ * ReturnType<typeof createClient> mean bytes. The lookup keeps the compiler from inferring `F` from
+ * the variable that receives the client.
+ *
+ * A function that creates a client has two overloads with the same type parameter, even if one does
+ * not use it. An application's mock of the function, which knows only bytes, then has its type.
+ */
+export type DefaultFormat<F extends AnyFormat> = AnyFormat extends F
+  ? "bytes"
+  : { [Format in AnyFormat]: Format }[F];
+
+const ERROR_MODES = ["throw", "return"] as const;
+
+export type ErrorMode = (typeof ERROR_MODES)[number];
+
+/** The option that gives each reply of a transaction the type of its command. */
+export interface Errors<Mode extends ErrorMode> {
+  /**
+   * Decides what happens if a command fails while the transaction runs. With "throw", the call
+   * rejects with the first such error. With "return", the reply of that command is a RingletError.
+   * The other commands run in both cases.
+   */
+  readonly errors: Mode;
+}
+
+/** Every option that transaction() accepts. */
+export type AnyTransactionOptions = Formatted<TransactionOptions> & Partial<Errors<ErrorMode>>;
+
 /** Options with any format. */
-export type Formatted<Options> = Options & Partial<As<ReplyFormat>>;
+export type Formatted<Options> = Options & Partial<As<AnyFormat>>;
 
 /** Options for ready(). */
 export interface ReadyOptions {
@@ -195,11 +246,15 @@ function readFlag(given: unknown, name: string): boolean {
   throw badArgument(`${name} must be true or false, not ${typeName(given)}`);
 }
 
-function readFormat(given: unknown, name: string): ReplyFormat {
-  const format = REPLY_FORMATS.find((known) => known === given);
-  if (format !== undefined) return format;
+function readWord<Word>(words: readonly Word[], given: unknown, name: string): Word {
+  if (words.includes(given as Word)) return given as Word;
+  const wanted = `"${words.slice(0, -1).join('", "')}" or "${words.at(-1)}"`;
   const shown = typeof given === "string" ? JSON.stringify(given) : typeName(given);
-  throw badArgument(`${name} must be "bytes", "text" or "json", not ${shown}`);
+  throw badArgument(`${name} must be ${wanted}, not ${shown}`);
+}
+
+function readFormat(given: unknown, name: string): AnyFormat {
+  return readWord(REPLY_FORMATS, given, name);
 }
 
 export const READY_OPTIONS: OptionReaders<ReadyOptions> = { signal: readSignal };
@@ -221,10 +276,11 @@ export const SET_OPTIONS: OptionReaders<AnySetOptions> = {
   get: readFlag,
 };
 
-export const TRANSACTION_OPTIONS: OptionReaders<Formatted<TransactionOptions>> = {
+export const TRANSACTION_OPTIONS: OptionReaders<AnyTransactionOptions> = {
   ...EXECUTE_OPTIONS,
   // Keys are validated when they are encoded.
   watch: (given) => given as CommandArgument,
+  errors: (given, name) => readWord(ERROR_MODES, given, name),
 };
 
 /** Returns the arguments of SET that follow the value. Throws RingletError BAD_ARGUMENT. */

@@ -7,7 +7,7 @@ import type { RespValue } from "../codec/resp-value.ts";
 import type { AnySetOptions, ExecuteOptions } from "./call-options.ts";
 import type { LongReplyTaker, NodeConnection, Waiter } from "./pipelined-client.ts";
 import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
-import { formatReply, type ReplyFormat } from "./reply-format.ts";
+import { type AnyFormat, formatReply } from "./reply-format.ts";
 import type { ReplyMaker } from "./reply-reader.ts";
 import type { Commands } from "./transaction.ts";
 import type { Yielder } from "./yielder.ts";
@@ -30,7 +30,7 @@ export function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
 /** A call of several commands resolves to an array of their replies, including error replies. */
 export class Call implements Waiter, LongReplyTaker {
   readonly promise: Promise<unknown>;
-  readonly format: ReplyFormat;
+  readonly format: AnyFormat;
   readonly #result: Result;
   readonly #yielder: Yielder | undefined;
   #resolve!: (value: unknown) => void;
@@ -44,7 +44,7 @@ export class Call implements Waiter, LongReplyTaker {
   #abandon: (() => void) | undefined;
   #ended: ((isAnswered: boolean) => void) | undefined;
 
-  constructor(result: Result, format: ReplyFormat, yielder: Yielder | undefined) {
+  constructor(result: Result, format: AnyFormat, yielder: Yielder | undefined) {
     this.format = format;
     this.#result = result;
     this.#yielder = yielder;

@@ -8,10 +8,14 @@ import type { Runtime } from "../base/runtime.ts";
 import { Call, type Result, resultOfSet } from "./call.ts";
 import {
   type AnySetOptions,
+  type AnyTransactionOptions,
   type As,
-  type AsBytes,
+  type AsOrDefault,
+  type ErrorMode,
+  type Errors,
   type ExecuteOptions,
   type Formatted,
+  type OptionsFor,
   ofCall,
   readExecuteOptions,
   readOptions,
@@ -27,11 +31,19 @@ import { ClientConnections, type ConnectionsParts } from "./client-connections.t
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 import type { Reply } from "./plain-reply.ts";
-import { formatReply, type TextReply } from "./reply-format.ts";
-import type { InferredReply } from "./reply-types.ts";
+import { type AnyFormat, formatReply, type PlainReply, type TextReply } from "./reply-format.ts";
+import type {
+  CommandsOrBuilder,
+  Completed,
+  InferredReply,
+  RepliesTo,
+  StoredValue,
+  Words,
+} from "./reply-types.ts";
 import { type Way, wayOf } from "./shared-commands.ts";
 import {
   type Commands,
+  checkResults,
   conflict,
   enclosed,
   resultsOf,
@@ -49,38 +61,55 @@ export interface NodeClientParts extends ConnectionsParts {
   readonly yields?: boolean;
   /** Set if the node cannot run commands. Every call then fails with this error. */
   readonly refusal?: { readonly code: string; readonly message: string } | undefined;
+  /** The format of the calls that have no option `as`. Default: "bytes". */
+  readonly as?: AnyFormat | undefined;
 }
 
 /** The methods that run commands. Nodes, remote clients and Durable Objects all have them. */
-export type CommandMethods = Pick<CommandClient, "get" | "set" | "del" | "execute" | "transaction">;
+export type CommandMethods<F extends AnyFormat = "bytes"> = Pick<
+  CommandClient<F>,
+  "get" | "set" | "del" | "execute" | "transaction"
+>;
 
-export class CommandClient {
+/** `F` is the format of the calls that have no option `as`. */
+export class CommandClient<F extends AnyFormat = "bytes"> {
   protected readonly parts: NodeClientParts;
   protected readonly connections: ClientConnections;
   protected isClosed = false;
   readonly #yielder: Yielder | undefined;
+  readonly #format: AnyFormat;
 
   constructor(parts: NodeClientParts) {
     this.parts = parts;
+    this.#format = parts.as ?? "bytes";
     this.connections = new ClientConnections(parts);
     if (parts.yields && parts.runtime.nextTurn) this.#yielder = new Yielder(parts.runtime);
   }
 
   /** Returns the value of a string key as UTF-8 text, or undefined if the key does not exist. */
-  get(key: CommandArgument, options: ExecuteOptions & As<"text">): Promise<string | undefined>;
+  get(
+    key: CommandArgument,
+    options: ExecuteOptions & As<"text" | "plain">,
+  ): Promise<string | undefined>;
   /**
    * Returns the value of a string key as parsed JSON, or undefined if the key does not exist.
    * Rejects with BAD_JSON if the value is not JSON. The type `T` is not checked.
    */
   get<T = unknown>(
     key: CommandArgument,
-    options: ExecuteOptions & As<"json">,
+    ...options: OptionsFor<ExecuteOptions, "json", F>
   ): Promise<T | undefined>;
+  /** Returns the value of a string key as bytes, or undefined if the key does not exist. */
+  get(key: CommandArgument, options: ExecuteOptions & As<"bytes">): Promise<Uint8Array | undefined>;
+  // This signature keeps clients with different defaults from being assignable to each other.
   /**
    * Returns the value of a string key, or undefined if the key does not exist. Rejects with the
    * same errors as {@link execute}.
    */
-  get(key: CommandArgument, options?: ExecuteOptions & AsBytes): Promise<Uint8Array | undefined>;
+  get(
+    key: CommandArgument,
+    options?: ExecuteOptions & Partial<As<F>>,
+  ): Promise<StoredValue<F> | undefined>;
   get(
     key: CommandArgument,
     options?: Formatted<ExecuteOptions>,
@@ -97,19 +126,19 @@ export class CommandClient {
   set(
     key: CommandArgument,
     value: CommandArgument,
-    options: SetGetOptions & As<"text">,
+    options: SetGetOptions & AsOrDefault<"text" | "plain", F>,
   ): Promise<string | undefined>;
   /** Sets a key, and returns its previous value as parsed JSON. */
   set<T = unknown>(
     key: CommandArgument,
     value: CommandArgument,
-    options: SetGetOptions & As<"json">,
+    options: SetGetOptions & AsOrDefault<"json", F>,
   ): Promise<T | undefined>;
   /** Sets a key, and returns its previous value, or undefined if the key did not exist. */
   set(
     key: CommandArgument,
     value: CommandArgument,
-    options: SetGetOptions & AsBytes,
+    options: SetGetOptions & AsOrDefault<"bytes", F>,
   ): Promise<Uint8Array | undefined>;
   /**
    * Sets a key only if it does not exist (`nx`) or only if it exists (`xx`). Returns true if the
@@ -170,10 +199,15 @@ export class CommandClient {
   }
 
   /** Runs a Redis command, and returns the bulk strings of its reply as UTF-8 text. */
-  execute<const C extends readonly CommandArgument[], F extends "text", Expected = never>(
-    command: C,
-    options: ExecuteOptions & As<F>,
+  execute<const C extends Words, G extends "text", Expected = never>(
+    command: Completed<C>,
+    ...options: OptionsFor<ExecuteOptions, "text", F, G>
   ): Promise<InferredReply<C, "text", Expected>>;
+  /** Runs a Redis command, and returns a reply that JSON.stringify() preserves. See PlainReply. */
+  execute<const C extends Words, G extends "plain", Expected = never>(
+    command: Completed<C>,
+    ...options: OptionsFor<ExecuteOptions, "plain", F, G>
+  ): Promise<InferredReply<C, "plain", Expected>>;
   /**
    * Runs a Redis command and resolves to its reply. Commands that change the state of the
    * connection are not supported.
@@ -198,26 +232,26 @@ export class CommandClient {
    * @example
    * await client.execute(["HSET", "user:1", "name", "Ada"], { consistency: "DC_QUORUM" });
    */
-  execute<const C extends readonly CommandArgument[], F extends "bytes", Expected = never>(
-    command: C,
-    options?: ExecuteOptions & Partial<As<F>>,
+  execute<const C extends Words, G extends "bytes", Expected = never>(
+    command: Completed<C>,
+    ...options: OptionsFor<ExecuteOptions, "bytes", F, G>
   ): Promise<InferredReply<C, "bytes", Expected>>;
   /**
    * Runs a Redis command whose reply has the type `T`, which is not checked. With `as: "json"`, bulk
    * strings are parsed as JSON. Inside an array or map, strings that are not JSON are returned as
    * text. If the whole reply is such a string, the call rejects with BAD_JSON.
    */
-  execute<T = unknown>(
-    command: readonly CommandArgument[],
-    options?: Formatted<ExecuteOptions>,
-  ): Promise<T>;
+  execute<T = unknown>(command: Completed, options?: Formatted<ExecuteOptions>): Promise<T>;
   /** The signature for a union of a client and a page, which has no generic overloads. */
   execute(
     command: readonly CommandArgument[],
-    options: ExecuteOptions & As<"text">,
+    ...options: OptionsFor<ExecuteOptions, "text", F>
   ): Promise<TextReply>;
   /** The signature for types that see only the last overload, such as those of a Worker's stubs. */
-  execute(command: readonly CommandArgument[], options?: ExecuteOptions & AsBytes): Promise<Reply>;
+  execute(
+    command: readonly CommandArgument[],
+    ...options: OptionsFor<ExecuteOptions, "bytes", F>
+  ): Promise<Reply>;
   execute(
     command: readonly CommandArgument[],
     options?: Formatted<ExecuteOptions>,
@@ -235,24 +269,44 @@ export class CommandClient {
 
   /** Runs a transaction, and returns the bulk strings of its replies as UTF-8 text. */
   transaction(
-    commands: TransactionCommands,
-    options: TransactionOptions & As<"text">,
+    commands: CommandsOrBuilder,
+    ...options: OptionsFor<UntypedOptions, "text", F>
   ): Promise<TextReply[]>;
+  /**
+   * Runs a transaction, and infers the type of each reply as execute() does. The option `errors`
+   * decides whether a command that fails makes the call reject, or has a RingletError as its reply.
+   *
+   * @example
+   * const [visits] = await client.transaction(
+   *   [["INCR", "visits"], ["EXPIRE", "visits", 60]],
+   *   { errors: "throw" },
+   * );
+   */
+  transaction<const C extends readonly Words[], Mode extends ErrorMode, G extends AnyFormat = F>(
+    commands: CommandsOrBuilder<C>,
+    options: TransactionOptions & Errors<Mode> & Partial<As<G>>,
+  ): Promise<RepliesTo<C, G, Mode>>;
   /**
    * Runs a transaction, and parses the bulk strings of its replies as JSON. Strings that are not
    * JSON are returned as text. The type `T` is not checked.
    */
   transaction<T extends readonly unknown[] = unknown[]>(
-    commands: TransactionCommands,
-    options: TransactionOptions & As<"json">,
+    commands: CommandsOrBuilder,
+    ...options: OptionsFor<TransactionOptions & Partial<Errors<ErrorMode>>, "json", F>
   ): Promise<T>;
+  // The type parameter lets an application's own overloads, which lack this one, still match.
+  /** Runs a transaction, and returns replies that JSON.stringify() preserves. See PlainReply. */
+  transaction<G extends "plain">(
+    commands: CommandsOrBuilder,
+    ...options: OptionsFor<TransactionOptions, "plain", F, G>
+  ): Promise<(G extends "plain" ? PlainReply : TextReply)[]>;
   /**
    * Runs commands atomically with MULTI and EXEC, and resolves to their replies. In a ring, all
    * keys must have the same owners, which a hash tag ensures.
    *
    * If a command is invalid, the call rejects and no command runs. As in Redis, there is no
    * rollback: if a command fails while it runs, its reply is a RingletError and the other commands
-   * still run.
+   * still run. With the option `errors`, each reply has the type of its command.
    *
    * Rejects with CONFLICT if a watched key has changed, or with the errors of {@link execute}.
    *
@@ -260,20 +314,20 @@ export class CommandClient {
    * const [visits] = await client.transaction([["INCR", "visits"], ["EXPIRE", "visits", 60]]);
    */
   transaction(
-    commands: TransactionCommands,
-    options?: TransactionOptions & AsBytes,
+    commands: CommandsOrBuilder,
+    ...options: OptionsFor<TransactionOptions, "bytes", F>
   ): Promise<Reply[]>;
   async transaction(
     commands: TransactionCommands,
-    options?: Formatted<TransactionOptions>,
+    options?: Formatted<TransactionOptions | AnyTransactionOptions>,
   ): Promise<unknown> {
     try {
-      const read = readOptions(options, TRANSACTION_OPTIONS);
+      const read = readOptions<AnyTransactionOptions>(options, TRANSACTION_OPTIONS);
       // Only the results of EXEC are parsed as JSON.
-      const isJson = read.as === "json";
+      const isJson = (read.as ?? this.#format) === "json";
       const replies = await this.#transact(commands, isJson ? { ...read, as: "bytes" } : read);
       const results = resultsOf(replies as Reply[]);
-      return isJson ? formatReply(results, "json") : results;
+      return checkResults(isJson ? formatReply(results, "json") : results, read.errors);
     } catch (error) {
       return this.#refuse(error);
     }
@@ -379,7 +433,7 @@ export class CommandClient {
     result: Result,
     ended?: (isAnswered: boolean) => void,
   ): Promise<unknown> {
-    const { signal, timeoutMs, as = "bytes" } = callOptions;
+    const { signal, timeoutMs, as = this.#format } = callOptions;
     const call = new Call(result, as, this.#yielder);
     if (signal !== undefined || timeoutMs !== undefined) {
       call.limit(callOptions, this.parts.runtime);
@@ -407,6 +461,9 @@ export class CommandClient {
     }
   }
 }
+
+/** The options of a transaction whose replies have the general type. */
+type UntypedOptions = TransactionOptions & { readonly errors?: undefined };
 
 /** A topic without pushes. Its listener only reports that the stream has been lost. */
 const WATCH_TOPIC = "watch";

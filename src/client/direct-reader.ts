@@ -5,7 +5,7 @@
  */
 import { type DecodeText, decodeView, isOk } from "../codec/resp-build.ts";
 import { LineReader } from "../codec/resp-direct.ts";
-import type { ReplyFormat } from "./reply-format.ts";
+import type { AnyFormat } from "./reply-format.ts";
 
 /** The result of read() for a reply that the codec must parse. */
 export const UNREAD = Symbol("unread");
@@ -33,7 +33,7 @@ export class DirectReader extends LineReader {
   }
 
   /** Returns the reply at `at`, or UNREAD. The result shares no memory with `bytes`. */
-  read(bytes: Uint8Array, at: number, format: ReplyFormat, depth = 0): unknown {
+  read(bytes: Uint8Array, at: number, format: AnyFormat, depth = 0): unknown {
     if (at + 3 > bytes.length) return UNREAD;
     switch (bytes[at]) {
       case BULK:
@@ -63,7 +63,7 @@ export class DirectReader extends LineReader {
     }
   }
 
-  #bulk(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
+  #bulk(bytes: Uint8Array, at: number, format: AnyFormat, depth: number): unknown {
     const length = this.length(bytes, at);
     const start = this.end;
     const end = start + length;
@@ -71,7 +71,7 @@ export class DirectReader extends LineReader {
     // slice() would not copy if `bytes` is a Buffer.
     if (format === "bytes") return new Uint8Array(bytes.subarray(start, end));
     const text = this.#decode(bytes, start, end);
-    if (format === "text") return text;
+    if (format !== "json") return text;
     try {
       return JSON.parse(text);
     } catch {
@@ -79,7 +79,7 @@ export class DirectReader extends LineReader {
     }
   }
 
-  #array(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
+  #array(bytes: Uint8Array, at: number, format: AnyFormat, depth: number): unknown {
     const length = this.length(bytes, at);
     if (length < 0) return UNREAD;
     const items: unknown[] = [];
@@ -91,7 +91,7 @@ export class DirectReader extends LineReader {
     return items;
   }
 
-  #map(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
+  #map(bytes: Uint8Array, at: number, format: AnyFormat, depth: number): unknown {
     const length = this.length(bytes, at);
     if (length < 0) return UNREAD;
     const entries = new Map<string, unknown>();
@@ -103,7 +103,8 @@ export class DirectReader extends LineReader {
       entries.set(name, item);
     }
     // Different binary names may have been decoded to the same text.
-    return entries.size === length ? entries : UNREAD;
+    if (entries.size !== length) return UNREAD;
+    return format === "plain" ? Object.fromEntries(entries) : entries;
   }
 
   /** Reads a short line of text. */

@@ -3,9 +3,10 @@ import { ChangeSource } from "./change-source.ts";
 import { type Change, type ChangesOptions, readChangesOptions } from "./changes.ts";
 import { CommandClient } from "./command-client.ts";
 import { readSubscribeOptions, type SubscribeOptions } from "./messages.ts";
+import type { AnyFormat } from "./reply-format.ts";
 import { Subscription } from "./subscription.ts";
 
-export class FollowingClient extends CommandClient {
+export class FollowingClient<F extends AnyFormat = "bytes"> extends CommandClient<F> {
   /** The open change streams. */
   readonly #sources = new Set<ChangeSource>();
   readonly #subscriptions = new Set<Subscription>();

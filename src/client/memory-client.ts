@@ -40,8 +40,7 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
   readonly remoteAddress: string;
   readonly localAddress = EMBEDDED;
   readonly probePeer: ByteStream["probePeer"];
-  /** The number of received bytes that the application has not consumed yet. */
-  unreadBytes = 0;
+  #unreadBytes = 0;
   #handler: StreamHandler | undefined;
   protected readonly limits: RequestLimits;
   readonly #isWhole: boolean;
@@ -63,7 +62,7 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
   }
 
   get bufferedBytes(): number {
-    return this.unreadBytes;
+    return this.#unreadBytes;
   }
 
   protected get isReady(): boolean {
@@ -115,6 +114,17 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
 
   protected gone(): void {
     this.#handler?.closed();
+  }
+
+  /** Reports how many received bytes the application has not consumed yet. */
+  noteUnread(bytes: number): void {
+    const hasDrained = bytes === 0 && this.#unreadBytes !== 0;
+    this.#unreadBytes = bytes;
+    if (hasDrained) this.reportDrained();
+  }
+
+  protected reportDrained(): void {
+    void Promise.resolve().then(() => this.isClosed || this.#handler?.drained());
   }
 
   async #hangUpUnless(probed: Promise<boolean>): Promise<boolean> {

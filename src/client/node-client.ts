@@ -3,6 +3,7 @@ import { type GroupChoice, GroupDefinition } from "../group/definition.ts";
 import type { MachineHost } from "../group/state/hosted.ts";
 import { FollowingClient } from "./following-client.ts";
 import { RemoteGroup } from "./remote-group.ts";
+import type { AnyFormat } from "./reply-format.ts";
 
 export type { ExecuteOptions, SetOptions } from "./call-options.ts";
 export type { NodeClientParts } from "./command-client.ts";
@@ -12,7 +13,7 @@ export type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
  * A client for a remote node. It runs Redis commands, subscribes to Pub/Sub channels, streams key
  * changes and opens collections. Use createClient() to create one.
  */
-export class NodeClient extends FollowingClient {
+export class NodeClient<F extends AnyFormat = "bytes"> extends FollowingClient<F> {
   #group: RemoteGroup | undefined;
 
   /**

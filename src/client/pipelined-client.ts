@@ -30,6 +30,11 @@ export interface Waiter {
    * number of replies that still precede it.
    */
   readonly earlier?: { count: number; refused(text: string): void } | undefined;
+  /**
+   * Returns the length of the reply at an offset if it needs no parsing, or else 0. answered() then
+   * gets null. The client may parse a reply without asking.
+   */
+  readonly skip?: ((bytes: Uint8Array, at: number) => number) | undefined;
 }
 
 /**
@@ -327,8 +332,10 @@ export abstract class PipelinedClient {
   /** Processes received bytes. The caller may reuse the buffer afterwards. */
   protected take(bytes: Uint8Array): void {
     if (this.isClosed) return;
-    this.#replies.push(bytes.slice());
-    this.#replyBytes += bytes.length;
+    const rest = bytes.slice(this.#reader.continueString(bytes));
+    if (rest.length === 0) return;
+    this.#replies.push(rest);
+    this.#replyBytes += rest.length;
     if (this.#replyBytes < this.#neededBytes) return;
     // Parsing a long line again for each chunk would take quadratic time.
     const isInLongLine = this.#neededBytes > LONG_LINE_BYTES && !bytes.includes(LF);
@@ -366,13 +373,20 @@ export abstract class PipelinedClient {
     this.compact();
   }
 
-  /** Counts the simple and integer replies of Waiter.earlier without parsing them. */
+  /** Counts the simple and integer replies of Waiter.earlier, and those of Waiter.skip, without parsing them. */
   #skipEarlier(bytes: Uint8Array): Uint8Array {
     let at = 0;
     for (;;) {
       const waiter = this.#waiters[this.#answered];
-      const earlier = waiter?.earlier;
-      if (earlier === undefined || this.#reader.isInReply) break;
+      if (waiter === undefined || this.#reader.isInReply) break;
+      const { earlier } = waiter;
+      if (earlier === undefined) {
+        const length = waiter.skip?.(bytes, at);
+        if (!length) break;
+        at += length;
+        this.#waiters[this.#answered++]!.answered({ type: "null" });
+        continue;
+      }
       if (bytes[at] !== PLUS && bytes[at] !== COLON) break;
       let end = at + 1;
       while (end < bytes.length && bytes[end] !== LF) end++;

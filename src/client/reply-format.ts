@@ -1,11 +1,18 @@
-/** Converts the bulk strings of a reply to text or parsed JSON, as the `as` option requests. */
+/** Converts a reply to the format that the `as` option requests. */
 import { RingletError } from "../base/errors.ts";
 import type { Reply } from "./plain-reply.ts";
 
-export const REPLY_FORMATS = ["bytes", "text", "json"] as const;
+export const REPLY_FORMATS = ["bytes", "text", "json", "plain"] as const;
 
-/** How stored strings are returned: as Uint8Array, decoded as UTF-8, or parsed as JSON. */
-export type ReplyFormat = (typeof REPLY_FORMATS)[number];
+/** Every value of the option `as`. No entry point exports this type, so that it can grow. */
+export type AnyFormat = (typeof REPLY_FORMATS)[number];
+
+// Applications list the members of this type, as in Record<ReplyFormat, …>, so it must not grow.
+/**
+ * How stored strings are returned: as Uint8Array, decoded as UTF-8, or parsed as JSON. The option
+ * `as` also accepts "plain"; see PlainReply.
+ */
+export type ReplyFormat = "bytes" | "text" | "json";
 
 /** The reply to a command with `as: "text"`. */
 export type TextReply =
@@ -18,12 +25,28 @@ export type TextReply =
   | readonly TextReply[]
   | ReadonlyMap<string, TextReply>;
 
+/**
+ * The reply to a command with `as: "plain"`, which JSON.stringify() preserves. Stored strings are
+ * text, and are never parsed. Maps are objects. An integer beyond 2^53 is a string of digits, and a
+ * number that is not finite is "Infinity", "-Infinity" or "NaN". An error inside a reply is a
+ * RingletError that is serialized with its `code` and `message`.
+ */
+export type PlainReply =
+  | null
+  | boolean
+  | number
+  | string
+  | RingletError
+  | readonly PlainReply[]
+  | { readonly [name: string]: PlainReply };
+
 /** A byte order mark is part of the stored text, so it is preserved. */
 const TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
 const JSON_TEXT = new TextDecoder();
 
 /** Converts the reply to one command. Throws RingletError BAD_JSON. */
-export function formatReply(reply: Reply, format: ReplyFormat = "bytes"): unknown {
+export function formatReply(reply: Reply, format: AnyFormat = "bytes"): unknown {
+  if (format === "plain") return serializable(reply);
   if (format !== "json" || !(reply instanceof Uint8Array)) return formatElements(reply, format);
   try {
     return JSON.parse(JSON_TEXT.decode(reply));
@@ -48,6 +71,18 @@ function formatElements(reply: Reply, format: ReplyFormat): unknown {
   if (Array.isArray(reply)) return reply.map((item) => formatElements(item, format));
   if (!(reply instanceof Map)) return reply;
   return new Map([...reply].map(([name, item]) => [name, formatElements(item, format)]));
+}
+
+/** Converts a reply to a PlainReply. */
+function serializable(reply: Reply): unknown {
+  if (reply instanceof Uint8Array) return TEXT.decode(reply);
+  if (typeof reply === "bigint") return String(reply);
+  if (typeof reply === "number") return Number.isFinite(reply) ? reply : String(reply);
+  if (Array.isArray(reply)) return reply.map(serializable);
+  if (reply instanceof Error) return Object.defineProperty(reply, "message", { enumerable: true });
+  if (!(reply instanceof Map)) return reply;
+  // In contrast to an assignment, fromEntries() makes a field named "__proto__" an ordinary property.
+  return Object.fromEntries([...reply].map(([name, item]) => [name, serializable(item)]));
 }
 
 function jsonOrText(bytes: Uint8Array): unknown {

@@ -18,6 +18,14 @@ export interface ReplyMaker<Made> {
   whole(value: RespValue): Made;
   /** Starts an aggregate of `length` elements. Each map entry counts as two elements. */
   begin(type: Aggregate, length: number): Elements<Made>;
+  /** Starts a long string that is still arriving. Without it, whole() gets the complete string. */
+  beginString?(length: number): StringParts<Made>;
+}
+
+export interface StringParts<Made> {
+  /** Must copy any bytes that it retains. */
+  add(bytes: Uint8Array): void;
+  end(): Made;
 }
 
 export interface Elements<Made> {
@@ -42,6 +50,8 @@ export class MadeReply {
  */
 const MANY = 1000;
 const LONG_BYTES = 32 * 1024;
+/** An incomplete string of this length goes to ReplyMaker.beginString(). */
+const LONG_STRING_BYTES = 256 * 1024;
 
 /** Replies are visited recursively, so their depth is limited. The codec reads the last 32 levels. */
 const MAX_DEPTH = 1000;
@@ -69,7 +79,8 @@ interface Open {
   left: number;
 }
 
-const TYPES: Readonly<Record<number, Aggregate>> = { 42: "array", 126: "set", 37: "map" };
+type Begun = Aggregate | "string";
+const TYPES: Readonly<Record<number, Begun>> = { 42: "array", 126: "set", 37: "map", 36: "string" };
 
 /** Parses replies that have arrived completely. */
 export function wholeReplies(codec: Pick<ClientCodec, "parseReplies">, bytes: Uint8Array) {
@@ -82,6 +93,8 @@ export class ReplyReader {
   readonly #open: Open[] = [];
   #maker: ReplyMaker<unknown> = RESP_VALUES;
   #skipped: Skipped | undefined;
+  /** The long string that is arriving, and the number of its missing bytes. */
+  #string: { readonly parts: StringParts<unknown>; left: number } | undefined;
 
   constructor(codec: Pick<ClientCodec, "parseReplies">) {
     this.#codec = codec;
@@ -89,7 +102,17 @@ export class ReplyReader {
 
   /** True if a part of a large reply has been consumed. */
   get isInReply(): boolean {
-    return this.#open.length !== 0 || this.#skipped !== undefined;
+    return this.#open.length !== 0 || (this.#skipped ?? this.#string) !== undefined;
+  }
+
+  /** Consumes the leading bytes that belong to a long string, and returns their number. */
+  continueString(bytes: Uint8Array): number {
+    const string = this.#string;
+    if (string === undefined) return 0;
+    const part = bytes.subarray(0, string.left);
+    string.parts.add(part);
+    string.left -= part.length;
+    return part.length;
   }
 
   /**
@@ -112,6 +135,15 @@ export class ReplyReader {
         values.push(error);
         this.#skipped = undefined;
       }
+      if (this.#string !== undefined) {
+        start += this.continueString(bytes.subarray(start));
+        if (bytes.length < start + CRLF_BYTES) {
+          return { values, end: start, status: "incomplete", wanted: 1, error: null };
+        }
+        start += CRLF_BYTES;
+        this.#add(this.#string.parts.end(), values);
+        this.#string = undefined;
+      }
       const read = this.#codec.parseReplies(start === 0 ? bytes : bytes.subarray(start));
       this.#take(read.values, values);
       const end = start + read.end;
@@ -131,7 +163,13 @@ export class ReplyReader {
         this.#maker = makerOf(ahead) ?? RESP_VALUES;
       }
       const { type, length } = begun;
-      this.#open.push({ elements: this.#maker.begin(type, length), left: length });
+      if (type !== "string") {
+        this.#open.push({ elements: this.#maker.begin(type, length), left: length });
+      } else {
+        const parts = this.#maker.beginString?.(length);
+        if (parts === undefined) return { ...read, values, end };
+        this.#string = { parts, left: length };
+      }
       start = begun.end;
     }
   }
@@ -164,19 +202,22 @@ export class ReplyReader {
 }
 
 /**
- * Parses the header of a large or deep aggregate at `start`. Returns undefined if there is no such
- * aggregate, or if its header line is incomplete.
+ * Parses the header of a long string, or of a large or deep aggregate, at `start`. Returns undefined
+ * if there is no such value, or if its header line is incomplete.
  */
 function begin(
   bytes: Uint8Array,
   start: number,
   isDeep: boolean,
-): { type: Aggregate; length: number; end: number } | undefined {
+): { type: Begun; length: number; end: number } | undefined {
   const type = TYPES[bytes[start] ?? 0];
   const line = type === undefined ? -1 : bytes.subarray(start, start + MAX_LINE_BYTES).indexOf(LF);
   if (type === undefined || line < 0) return undefined;
   const count = Number(String.fromCharCode(...bytes.subarray(start + 1, start + line - 1)));
-  const isLong = count >= MANY || (count > 0 && bytes.length - start > LONG_BYTES);
+  const isLong =
+    type === "string"
+      ? count >= LONG_STRING_BYTES
+      : count >= MANY || (count > 0 && bytes.length - start > LONG_BYTES);
   if (!isLong && !(isDeep && count > 0)) return undefined;
   return { type, length: type === "map" ? count * 2 : count, end: start + line + 1 };
 }
@@ -199,5 +240,6 @@ const RESP_VALUES: ReplyMaker<RespValue> = {
 
 /** Enough for the type byte, ten digits, CR and LF. */
 const MAX_LINE_BYTES = 16;
+const CRLF_BYTES = 2;
 const LF = 10;
 const PUSH = 62;

@@ -1,31 +1,69 @@
 /** Infers the type of a command's reply. This file has only types, so it adds nothing to a bundle. */
-import type { CommandReplies } from "../base/generated/replies.ts";
+import type { RingletError } from "../base/errors.ts";
+import type { CommandName, CommandReplies } from "../base/generated/replies.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 import type { Reply } from "./plain-reply.ts";
-import type { ReplyFormat, TextReply } from "./reply-format.ts";
+import type { AnyFormat, PlainReply, TextReply } from "./reply-format.ts";
+
+/** A command: its name, followed by its arguments. */
+export type Words = readonly CommandArgument[];
+
+/** The command `C`. No value has the second type, which only makes editors complete the name. */
+export type Completed<C = Words> = C | readonly [CommandName, never];
+
+/** The commands `C` of a transaction, whose names editors complete. */
+export type CompletedAll<C = readonly Words[]> =
+  | C
+  | readonly [Completed<never>, ...Completed<never>[]];
+
+/** The commands `C` of a transaction, or a function that returns them. */
+export type CommandsOrBuilder<C = readonly Words[]> =
+  | CompletedAll<C>
+  | (() => CompletedAll<C> | Promise<CompletedAll<C>>);
+
+/** The value of a string key with the option `as: F`. */
+export type StoredValue<F> = F extends "bytes" ? Uint8Array : F extends "json" ? unknown : string;
 
 /**
  * The reply to the command `C` with the option `as: F`, such as `string | null` for
  * `ReplyTo<["GET", string], "text">`. If an argument may or may not be an option that changes the
- * reply, the result has both types. For a command without a declared reply, it is Reply or TextReply.
+ * reply, the result has both types. For a command without a declared reply, it is Reply, TextReply
+ * or PlainReply.
  *
- * An integer has the type number, although one beyond 2^53 arrives as a bigint.
+ * An integer has the type number, although one beyond 2^53 arrives as a bigint, or with "plain" as a
+ * string.
  */
 export type ReplyTo<
   C extends readonly CommandArgument[],
-  F extends ReplyFormat = "bytes",
+  F extends AnyFormat = "bytes",
 > = F extends "bytes"
   ? ReplyOf<C, Uint8Array, Reply>
   : F extends "text"
     ? ReplyOf<C, string, TextReply>
-    : unknown;
+    : F extends "plain"
+      ? WithObjects<ReplyOf<C, string, undefined>>
+      : unknown;
+
+/** Replaces the maps in a reply with objects. Undefined stands for an undeclared reply. */
+type WithObjects<T> = T extends undefined
+  ? PlainReply
+  : T extends Map<string, infer Value>
+    ? Record<string, WithObjects<Value>>
+    : T extends unknown[]
+      ? { [At in keyof T]: WithObjects<T[At]> }
+      : T;
+
+/** The replies to the commands `C` of a transaction with the options `as: F` and `errors: Mode`. */
+export type RepliesTo<C extends readonly Words[], F extends AnyFormat, Mode> = {
+  -readonly [At in keyof C]: ReplyTo<C[At], F> | (Mode extends "return" ? RingletError : never);
+};
 
 /**
  * The result of execute() and read(). TypeScript infers `Expected` from the place of the call, and
  * otherwise it is never. It makes a type assertion on the call compile as it does for Reply. It
  * does not make a wrong assignment compile, because the result still includes the real type.
  */
-export type InferredReply<C extends readonly CommandArgument[], F extends ReplyFormat, Expected> =
+export type InferredReply<C extends readonly CommandArgument[], F extends AnyFormat, Expected> =
   | ReplyTo<C, F>
   | Expected;
 

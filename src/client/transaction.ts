@@ -1,6 +1,7 @@
 /** Builds the commands of a transaction (MULTI … EXEC), and interprets their replies. */
 import { RingletError } from "../base/errors.ts";
 import { typeName } from "../base/type-name.ts";
+import type { ErrorMode } from "./call-options.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 import type { Reply } from "./plain-reply.ts";
@@ -48,6 +49,17 @@ export function resultsOf(replies: readonly Reply[]): readonly Reply[] {
   throw new RingletError(
     code,
     `${message} (command ${index + 1} of the transaction; none was run)`,
+  );
+}
+
+/** Returns the results of a transaction that has run. With "throw", throws the first error. */
+export function checkResults(results: unknown, mode: ErrorMode | undefined): unknown {
+  const index = mode === "throw" ? (results as Reply[]).findIndex(isError) : -1;
+  if (index === -1) return results;
+  const { code, message } = (results as RingletError[])[index]!;
+  throw new RingletError(
+    code,
+    `${message} (command ${index + 1} of the transaction; the other commands were run, and are not rolled back)`,
   );
 }
 

@@ -7,6 +7,7 @@ import { RingletError } from "../base/errors.ts";
 import { unlessAborted } from "../base/unless-aborted.ts";
 import { READY_OPTIONS, type ReadyOptions, readOptions } from "../client/call-options.ts";
 import { NodeClient } from "../client/node-client.ts";
+import type { AnyFormat } from "../client/reply-format.ts";
 import { isRefusal } from "../client/stream-client.ts";
 import { EdgeConnections, type EdgeConnectionsParts } from "./edge-connections.ts";
 import { FollowedKeys, type FollowOptions } from "./followed-keys.ts";
@@ -21,6 +22,8 @@ export type EdgeStateListener = (state: EdgeState, reason: RingletError | undefi
 export interface EdgeNodeParts extends EdgeConnectionsParts {
   /** Returns the password, or an empty string if there is none. Called for each connection. */
   readonly password: () => string;
+  /** The format of the calls that have no option `as`. */
+  readonly as?: AnyFormat | undefined;
 }
 
 /**
@@ -31,7 +34,7 @@ export interface EdgeNodeParts extends EdgeConnectionsParts {
  * process, which applies it once. Otherwise the write rejects with OUTCOME_UNKNOWN, as does any
  * transaction that was in flight.
  */
-export class EdgeNode extends NodeClient {
+export class EdgeNode<F extends AnyFormat = "bytes"> extends NodeClient<F> {
   readonly #connections: EdgeConnections;
   readonly #runtime: EdgeNodeParts["runtime"];
   readonly #members: MembersView;
@@ -40,9 +43,9 @@ export class EdgeNode extends NodeClient {
 
   constructor(parts: EdgeNodeParts) {
     const connections = new EdgeConnections(parts);
-    const { runtime, password } = parts;
+    const { runtime, password, as } = parts;
     const connect = connections.open.bind(connections);
-    super({ runtime, password, connect, name: "edge" });
+    super({ runtime, password, connect, as, name: "edge" });
     this.#connections = connections;
     this.#runtime = runtime;
     this.#members = new MembersView(runtime);

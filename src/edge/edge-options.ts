@@ -2,6 +2,7 @@
 import { RingletError } from "../base/errors.ts";
 import { type OptionReader, type OptionTable, readOptions } from "../base/options/options.ts";
 import { choice, passwordOf, texts } from "../base/options/readers.ts";
+import { type AnyFormat, REPLY_FORMATS } from "../client/reply-format.ts";
 
 export interface EdgeNodeOptions {
   /** Selects an edge node instead of a node that stores data. */
@@ -22,6 +23,7 @@ export interface EdgeNodeOptions {
 export interface EdgeOptions {
   readonly addresses: readonly string[];
   readonly password: () => string;
+  readonly as: AnyFormat | undefined;
 }
 
 /**
@@ -38,7 +40,7 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
     );
   }
   const read = readOptions({ ...READERS, ...others }, options ?? {}, NAMING);
-  const { role, connect, password } = read;
+  const { role, connect, password, as } = read;
   if (role === undefined || connect === undefined) {
     throw new RingletError(
       "EDGE_CANNOT",
@@ -49,14 +51,19 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
   for (const address of connect) {
     if (!URL.canParse(address) || !/^wss?:$/.test(new URL(address).protocol)) throw badUrl(address);
   }
-  return { addresses: connect, password: password ?? (() => "") };
+  return { addresses: connect, password: password ?? (() => ""), as };
 }
 
 /** Accepts a URL object, a string or an array of strings. */
 const urls: OptionReader<readonly string[]> = (value, at) =>
   texts(value instanceof URL ? value.href : value, at);
 
-const READERS = { role: choice(["edge"]), connect: urls, password: passwordOf } as const;
+const READERS = {
+  role: choice(["edge"]),
+  connect: urls,
+  password: passwordOf,
+  as: choice(REPLY_FORMATS),
+} as const;
 
 const NAMING = { alsoCalled: { requirepass: "password", url: "connect" } } as const;
 

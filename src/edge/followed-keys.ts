@@ -20,6 +20,7 @@ import type { ChangesOptions } from "../client/changes.ts";
 import type { NodeClient } from "../client/node-client.ts";
 import { badArgument } from "../client/not-sent.ts";
 import { plainText, type Reply } from "../client/plain-reply.ts";
+import type { AnyFormat } from "../client/reply-format.ts";
 import { isPermanent } from "../client/stream-client.ts";
 
 /** Selects the keys to follow, by prefix, by name, or both. */
@@ -43,7 +44,7 @@ export interface FollowedChange {
 }
 
 export interface FollowedKeysParts {
-  readonly client: Pick<NodeClient, "execute">;
+  readonly client: Pick<NodeClient<AnyFormat>, "execute">;
   readonly openChanges: (options: ChangesOptions) => ChangeSource;
   readonly runtime: Pick<Runtime, "after">;
   readonly isOnline: () => boolean;
@@ -222,7 +223,7 @@ export class FollowedKeys implements Disposable {
 
   #execute(...command: readonly (string | number)[]): Promise<Reply> {
     const { database = 0 } = this.#options;
-    return this.#parts.client.execute(command, { database, signal: this.#signal });
+    return this.#parts.client.execute(command, { database, signal: this.#signal, as: "bytes" });
   }
 
   /** Retries a read until it succeeds or fails with a permanent error. */

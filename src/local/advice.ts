@@ -22,6 +22,7 @@ export const LOCAL_ADVICE: Advice = {
     "MISCONF the database has too little memory to store its data; nothing was written. Reads still work. Reload the page",
   loadLimits: "the option ceilingBytes",
   indexLimits: "maxmemory",
+  divideData: "store the data on a server",
   checkHashTags: "Test the application against a ring instead",
   useRing: "use a ring of servers",
 };

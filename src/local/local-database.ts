@@ -1,6 +1,7 @@
 /** The API of a local database. It is an ordinary client of a node, in every tab. */
 import { FollowingClient } from "../client/following-client.ts";
 import type { LiveSource, LocalLiveOptions } from "../client/live/live-api.ts";
+import type { AnyFormat } from "../client/reply-format.ts";
 import { Embedding } from "./embedding.ts";
 import { loaded } from "./loaded.ts";
 import { LocalConnection } from "./local-connection.ts";
@@ -16,10 +17,12 @@ import type {
 
 export interface LocalDatabaseParts extends ClientParts {
   readonly loadTransfer: () => Promise<Transfer>;
+  /** The format of the calls that have no option `as`. */
+  readonly as?: AnyFormat | undefined;
 }
 
 /** A database without a server. Use openLocal() to open one. */
-export class LocalDatabase extends FollowingClient {
+export class LocalDatabase<F extends AnyFormat = "bytes"> extends FollowingClient<F> {
   /** Creates a live query: a read command that runs again when one of its keys changes. */
   readonly live: LiveSource<LocalLiveOptions>["live"];
   /** The connection point for upstashRequester() and ioredisOptions(). */
@@ -34,6 +37,7 @@ export class LocalDatabase extends FollowingClient {
     const { runtime, codec, access } = parts;
     super({
       runtime,
+      as: parts.as,
       name: "local",
       password: () => "",
       connect(introduce) {

@@ -1,7 +1,7 @@
 /** The options of a local database, and their validation. */
 import { type Logger, SILENT } from "../base/logger.ts";
 import { readOptions } from "../base/options/options.ts";
-import { callable, text } from "../base/options/readers.ts";
+import { callable, choice, text } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 import {
   SETTING_READERS,
@@ -9,6 +9,7 @@ import {
   settingsAmong,
 } from "../base/settings/setting-options.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
+import { type AnyFormat, REPLY_FORMATS } from "../client/reply-format.ts";
 import { eventLetters } from "../server/messages/event-classes.ts";
 
 type SettingOption = "maxmemory" | "maxmemoryPolicy" | "notifyKeyspaceEvents";
@@ -28,13 +29,14 @@ export interface LocalOptions extends Pick<SettingOptions, SettingOption> {
 export interface ReadLocalOptions {
   readonly name: string | undefined;
   readonly log: Logger;
+  readonly as: AnyFormat | undefined;
   readonly settings: Partial<SettingValues>;
 }
 
 /** Validates the options of a local database. Throws RingletError BAD_SETTING. */
 export function readLocalOptions(options: unknown): ReadLocalOptions {
-  const { name, log = SILENT, ...others } = readOptions(READERS, options);
-  return { name, log, settings: settingsAmong(others) };
+  const { name, log = SILENT, as, ...others } = readOptions(READERS, options);
+  return { name, log, as, settings: settingsAmong(others) };
 }
 
 /** Validates the name of a stored database. Throws RingletError BAD_SETTING. */
@@ -57,5 +59,6 @@ const READERS = {
   maxmemory: SETTING_READERS.maxmemory!,
   maxmemoryPolicy: SETTING_READERS.maxmemoryPolicy!,
   notifyKeyspaceEvents: readEvents,
+  as: choice(REPLY_FORMATS),
   log: callable<Logger>("debug", "info", "warn", "error"),
 } as const;

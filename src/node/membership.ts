@@ -160,7 +160,7 @@ export class Membership {
    */
   join({ store, persistence, keeper, traps, server, keptBy }: JoiningNode): Ring {
     const { options, crypto, codec, transport, capabilities, dynomite } = this.#parts;
-    return new Ring({
+    const ring = new Ring({
       ...this.#node,
       clock: this.#clock,
       placement: this.#placement,
@@ -188,6 +188,8 @@ export class Membership {
       persisted: this.#parts.persisted,
       onOldDirectory: this.#parts.onOldDirectory,
     });
+    traps.onProgress = ring.longCommands.progress;
+    return ring;
   }
 
   /** Creates the relay that exchanges key changes with other members, for change streams. */
@@ -226,8 +228,13 @@ export class Membership {
       const address = operatorAddress({ ...ring.members.of(member), member });
       return member.isPiloted ? address : `${place} (${address})`;
     };
-    const links = new RingGroupLinks(ring, this.#parts.crypto);
-    return { links, places: groupPlaces(ring), labelOf };
+    const links = new RingGroupLinks(ring, this.#parts.crypto, this.runtime);
+    const hasDiskFailure = (place: string) => {
+      const peer = ring.peers.find(({ member }) => placeName(member) === place);
+      const condition = peer?.session && ring.members.of(peer.member).condition;
+      return condition?.hasDiskFailure === true;
+    };
+    return { links, places: groupPlaces(ring, hasDiskFailure), labelOf };
   }
 }
 
@@ -253,6 +260,8 @@ function withClock(runtime: Runtime, clock: GuardedClock): Runtime {
     ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(task) }),
     application: runtime.application,
     heap: () => runtime.heap?.(),
+    crc32: runtime.crc32,
+    buffers: runtime.buffers,
     advice: runtime.advice,
     invariant: runtime.invariant,
   };

@@ -224,6 +224,11 @@ export class RingletNode {
     this.wake();
   }
 
+  /** The number of times that the node has gone to sleep. */
+  get sleeps(): number {
+    return this.#timer.sleeps;
+  }
+
   /** Calls `listener` when a sleep is interrupted, before the command that has caused this runs. */
   onWake(listener: () => void): void {
     this.#onWake.push(listener);
@@ -330,6 +335,7 @@ function basisOf(parts: NodeParts): NodeBasis {
   const secret = parts.runtime.randomBytes(SECRET_BYTES);
   const makeStore = () => {
     const store = new EmbeddedStore(kernel, secret, {
+      buffers: runtime.buffers,
       ceilingBytes: settings.get("ceilingBytes"),
       share,
       advice: runtime.advice,

@@ -61,6 +61,8 @@ export interface TableOptions extends Pick<PersistedTableParts, "singleFile"> {
   readonly loadAt?: number | undefined;
   /** The memory that loading may take, in bytes. By default, it follows from the node's limits. */
   readonly maxLoadBytes?: number;
+  /** The part of the shared memory that search indexes will need after loading, in bytes. */
+  readonly indexBytes?: number | undefined;
   /**
    * A table to persist in place of the one on the disk, which makeStore() must then put into another
    * kernel. The disk has this table only after writeTable().
@@ -87,6 +89,7 @@ function* openingTable(
   const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
   const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
+  const sharedBytes = share && Math.max(0, share.linearBudget(0) - (options.indexBytes ?? 0));
   const { store: stored, restored } = yield* restoredTable({
     disk,
     owner,
@@ -94,7 +97,7 @@ function* openingTable(
     log,
     makeStore,
     isBackedUp,
-    limits: loadLimits(settings.get("ceilingBytes"), share?.linearBudget(0), options.maxLoadBytes),
+    limits: loadLimits(settings.get("ceilingBytes"), sharedBytes, options.maxLoadBytes),
     loadAt: options.loadAt,
     acceptsLoss: settings.get("acceptDataLoss"),
   });

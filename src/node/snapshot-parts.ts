@@ -38,7 +38,7 @@ export interface EntropyParts {
   readonly strict?: (() => OtherTables | undefined) | undefined;
   /** Returns true while a database is being made strict. */
   readonly isFenced?: ((database: number) => boolean) | undefined;
-  /** Resolves to the activity of the clients of each member that responds, by member index. */
+  /** Resolves to the activity of the clients of each member that is up, by member index. */
   readonly clientActivity: () => Promise<ReadonlyMap<number, ClientActivity>>;
   readonly home?: HomeParts["home"] | undefined;
 }

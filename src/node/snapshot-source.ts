@@ -10,7 +10,7 @@ import { EntropyError } from "../snapshot/entropy-error.ts";
 import type { StreamSource } from "../snapshot/snapshot.ts";
 import type { Staging } from "../snapshot/staged-bytes.ts";
 import type { TableGroupsParts } from "../snapshot/table-groups.ts";
-import { TableSource } from "../snapshot/table-source.ts";
+import { maySendMarks, TableSource } from "../snapshot/table-source.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
 
@@ -57,6 +57,12 @@ function sourcesOf(node: RingletNode, staging: Staging, parts: SourceParts): Str
     tables.push({ store: strict.store, isShard: strict.shards !== undefined });
   const Source = settings.get("entropyFormat") === "records" ? TableSource : TableCommands;
   return tables.map((table) => new Source({ ...table, runtime, staging }));
+}
+
+/** Returns true if a table of the node has switched to a format with marks. */
+export function hasMarks({ store }: RingletNode, parts: SourceParts): boolean {
+  const tables = [hasOwnDatabases(parts) ? store : undefined, parts.strict?.()?.store];
+  return tables.some((table) => table !== undefined && maySendMarks(table));
 }
 
 const hasOwnDatabases = ({ strict }: SourceParts): boolean =>

@@ -4,12 +4,12 @@ import { RingletError } from "../base/errors.ts";
 import { majority } from "../ring/quorum/levels.ts";
 import type { VerifyingParts } from "../snapshot/verifying-sink.ts";
 import type { RingletNode } from "./node.ts";
-import type { EntropyParts } from "./snapshot-parts.ts";
+import type { ClientActivity, EntropyParts } from "./snapshot-parts.ts";
 
 export function verifyingPartsOf(
   { runtime, settings, ring, backend }: RingletNode,
   { codec, connect, strict, clientActivity }: EntropyParts,
-): Omit<VerifyingParts, "storeOf" | "holds"> {
+): Omit<VerifyingParts, "storeOf" | "holds" | "removals"> {
   return {
     runtime,
     codec,
@@ -24,26 +24,28 @@ export function verifyingPartsOf(
         : "dc_quorum";
     },
     async refresh(key, database) {
-      if (ring === undefined || strict?.()?.covers(database)) return;
+      if (ring === undefined || strict?.()?.covers(database)) return true;
       const deadline = runtime.monotonic() + settings.get("requestTimeoutMs");
       const others = ring
         .replicasOf(key)
         .local.filter((member) => member !== ring.topology.self && !ring.isDoubted(member));
+      let isCurrent = true;
       for (const member of others) {
         await ring.reconcile(member, database, key, deadline).catch((error: unknown) => {
           if (!(error instanceof RingletError)) throw error;
+          isCurrent = false;
         });
       }
+      return isCurrent;
     },
     async watchClients() {
       const before = await clientActivity();
-      return async () =>
-        [...(await clientActivity())].some(([member, { inputBytes }]) => {
-          const earlier = before.get(member);
-          return (
-            earlier !== undefined && (earlier.blocked > 0 || earlier.inputBytes !== inputBytes)
-          );
-        });
+      return async () => {
+        const after = await clientActivity();
+        const hasChanged = ([member, { inputBytes, blocked }]: [number, ClientActivity]) =>
+          blocked > 0 || after.get(member)?.inputBytes !== inputBytes;
+        return after.size !== before.size || [...before].some(hasChanged);
+      };
     },
   };
 }

@@ -25,6 +25,7 @@ import { LogSnapshot } from "../snapshot/log-snapshot.ts";
 import { typesRefusal } from "../snapshot/needed-formats.ts";
 import { plainSink } from "../snapshot/plain-records.ts";
 import { programSink, programSource } from "../snapshot/program-snapshots.ts";
+import { RemovalWatches } from "../snapshot/removal-watches.ts";
 import type { StreamSink } from "../snapshot/snapshot.ts";
 import { Staging } from "../snapshot/staged-bytes.ts";
 import { sinkInHome, sinkOnDisk, sourceInHome } from "../snapshot/stored-snapshots.ts";
@@ -34,7 +35,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { countFlushed, type FlushQuery } from "../store/flushed-keys.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
-import { sourceOf } from "./snapshot-source.ts";
+import { hasMarks, sourceOf } from "./snapshot-source.ts";
 import { verifyingPartsOf } from "./snapshot-verification.ts";
 
 /**
@@ -65,6 +66,7 @@ export const entropyChannel =
       source,
       sink,
       isForNodes: () => isOwnTable && settings.get("entropyFormat") === "records",
+      hasMarks: () => parts.source === undefined && hasMarks(node, parts),
     });
   };
 
@@ -85,6 +87,12 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     const target = storeOf(database);
     return target && typesRefusal(target, formats.get(name) ?? "initial");
   };
+  const verifying = verifyingPartsOf(node, parts);
+  /** Says whether a client has been active since the last flush question, with which an import begins. */
+  let sinceQuestion: (() => Promise<boolean>) | undefined;
+  const asked = async () => {
+    sinceQuestion = await verifying.watchClients();
+  };
   const replay = {
     runtime,
     log,
@@ -93,6 +101,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     ask,
     limits,
     unsupported,
+    areClientsActive: backend === undefined ? async () => sinceQuestion?.() ?? true : undefined,
     now: () => runtime.now(),
   };
   const plain = (sink: StreamSink) => plainSink(sink, { runtime, staging, loadRingKernel });
@@ -103,6 +112,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
         ? undefined
         : new ImportQuorums({ ring, runtime, settings }),
   };
+  const removals = new RemovalWatches(runtime);
   const turn = new InTurn();
   const snapshots = new AnySnapshot({
     records:
@@ -121,7 +131,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
               }
               return !wasStrict[database];
             };
-            const table = new TableSink({ store, runtime, ring: replicated, covers });
+            const table = new TableSink({ store, runtime, ring: replicated, covers, removals });
             const own = store.hasRingKernel ? table : plain(table);
             if (!ALL_DATABASES.some(isStrict)) return [own];
             const others = turn.sink(plain(new LogSnapshot(strict!()!, runtime)));
@@ -135,9 +145,14 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
       ? (strict!()!.shards?.owns(keySlot(key)) ?? true)
       : (ring?.holds(key) ?? true);
   const stored = node.persisted ? sinkOnDisk(snapshots, store, node.persisted) : snapshots;
-  const verified = verifyingSink(stored, { ...verifyingPartsOf(node, parts), storeOf, holds });
+  const verified = verifyingSink(stored, {
+    ...verifying,
+    storeOf,
+    holds,
+    removals,
+  });
   const checked = new FitCheck({ runtime, settings, codec, ownStore, storeOf, holds }, verified);
-  return answeringFlushes({ codec, tables: () => flushedTables(node, parts) }, checked);
+  return answeringFlushes({ codec, asked, tables: () => flushedTables(node, parts) }, checked);
 }
 
 function flushedTables(node: RingletNode, { strict }: EntropyParts): FlushedTable[] {

@@ -20,6 +20,8 @@ export interface TickTimerParts {
 }
 
 export class TickTimer {
+  /** The number of times that the regular rounds have stopped. */
+  sleeps = 0;
   readonly #parts: TickTimerParts;
   #timer: Timer | undefined;
   #watch: Timer | undefined;
@@ -68,6 +70,7 @@ export class TickTimer {
       return;
     }
     this.#timer?.cancel();
+    this.sleeps++;
     this.#wakeAt = runtime.now() + delayMs;
     this.#timer = runtime.after(delayMs, () => {
       this.#timer = undefined;

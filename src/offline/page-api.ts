@@ -1,12 +1,26 @@
 /** The public interface of an offline page. */
 import type { RingletError } from "../base/errors.ts";
-import type { As, AsBytes, ReadyOptions, SetConditions } from "../client/call-options.ts";
+import type {
+  As,
+  AsOrDefault,
+  ErrorMode,
+  Errors,
+  OptionsFor,
+  ReadyOptions,
+  SetConditions,
+} from "../client/call-options.ts";
 import type { LiveSource } from "../client/live/live-api.ts";
 import type { CommandArgument } from "../client/pipelined-client.ts";
 import type { Reply } from "../client/plain-reply.ts";
-import type { ReplyFormat, TextReply } from "../client/reply-format.ts";
-import type { InferredReply } from "../client/reply-types.ts";
-import type { Commands } from "../client/transaction.ts";
+import type { AnyFormat, PlainReply, TextReply } from "../client/reply-format.ts";
+import type {
+  Words as Command,
+  Completed,
+  CompletedAll,
+  InferredReply,
+  RepliesTo,
+  StoredValue,
+} from "../client/reply-types.ts";
 
 /**
  * The state of a page.
@@ -47,7 +61,12 @@ export interface PageSetOptions {
 }
 
 type Key = CommandArgument;
-type Command = readonly CommandArgument[];
+type Options<Format extends AnyFormat, Default, Given extends AnyFormat = Format> = OptionsFor<
+  unknown,
+  Format,
+  Default,
+  Given
+>;
 type SetGet = PageSetOptions & SetConditions & { readonly get: true };
 type Conditional = { readonly nx: boolean } | { readonly xx: boolean };
 
@@ -56,9 +75,10 @@ type Conditional = { readonly nx: boolean } | { readonly xx: boolean };
  *
  * Reads are local and include the page's own writes. A write resolves when it is stored durably in
  * the page. Its reply is provisional: the server runs the command again, exactly once, on its own
- * data. Every `on…` method works unbound, and returns a function that removes the listener.
+ * data. Every `on…` method works unbound, and returns a function that removes the listener. `F` is
+ * the option `as` that the page was opened with.
  */
-export interface OfflinePage extends LiveSource, AsyncDisposable {
+export interface OfflinePage<F extends AnyFormat = "bytes"> extends LiveSource, AsyncDisposable {
   readonly state: PageState;
   /** Why the page is offline or has failed, or why the server cannot accept writes for now. */
   readonly error: RingletError | undefined;
@@ -68,17 +88,30 @@ export interface OfflinePage extends LiveSource, AsyncDisposable {
   readonly rejected: readonly RejectedWrite[];
 
   /** Returns the value of a string key, or undefined if the key does not exist. */
-  get(key: Key, options: As<"text">): Promise<string | undefined>;
-  get<T = unknown>(key: Key, options: As<"json">): Promise<T | undefined>;
-  get(key: Key, options?: AsBytes): Promise<Uint8Array | undefined>;
+  get(key: Key, options: As<"text" | "plain">): Promise<string | undefined>;
+  get<T = unknown>(key: Key, ...options: Options<"json", F>): Promise<T | undefined>;
+  get(key: Key, options: As<"bytes">): Promise<Uint8Array | undefined>;
+  get(key: Key, options?: Partial<As<F>>): Promise<StoredValue<F> | undefined>;
 
   /**
    * Sets a string key. With `get`, returns the previous value. With `nx` or `xx`, returns true if
    * the key was set in the page.
    */
-  set(key: Key, value: Key, options: SetGet & As<"text">): Promise<string | undefined>;
-  set<T = unknown>(key: Key, value: Key, options: SetGet & As<"json">): Promise<T | undefined>;
-  set(key: Key, value: Key, options: SetGet & AsBytes): Promise<Uint8Array | undefined>;
+  set(
+    key: Key,
+    value: Key,
+    options: SetGet & AsOrDefault<"text" | "plain", F>,
+  ): Promise<string | undefined>;
+  set<T = unknown>(
+    key: Key,
+    value: Key,
+    options: SetGet & AsOrDefault<"json", F>,
+  ): Promise<T | undefined>;
+  set(
+    key: Key,
+    value: Key,
+    options: SetGet & AsOrDefault<"bytes", F>,
+  ): Promise<Uint8Array | undefined>;
   set(key: Key, value: Key, options: PageSetOptions & Conditional): Promise<boolean>;
   set(key: Key, value: Key, options?: PageSetOptions): Promise<void>;
 
@@ -96,40 +129,60 @@ export interface OfflinePage extends LiveSource, AsyncDisposable {
    * - STORE_FULL, STORE_DELETED, STORE_FAILED: the write could not be stored.
    * - BAD_ARGUMENT, CLOSED.
    */
-  execute<const C extends Command, F extends "text", Expected = never>(
-    command: C,
-    options: As<F>,
+  execute<const C extends Command, G extends "text", Expected = never>(
+    command: Completed<C>,
+    ...options: Options<"text", F, G>
   ): Promise<InferredReply<C, "text", Expected>>;
-  execute<const C extends Command, F extends "bytes", Expected = never>(
-    command: C,
-    options?: Partial<As<F>>,
+  execute<const C extends Command, G extends "plain", Expected = never>(
+    command: Completed<C>,
+    ...options: Options<"plain", F, G>
+  ): Promise<InferredReply<C, "plain", Expected>>;
+  execute<const C extends Command, G extends "bytes", Expected = never>(
+    command: Completed<C>,
+    ...options: Options<"bytes", F, G>
   ): Promise<InferredReply<C, "bytes", Expected>>;
-  execute<T = unknown>(command: Command, options?: Partial<As<ReplyFormat>>): Promise<T>;
-  execute(command: Command, options: As<"text">): Promise<TextReply>;
-  execute(command: Command, options?: AsBytes): Promise<Reply>;
+  execute<T = unknown>(command: Completed, options?: Partial<As<AnyFormat>>): Promise<T>;
+  execute(command: Command, ...options: Options<"text", F>): Promise<TextReply>;
+  execute(command: Command, ...options: Options<"bytes", F>): Promise<Reply>;
 
   /** Runs a read-only command synchronously, for rendering. Throws the errors of execute(). */
-  read<const C extends Command, F extends "text", Expected = never>(
-    command: C,
-    options: As<F>,
+  read<const C extends Command, G extends "text", Expected = never>(
+    command: Completed<C>,
+    ...options: Options<"text", F, G>
   ): InferredReply<C, "text", Expected>;
-  read<const C extends Command, F extends "bytes", Expected = never>(
-    command: C,
-    options?: Partial<As<F>>,
+  read<const C extends Command, G extends "plain", Expected = never>(
+    command: Completed<C>,
+    ...options: Options<"plain", F, G>
+  ): InferredReply<C, "plain", Expected>;
+  read<const C extends Command, G extends "bytes", Expected = never>(
+    command: Completed<C>,
+    ...options: Options<"bytes", F, G>
   ): InferredReply<C, "bytes", Expected>;
-  read<T = unknown>(command: Command, options?: Partial<As<ReplyFormat>>): T;
-  read(command: Command, options?: AsBytes): Reply;
+  read<T = unknown>(command: Completed, options?: Partial<As<AnyFormat>>): T;
+  read(command: Command, ...options: Options<"bytes", F>): Reply;
 
   /**
    * Runs commands atomically, in the page and later on the server. They count as one write. As in
    * Redis, a command that fails has a RingletError as its reply, and the other commands still run.
+   * With the option `errors`, each reply has the type of its command.
    */
-  transaction(commands: Commands, options: As<"text">): Promise<TextReply[]>;
+  transaction(
+    commands: CompletedAll,
+    ...options: OptionsFor<{ readonly errors?: undefined }, "text", F>
+  ): Promise<TextReply[]>;
+  transaction<const C extends readonly Command[], Mode extends ErrorMode, G extends AnyFormat = F>(
+    commands: CompletedAll<C>,
+    options: Errors<Mode> & Partial<As<G>>,
+  ): Promise<RepliesTo<C, G, Mode>>;
   transaction<T extends readonly unknown[] = unknown[]>(
-    commands: Commands,
-    options: As<"json">,
+    commands: CompletedAll,
+    ...options: OptionsFor<Partial<Errors<ErrorMode>>, "json", F>
   ): Promise<T>;
-  transaction(commands: Commands, options?: AsBytes): Promise<Reply[]>;
+  transaction<G extends "plain">(
+    commands: CompletedAll,
+    ...options: Options<"plain", F, G>
+  ): Promise<(G extends "plain" ? PlainReply : TextReply)[]>;
+  transaction(commands: CompletedAll, ...options: Options<"bytes", F>): Promise<Reply[]>;
 
   /** Reports keys that may have changed, through this tab, another tab, the server or expiry. */
   onChange(listener: (keys: readonly string[]) => void): () => void;

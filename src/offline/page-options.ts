@@ -3,6 +3,7 @@
 import { RingletError } from "../base/errors.ts";
 import { type OptionReader, type OptionTable, readOptions } from "../base/options/options.ts";
 import {
+  choice,
   passwordOf,
   type SizeOption,
   size,
@@ -11,6 +12,7 @@ import {
   wholeNumber,
 } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import { type AnyFormat, REPLY_FORMATS } from "../client/reply-format.ts";
 import { MAX_PAGE_PREFIXES } from "../store/changes/sync-protocol.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 
@@ -50,6 +52,8 @@ export interface PageOptions {
   readonly database: number;
   readonly maxBytes: number;
   readonly maxPendingWrites: number;
+  /** The format of the calls that have no option `as`. */
+  readonly as?: AnyFormat | undefined;
 }
 
 /**
@@ -92,6 +96,7 @@ export function readPageOptions(options: unknown, others: OptionTable = {}): Pag
     database: read.database ?? 0,
     maxBytes: read.maxBytes ?? 32 * MIB,
     maxPendingWrites: read.maxPendingWrites ?? 10_000,
+    as: read.as,
   };
 }
 
@@ -109,6 +114,7 @@ const READERS = {
   database: wholeNumber(0, DATABASES - 1),
   maxBytes: size(1024, 256 * MIB),
   maxPendingWrites: wholeNumber(1, 100_000),
+  as: choice(REPLY_FORMATS),
 } as const;
 
 const NAMING = { alsoCalled: { url: "connect", prefix: "prefixes", ticket: "password" } } as const;

@@ -8,12 +8,15 @@ import { typeName } from "../base/type-name.ts";
 import { unlessAborted } from "../base/unless-aborted.ts";
 import {
   type AnySetOptions,
+  type AnyTransactionOptions,
   EXECUTE_OPTIONS,
+  ofCall,
   READY_OPTIONS,
   type ReadyOptions,
   readOptions,
   SET_OPTIONS,
   setArguments,
+  TRANSACTION_OPTIONS,
 } from "../client/call-options.ts";
 import { listen } from "../client/listen.ts";
 import type { LiveQuery } from "../client/live/live-api.ts";
@@ -24,7 +27,7 @@ import type { CommandArgument } from "../client/pipelined-client.ts";
 import type { Reply } from "../client/plain-reply.ts";
 import { formatReply } from "../client/reply-format.ts";
 import { isPermanent } from "../client/stream-client.ts";
-import type { Commands } from "../client/transaction.ts";
+import { type Commands, checkResults } from "../client/transaction.ts";
 import { type PageCommand, PageCommands } from "./commands.ts";
 import { Connection, type ConnectionStatus } from "./connection.ts";
 import type { StoredRejection } from "./ledger.ts";
@@ -77,9 +80,11 @@ const isRefusal = (error: RingletError): boolean =>
   !/^(?:DIAL_\w+|DEVICE_FORGOTTEN|NO_PASSWORD)$/.test(error.code) &&
   !error.message.includes("needs log version");
 
+const BYTES = { as: "bytes" } as const;
 const FORMAT_OPTIONS = { as: EXECUTE_OPTIONS.as };
 const { expiresInMs, keepTtl, nx, xx, get } = SET_OPTIONS;
 const PAGE_SET_OPTIONS = { ...FORMAT_OPTIONS, expiresInMs, keepTtl, nx, xx, get };
+const PAGE_TRANSACTION_OPTIONS = { ...FORMAT_OPTIONS, errors: TRANSACTION_OPTIONS.errors };
 const DESTROY_OPTIONS = { discardPending: keepTtl };
 
 type FormatOptions = Pick<AnySetOptions, "as">;
@@ -189,16 +194,17 @@ class Page {
 
   // ---- Commands ---------------------------------------------------------------------------------
 
-  async get(key: CommandArgument, options?: FormatOptions): Promise<unknown> {
-    const { as } = readOptions(options, FORMAT_OPTIONS);
-    const reply = this.read(["GET", key]) as Reply;
+  async get(key: CommandArgument, options?: FormatOptions, ...more: unknown[]): Promise<unknown> {
+    const { as = this.#options.as } = readOptions(ofCall(options, more), FORMAT_OPTIONS);
+    const reply = this.read(["GET", key], BYTES) as Reply;
     return reply === null ? undefined : formatReply(reply, as);
   }
 
   async set(key: CommandArgument, value: CommandArgument, options?: object): Promise<unknown> {
     const read: AnySetOptions = readOptions(options, PAGE_SET_OPTIONS);
-    const reply = (await this.execute(["SET", key, value, ...setArguments(read)])) as Reply;
-    if (read.get) return reply === null ? undefined : formatReply(reply, read.as);
+    const reply = (await this.execute(["SET", key, value, ...setArguments(read)], BYTES)) as Reply;
+    if (read.get)
+      return reply === null ? undefined : formatReply(reply, read.as ?? this.#options.as);
     return read.nx === undefined && read.xx === undefined ? undefined : reply !== null;
   }
 
@@ -208,13 +214,13 @@ class Page {
   }
 
   async execute(command: Command, options?: FormatOptions): Promise<unknown> {
-    const { as } = readOptions(options, FORMAT_OPTIONS);
+    const { as = this.#options.as } = readOptions(options, FORMAT_OPTIONS);
     const [reply] = await this.#run([this.#commands.accept(command)]);
     return formatReply(unlessError(reply!), as);
   }
 
   read(command: Command, options?: FormatOptions): unknown {
-    const { as } = readOptions(options, FORMAT_OPTIONS);
+    const { as = this.#options.as } = readOptions(options, FORMAT_OPTIONS);
     const accepted = this.#commands.accept(command);
     if (accepted.isWrite) {
       throw badArgument(`read() cannot run the write ${shown(accepted.words[0]!)}: use execute()`);
@@ -233,15 +239,18 @@ class Page {
     return this.#live.create({ ...planQuery(accepted), as, run });
   }
 
-  async transaction(commands: Commands, options?: FormatOptions): Promise<unknown> {
-    const { as } = readOptions(options, FORMAT_OPTIONS);
+  async transaction(
+    commands: Commands,
+    options?: Pick<AnyTransactionOptions, "as" | "errors">,
+  ): Promise<unknown> {
+    const { as = this.#options.as, errors } = readOptions(options, PAGE_TRANSACTION_OPTIONS);
     if (!Array.isArray(commands)) {
       throw badArgument(
         `a transaction must be an array of commands, as in [["INCR", "a"], ["INCR", "b"]], not ${typeName(commands)}`,
       );
     }
     const accepted = commands.map((command) => this.#commands.accept(command));
-    return formatReply(await this.#run(accepted), as);
+    return checkResults(formatReply(await this.#run(accepted), as), errors);
   }
 
   async #run(commands: readonly PageCommand[]): Promise<Reply[]> {

@@ -1,14 +1,16 @@
-/** Adds the region and a remedy to the OOM errors of the kernel, which has Redis's fixed texts. */
+/** Adds the region and a remedy to the OOM errors of the kernel. */
 import { JSON_TYPE } from "../doors/web/formats.ts";
+import { REAL_LIMIT } from "../store/capacity.ts";
 import type { RegionName } from "./places.ts";
 
 /** Returns any other error unchanged. */
 export function explainFull(error: string, region: RegionName): string {
   if (!error.includes("OOM command not allowed")) return error;
-  const limit = error.includes("isolateMemoryBytes")
-    ? "isolateMemoryBytes"
-    : "maxMemoryBytes or ceilingBytes";
-  return `${error} The region ${region} is full, and no other region runs its writes. Delete keys, or raise ${limit}`;
+  // The kernel's remedy for the ceiling does not apply to a region, which holds all keys.
+  const [start, ofCeiling] = error.split(REAL_LIMIT);
+  const ofData = ofCeiling === undefined ? "maxMemoryBytes" : "ceilingBytes";
+  const limit = error.includes("isolateMemoryBytes") ? "isolateMemoryBytes" : ofData;
+  return `${start} The region ${region} is full, and no other region runs its writes. Delete keys, or raise ${limit}`;
 }
 
 /** Matches the text of each error. It cannot match within a value, whose quotes are escaped. */

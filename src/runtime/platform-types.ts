@@ -9,10 +9,12 @@ export {};
 declare global {
   interface AbortSignal {}
   interface AddEventListenerOptions {}
+  interface Blob {}
   interface Event {}
   interface EventListenerObject {}
   interface EventTarget {}
   interface Request {}
+  interface RequestInit {}
   interface Response {}
   interface SubtleCrypto {}
   interface TransformStream<I, O> {}

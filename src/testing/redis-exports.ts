@@ -50,6 +50,16 @@ if (typeof globalThis.setImmediate !== "function") {
 if (typeof AbortSignal.timeout !== "function") {
   Object.assign(AbortSignal, { timeout: (ms: number) => outside().AbortSignal.timeout(ms) });
 }
+// Since version 6.4, node-redis calls unref() on the timer of every command, which in jsdom is a number.
+const timer: unknown = setTimeout(() => {});
+clearTimeout(timer as number);
+if (typeof timer === "number" && !("unref" in Number.prototype)) {
+  Object.defineProperty(Number.prototype, "unref", {
+    value: Number.prototype.valueOf,
+    configurable: true,
+    writable: true,
+  });
+}
 
 /**
  * Returns a function of the real `redis`. If the test has replaced the core package, that function

@@ -3,6 +3,7 @@ import { createNode } from "ringlet";
 import { defineMap, msgpack } from "ringlet/collections";
 
 const listen = "127.0.0.1:0";
+const cluster = { rack: "rack1", tokens: "0", listen };
 const text = (bytes) => new TextDecoder().decode(bytes);
 const SCRIPT =
   "redis.call('RPUSH', KEYS[1], 'job') return cjson.encode({ redis.call('LPOP', KEYS[1]) })";
@@ -22,6 +23,13 @@ async function setAndGet(node) {
   await node.ready();
   await node.set("key", "value");
   return text(await node.get("key"));
+}
+
+/** Counts in a key and in the ACL users, which are stored in different files. */
+async function countStarts(node) {
+  const starts = await node.execute(["INCR", "starts"]);
+  await node.execute(["ACL", "SETUSER", `start-${starts}`]);
+  return (await node.execute(["ACL", "USERS"], { as: "text" })).join();
 }
 
 async function findNearest(node) {
@@ -46,7 +54,7 @@ const FEATURES = {
   lua: () => withNode({ listen }, runScript),
   search: () => withNode({ listen }, findNearest),
   strict: () => withNode({ listen, strict: "all" }, runScript),
-  ring: () => withNode({ listen, cluster: { rack: "rack1", tokens: "0", listen } }, setAndGet),
+  ring: () => withNode({ listen, cluster }, setAndGet),
   webSocket: () =>
     withNode({ listen, webListen: listen }, ({ webAddress }) =>
       withNode({ role: "edge", connect: `ws://127.0.0.1:${webAddress.port}` }, async (edge) => {
@@ -62,7 +70,9 @@ const FEATURES = {
       return [...map].join();
     }),
   console: () => withNode({ listen, statsListen: listen, consoleData: true }, useConsole),
-  data: () => withNode({ listen, data: process.env.DATA_FOLDER }, setAndGet),
+  data: () => withNode({ listen, data: `${process.env.DATA_FOLDER}/standalone` }, countStarts),
+  memberData: () =>
+    withNode({ listen, cluster, data: `${process.env.DATA_FOLDER}/member` }, setAndGet),
 };
 
 /** Resolves to the result of each feature, or to the error that it has thrown. */

@@ -12,9 +12,12 @@ export const endSession = (store, id) => store.del(`session:${id}`);
 
 /** Allows five attempts from an address, in the minute that begins with the first attempt. */
 export async function mayLogIn(store, address) {
-  const [attempts] = await store.transaction([
-    ["INCR", `logins:${address}`],
-    ["EXPIRE", `logins:${address}`, 60, "NX"],
-  ]);
+  const [attempts] = await store.transaction(
+    [
+      ["INCR", `logins:${address}`],
+      ["EXPIRE", `logins:${address}`, 60, "NX"],
+    ],
+    { errors: "throw" },
+  );
   return attempts <= 5;
 }

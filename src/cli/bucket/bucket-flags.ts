@@ -70,7 +70,7 @@ export const BUCKET_FLAGS = [
     value: "",
     isSwitch: true,
     description:
-      "For restore: leave out what cannot be restored, such as ACL users in an RDB file, or the end of a truncated file. Otherwise the command fails with BUCKET_PARTIAL.",
+      "For restore: leave out what cannot be restored, such as ACL users in an RDB file, or the end of a truncated file. It also accepts data that does not match its digest. Otherwise the command fails with BUCKET_PARTIAL or VERIFICATION_FAILED.",
     default: "off",
     flagOnly: true,
   },

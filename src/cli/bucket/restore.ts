@@ -4,9 +4,9 @@
 import { existsSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
-import { hasCode } from "../../base/errors.ts";
+import { hasCode, RingletError } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
-import { partialRestore, timeText } from "../../bucket/errors.ts";
+import { MISMATCH_ADVICE, mismatchText, partialRestore, timeText } from "../../bucket/errors.ts";
 import type { Properties } from "../../bucket/format.ts";
 import { readHead } from "../../bucket/head.ts";
 import {
@@ -28,6 +28,7 @@ import {
   deleteExpired,
   newLoader,
   readRdb,
+  verifiedBy,
   withProgress,
   writeRdb,
 } from "../../migration/staged-data.ts";
@@ -60,7 +61,7 @@ export async function restore(options: RestoreOptions, job: Job): Promise<string
     // For the path of a bucket's directory, this throws an error that has the URL.
     const source = readSource(options.source, environment);
     const at = options.at === undefined ? undefined : parseTime(options.at, Date.now());
-    const wanted = { at, allowsOlder: options.allowsOlder };
+    const wanted = { at, allowsOlder: options.allowsOlder, allowsPartial: options.allowsPartial };
     lines = isUrl(to)
       ? await toPrefix(source, wanted, readTarget(to, environment, source), job)
       : await explainingFile(to, () => toFile(source, wanted, options, job));
@@ -73,6 +74,8 @@ export async function restore(options: RestoreOptions, job: Job): Promise<string
 
 // ---- Sources ----
 
+type Wanted = LoadOptions & Pick<RestoreOptions, "allowsPartial">;
+
 interface Loaded extends LoadResult {
   readonly url: string;
   /** The time that the user has asked for, or else that of the latest data. */
@@ -83,7 +86,7 @@ interface Loaded extends LoadResult {
   readonly counts: Awaited<ReturnType<typeof countKeys>>;
 }
 
-async function load(source: Place, wanted: LoadOptions, job: Job): Promise<Loaded> {
+async function load(source: Place, wanted: Wanted, job: Job): Promise<Loaded> {
   const loader = newLoader();
   const table = withProgress(loader, job, "loading");
   const { signal } = job;
@@ -92,6 +95,12 @@ async function load(source: Place, wanted: LoadOptions, job: Job): Promise<Loade
       ? loadConfirmed(bucket, table, signal)
       : loadAt(bucket, table, { ...wanted, signal }),
   );
+  if (result.check?.matches === false && !wanted.allowsPartial) {
+    throw new RingletError(
+      "VERIFICATION_FAILED",
+      `${mismatchText(source.location.url, result.check.time)}. Nothing was restored. ${MISMATCH_ADVICE} To restore the data as it is, add --allow-partial`,
+    );
+  }
   const data = loader.finish();
   const at = wanted.at ?? result.time;
   const counts = await countKeys(data.store, Math.min(at, Date.now()));
@@ -135,7 +144,7 @@ async function fromFile(options: RestoreOptions, target: Place, job: Job): Promi
 
 // ---- A new prefix ----
 
-async function toPrefix(source: Place, wanted: LoadOptions, target: Place, job: Job) {
+async function toPrefix(source: Place, wanted: Wanted, target: Place, job: Job) {
   // A wrong URL or key leaves the target untouched. Damage may concern only later times.
   const head = await withBucket(source, "must exist", job, (bucket) =>
     readHead(bucket, job.signal),
@@ -194,6 +203,7 @@ async function upload<Result extends { readonly data: LoadedData }>(
       properties,
       signal: job.signal,
       format: () => format,
+      ...verifiedBy(() => result.data.store),
     }),
   );
   return result;
@@ -207,7 +217,7 @@ const prefixLine = ({ location, key }: Place): string =>
 /** A later version means that the file has expiring hash fields, in the format of one server. */
 const SHARED_VERSION = versionOf(TYPE.stream3);
 
-async function toFile(source: Place, wanted: LoadOptions, options: RestoreOptions, job: Job) {
+async function toFile(source: Place, wanted: Wanted, options: RestoreOptions, job: Job) {
   const { to: path, replaces, allowsPartial, server } = options;
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats?.isFile() === false || /[/\\]$/.test(path)) {
@@ -278,7 +288,15 @@ function summaryOf(loaded: Loaded, keys: number, to: string, others: readonly st
     );
   }
   if (others.length > 0) lines.push(`Also restored: ${listText(others)}.`);
-  return lines;
+  return [...lines, checkText(loaded)];
+}
+
+function checkText({ url, check }: Loaded): string {
+  if (check === undefined) return "Not verified: the log has no digest of this data.";
+  if (!check.matches) return `${mismatchText(url, check.time)}.`;
+  return check.isCurrent
+    ? "Verified against the writer's digest."
+    : `Verified against the writer's digest of ${timeText(check.time)}. Later writes are not verified.`;
 }
 
 /** Says which writes may have followed the last record. */

@@ -25,11 +25,12 @@ export interface SideParts {
 /** A server without AUTH repeats the password in this part of its error. */
 const ECHOED_ARGUMENTS = /, with args beginning with.*/s;
 
-/** Rejects with CannotAskError. */
+/** `seedAddresses` of a Redis Cluster replace the address in `access`. Rejects with CannotAskError. */
 export async function openSide(
   name: SideName,
   access: NodeAccess,
   { codec, progress, opened }: SideParts,
+  seedAddresses?: readonly HostPort[],
 ): Promise<Side> {
   const connect = async (to: NodeAccess) => {
     const { client, at } = await NodeSession.open(to, codec);
@@ -39,7 +40,8 @@ export async function openSide(
     return server;
   };
   try {
-    const division = await connect(access).then(
+    const first = seedAddresses ? connectToAny(access, seedAddresses, connect) : connect(access);
+    const division = await first.then(
       (seed) => openCluster(seed, (addresses) => connectToAny(access, addresses, connect)),
       (error: unknown) => {
         if (!(error instanceof ShardedError)) throw error;

@@ -32,6 +32,8 @@ const NUDGE_MS = 1000;
 const PROTOCOL_ADVICE =
   "Give its client address (its --listen), not its peer address, or the http:// or https:// URL of a Durable Object. If it requires TLS, use a rediss:// URL or --cacert. For the peer address of an application instance, use --instance";
 const WAIT_ADVICE = "If it may be waiting for a bucket or an owner, run `ringlet status`. ";
+const STALL_ADVICE =
+  "A slow disk or processor can delay all replies, and then the node's log and metrics name the cause. ";
 const INSTANCE_ADVICE = "Its owner may be down or blocked: try again, or give another instance";
 const WEB_ADVICE =
   "Give the URL at which clients connect. A Worker must remove a path prefix before it passes the request to its object";
@@ -40,7 +42,9 @@ const WEB_ADVICE =
 class OperatorClient extends StreamClient {
   /** Receives the events of the stream instead of this client. */
   successor: StreamHandler | undefined;
-  #hasReceived = false;
+  /** These two are described at `Client` in node-connection.ts. */
+  filter: ((bytes: Uint8Array) => Uint8Array) | undefined;
+  receivedBytes = 0;
 
   override closed(error?: Error): void {
     if (this.successor === undefined) super.closed(error);
@@ -58,10 +62,10 @@ class OperatorClient extends StreamClient {
       return;
     }
     // No reply of RESP starts with the first letter of "HTTP/1.1".
-    if (!this.#hasReceived && bytes[0] === "H".charCodeAt(0)) {
+    if (this.receivedBytes === 0 && bytes[0] === "H".charCodeAt(0)) {
       this.fail(new RingletError("IS_HTTP", "it is an HTTP server"));
-    } else super.received(bytes);
-    this.#hasReceived = true;
+    } else super.received(this.filter?.(bytes) ?? bytes);
+    this.receivedBytes += bytes.length;
   }
 }
 
@@ -132,7 +136,8 @@ export class NodeSession {
       }
       const what = code === "CLOSED" ? "it closed the connection" : message;
       const mayWait = code === "DIAL_TIMEOUT" && !isStatusQuery;
-      return `${what}. ${mayWait ? WAIT_ADVICE : ""}${instance ? INSTANCE_ADVICE : web ? WEB_ADVICE : PROTOCOL_ADVICE}`;
+      const stall = code === "DIAL_TIMEOUT" && isStatusQuery ? STALL_ADVICE : "";
+      return `${what}. ${mayWait ? WAIT_ADVICE : stall}${instance ? INSTANCE_ADVICE : web ? WEB_ADVICE : PROTOCOL_ADVICE}`;
     })
       .then(plainReply)
       .finally(() => {
@@ -319,6 +324,9 @@ export function loginAdvice(refusal: string, passwordFrom: string | undefined): 
     return "Set RINGLET_PASSWORD to the node's password, or to a ticket";
   if (refusal.startsWith("WRONGPASS") && passwordFrom !== undefined) {
     return `Check the credentials in ${passwordFrom}`;
+  }
+  if (refusal.endsWith("max number of clients reached")) {
+    return "The node is at maxclients: close leaked connections or raise the limit. Its HTTP address and the other members still report its status";
   }
   return refusal.includes("certificate") ? "Give --cert <file> and --key <file>" : "";
 }

@@ -16,6 +16,8 @@ export class DevNode {
   readonly #print: (line: string) => void;
   #process: ChildProcess | undefined;
   #lastLogLine = "";
+  /** Called when the node has exited without kill() or stop(). */
+  onUnexpectedExit = (): void => {};
 
   /** `print` receives each log line of the node, and a line when the node exits. */
   constructor(plan: PlannedNode, print: (line: string) => void) {
@@ -53,6 +55,7 @@ export class DevNode {
         this.#process = undefined;
         resolve(false);
         this.#print(`exited (${signal ?? `exit code ${code}`})`);
+        if (!child.killed) this.onUnexpectedExit();
       });
     });
   }

@@ -82,6 +82,9 @@ export async function dev(options: DevOptions): Promise<number> {
   if (!stop.isRequested) {
     isQuiet = false;
     print(introduction(nodes, datacenters));
+    for (const node of nodes) {
+      node.onUnexpectedExit = () => stop.isRequested || print(restartHelp(node));
+    }
     readCommands({ nodes, datacenters, link }, stop);
   }
   await stop.requested;
@@ -122,9 +125,8 @@ function introduction(nodes: readonly DevNode[], datacenters: number): string {
   const columns = ["NODE", "RACK", "CLIENTS", "PEERS", "HTTP", "PID"];
   const table = textTable(columns, rows, { paint: paintOf(process.stdout) });
   const last = nodes.at(-1)!;
-  const { number, ports } = last.plan;
+  const { number } = last.plan;
   const [first] = nodes;
-  const stats = ["--stats", `${DEV_HOST}:${first!.plan.ports.stats}`];
   const where = datacenters === 1 ? "" : ` in ${datacenters} datacenters`;
   const linkHelp = [
     "Delay the link:  type delay 60 for 60 ms each way between the datacenters.",
@@ -139,16 +141,17 @@ function introduction(nodes: readonly DevNode[], datacenters: number): string {
     table,
     `Connect:         npx ringlet cli -p ${first!.plan.ports.clients}`,
     `Open console:    http://${DEV_HOST}:${first!.plan.ports.stats}/`,
-    "Show status:     type status or ring here, or run in another terminal:",
-    command(["status", ...stats]),
+    `Show status:     type status here, or run npx ringlet status --stats ${DEV_HOST}:${first!.plan.ports.stats}`,
     `Kill node ${number}:     type kill ${number} here, or run in another terminal: ${killCommand(last.pid)}`,
-    `Restart it:      type start ${number} here, or run in another terminal:`,
-    command(last.plan.args),
-    `                 It reuses port ${ports.clients}. Status says "up" once it has caught up.`,
+    `Restart it:      type start ${number} here. Status says "up" once it has caught up.`,
     ...(datacenters === 1 ? [] : linkHelp),
     `\nType ${COMMANDS_TEXT}. Ctrl-C stops all nodes.`,
   ].join("\n");
 }
+
+/** Someone who has killed a node from another terminal may be unable to type in this one. */
+const restartHelp = ({ plan: { number, args } }: DevNode): string =>
+  `To restart node ${number}, type start ${number} here, or run in another terminal:\n${command(args)}`;
 
 /** Formats a ringlet command for a shell in the current directory. */
 function command(args: readonly string[]): string {

@@ -39,16 +39,21 @@ export interface MemberStart {
 }
 
 /** The public listener that has accepted a connection. */
-export type Entrance =
+export type Entrance = (
   | { readonly kind: "redis" | "memcached" | "web"; readonly port: number }
-  | { readonly kind: "unix"; readonly path: string };
+  | { readonly kind: "unix"; readonly path: string }
+) & {
+  /** True if the connection has waited for so long that its client may have given up. */
+  readonly isDelayed?: boolean;
+};
 
 export interface RelayedRequest {
   readonly url: string;
   readonly method: string;
   readonly headers: [string, string][];
   readonly body: ArrayBuffer | null;
-  readonly client: HttpClient;
+  /** Functions cannot be sent to another process. */
+  readonly client: Pick<HttpClient, "isLocal" | "remoteAddress" | "target">;
 }
 
 export interface RelayedResponse {

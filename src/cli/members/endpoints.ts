@@ -28,9 +28,10 @@ export interface EndpointSource {
 }
 
 export function endpointsOf(source: EndpointSource): HttpHandler {
-  return async (request, client) => {
+  return async (request, { isLocal, remoteAddress, target }) => {
     const { url, method } = request;
     const body = request.body && (await request.arrayBuffer());
+    const client = { isLocal, remoteAddress, ...(target !== undefined && { target }) };
     const relayed = { url, method, headers: [...request.headers], body, client };
     const { pathname, searchParams } = new URL(url);
     if (READ_METHODS.includes(method)) {

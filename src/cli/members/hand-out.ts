@@ -4,11 +4,15 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { Timer } from "../../base/runtime.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
+import { ClientWatch } from "../../doors/watch/client-watch.ts";
+import { DELAY_MS } from "../../doors/watch/watched-stream.ts";
 import type { ClientAdmission } from "../../runtime/node/descriptors/admission.ts";
 import { openPorts } from "../../runtime/node/net/client-ports.ts";
 import { listenOn } from "../../runtime/node/net/tcp.ts";
 import { listenOnPath } from "../../runtime/node/net/unix-socket.ts";
+import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import type { Listener } from "../../transport/stream.ts";
 import type { ServeOptions } from "../serve/serve-options.ts";
 import type { Entrance } from "./calls.ts";
@@ -24,6 +28,8 @@ const CONFIRM_MS = 100;
 interface Accepted {
   readonly socket: Socket;
   readonly entrance: Entrance;
+  /** The time from which the connection counts as delayed, in ms of Runtime.monotonic(). */
+  readonly delayedAt: number;
 }
 
 export class HandOut {
@@ -35,6 +41,9 @@ export class HandOut {
   readonly #waiting: Accepted[] = [];
   /** The members that have not confirmed their last connection, for example during a script. */
   readonly #busy = new Set<Child>();
+  /** Detects a stall of the supervisor, during which connections wait in the listen backlog. */
+  readonly #watch = new ClientWatch(nodeRuntime);
+  #ticks: Timer | undefined;
   #lastIndex = -1;
   #isClosed = false;
 
@@ -71,6 +80,7 @@ export class HandOut {
       address && keep(await listenOn(this.#serverFor({ kind, port: 0 }), address, admission(kind)));
     this.memcached = await open("memcached", memcached);
     this.web = await open("web", web);
+    if (!this.#isClosed) this.#ticks = this.#watch.tickRegularly();
   }
 
   /** Passes the waiting connections to the members in turn. */
@@ -87,6 +97,7 @@ export class HandOut {
   /** Stops listening, and closes the connections that no member has received. */
   close(): void {
     this.#isClosed = true;
+    this.#ticks?.cancel();
     for (const listener of this.#listeners.splice(0)) void listener.close();
     for (const { socket } of this.#waiting.splice(0)) socket.destroy();
   }
@@ -94,21 +105,23 @@ export class HandOut {
   #serverFor(entrance: Entrance): Server {
     return createServer({ pauseOnConnect: true }, (socket) => {
       socket.on("error", () => {});
+      const delayedAt = nodeRuntime.monotonic() + (this.#watch.noteAccepted() ? 0 : DELAY_MS);
       if (this.#waiting.length >= MAX_WAITING) socket.destroy();
-      else this.#waiting.push({ socket, entrance });
+      else this.#waiting.push({ socket, entrance, delayedAt });
       this.pass();
     });
   }
 
   async #give(child: Child, accepted: Accepted): Promise<void> {
-    const { socket, entrance } = accepted;
+    const { socket, entrance, delayedAt } = accepted;
+    const isDelayed = nodeRuntime.monotonic() >= delayedAt;
     const channel = child.channel!;
     this.#busy.add(child);
     // Send the bare handle, because a Socket would start reading as soon as it arrives.
     const { _handle: handle } = socket as Socket & { _handle: object };
     // A member confirms a connection before it reads from it. If it exits first, another member
     // can take the connection.
-    const adopted = channel.call("adopt", entrance, handle);
+    const adopted = channel.call("adopt", { ...entrance, isDelayed }, handle);
     // Node.js drops the call if the member has no free file descriptor.
     const dropped = within(
       CONFIRM_MS,

@@ -297,6 +297,7 @@ class Member implements Machine {
   }
 
   #adopt(entrance: Entrance, handle: object): void {
+    if (entrance.isDelayed) this.#node!.served.watch?.clients.expectDelayedClients();
     if (entrance.kind !== "unix") {
       this.#listeners[entrance.kind]!.adopt!(handle, entrance.port);
       return;

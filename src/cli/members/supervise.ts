@@ -77,7 +77,7 @@ class Supervisor {
     const machine = { members: await this.#openFolder(settings), isAlone: isAlone(options) };
     const [folder, isNew] = [settings.get("dataFolder"), this.#folder?.members === undefined];
     const files = checkRedisFiles(options.redisFiles, { ...machine, folder, isNew }, log);
-    warnOfContainerMemory(settings, log, machine.members);
+    warnOfContainerMemory(settings, log, { members: machine.members, isCluster: !machine.isAlone });
     await handOut.listen(options, log);
     const tls = options.stats && settings.get("statsTls") ? doorTls(settings, log) : undefined;
     const endpoints = endpointsOf({

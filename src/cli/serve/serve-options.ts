@@ -171,7 +171,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
 export function refuseOtherPassword(given: GivenFlags, password: string | undefined): void {
   if (password || given.variable(PASSWORD_VARIABLE) === undefined) return;
   throw new UsageError(
-    `${PASSWORD_VARIABLE} is for commands that connect to a node: to require a password from clients, set RINGLET_REQUIREPASS`,
+    `${PASSWORD_VARIABLE} is for commands that connect to a node: unset it, or to require a password from clients, set RINGLET_REQUIREPASS`,
   );
 }
 

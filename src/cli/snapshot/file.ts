@@ -26,9 +26,9 @@ import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
 import { syncName } from "../../runtime/node/files/sync-name.ts";
 import { countRecords } from "../../snapshot/count-records.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
+import { withWholeKeys } from "../../snapshot/old-files/whole-keys.ts";
 import { type SealOptions, sealStream } from "../../snapshot/seal-stream.ts";
 import type { StreamBytes, StreamSource } from "../../snapshot/snapshot.ts";
-import { withWholeKeys } from "../../snapshot/whole-keys.ts";
 
 const MAGIC = "RINGSNAP";
 const VERSION = 1;

@@ -6,7 +6,7 @@ import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rd
 import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { sendSnapshot } from "../../snapshot/send-snapshot.ts";
+import { isUnsupportedQuestion, sendOneStream } from "../../snapshot/send-snapshot.ts";
 import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
 import type { Parts } from "./channel-parts.ts";
 
@@ -24,7 +24,7 @@ export async function askChannels(
     const answers: (ImportCounts | undefined)[] = [];
     for (const to of channels) {
       const taken = await sendOne(to, streamOfFile(file), parts).catch((error: unknown) => {
-        if (!isUnsupported(error)) throw error;
+        if (!isUnsupportedQuestion(error)) throw error;
       });
       answers.push(taken?.counts);
     }
@@ -33,15 +33,6 @@ export async function askChannels(
     file.close();
   }
 }
-
-/**
- * An older node does not support questions, and another node may refuse a stream this long. Both
- * still check each stream of the snapshot.
- */
-const isUnsupported = (error: unknown): boolean =>
-  error instanceof EntropyError &&
-  error.code === "ENTROPY_REFUSED" &&
-  !/says ENTROPY_(DOES_NOT_FIT|BUSY)/.test(error.message);
 
 /** Rejects with EntropyError unless the node confirms the stream. */
 export async function importStream(
@@ -57,20 +48,8 @@ export async function importStream(
   );
 }
 
-async function sendOne(to: HostPort, stream: StreamBytes, parts: Parts) {
-  const { taken } = await sendSnapshot(to, {
-    ...parts,
-    runtime: nodeRuntime,
-    transport: tcpTransport(),
-    source: {
-      async *streams() {
-        yield stream;
-      },
-    },
-    wantsCounts: true,
-  });
-  return taken;
-}
+const sendOne = (to: HostPort, stream: StreamBytes, parts: Parts) =>
+  sendOneStream(to, stream, { ...parts, runtime: nodeRuntime, transport: tcpTransport() });
 
 export const streamOfFile = (file: RdbFile): StreamBytes => ({
   size: file.size,

@@ -11,7 +11,12 @@ import { kindOf } from "../../snapshot/any-snapshot.ts";
 import { isSameKey, type KeyInDatabase, writeOf } from "../../snapshot/collection-slices.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import { FLUSH_QUESTION_HEAD, FRAME_PREFIX } from "../../snapshot/flush-question.ts";
-import { beginningOf, type ImportCounts, type StreamSource } from "../../snapshot/snapshot.ts";
+import {
+  beginningOf,
+  type ImportCounts,
+  type StreamSource,
+  type TakenStream,
+} from "../../snapshot/snapshot.ts";
 import { readFrames } from "../../snapshot/snapshot-body.ts";
 import type { Parts } from "./channel-parts.ts";
 import type { FileSurvey } from "./file-survey.ts";
@@ -110,3 +115,21 @@ function wouldDelete(deleted: number, isExact: boolean, survey: FileSurvey): Ent
 
 const lastTime = (floors: Iterable<{ readonly stamp: bigint }>): string =>
   new Date(Math.max(...[...floors].map(({ stamp }) => Number(stamp >> 16n)))).toISOString();
+
+const WAY_PAST_FLUSH =
+  "To restore them, import the file into an empty standalone node, export an RDB file from that node, and import the RDB file into the target";
+
+/** Throws EntropyError ENTROPY_NOT_APPLIED if a flush of the target has hidden keys of the file. */
+export function requireNoneHidden({ hidden = 0 }: ImportCounts = {}): void {
+  if (hidden === 0) return;
+  throw new EntropyError(
+    "ENTROPY_NOT_APPLIED",
+    `${hidden} of the file's keys were not restored, because the target was flushed after they were written, and the newer write wins. Any other keys were imported. ${WAY_PAST_FLUSH}`,
+  );
+}
+
+/** Returns the advice for a target of an earlier release, which does not report hidden keys. */
+export const olderTargetNote = ({ records, applied }: TakenStream, { older }: FlushPlan): string =>
+  older.size > 0 && records > 0 && applied === 0
+    ? `; a target that was flushed after the export ignores the file's keys. ${WAY_PAST_FLUSH}`
+    : "";

@@ -27,8 +27,8 @@ export class ImportVerification {
 
   /**
    * Takes the verdict on the stream with an index, and resolves to undefined if keys differ. The other
-   * streams are still worth importing then. A key that the receiver has not verified must at least be
-   * intact in the file.
+   * streams are still worth importing then. The file is compared with its own digests if the receiver
+   * cannot read keys back, or to tell where a difference comes from.
    */
   async take(
     index: number,
@@ -41,9 +41,9 @@ export class ImportVerification {
       this.#reports.push(report[1]!);
       return undefined;
     });
-    const { verified = 0, expired = 0 } = taken?.counts ?? {};
-    const isVerified = verified + expired > 0 && verified + expired === keysIn(taken?.counts);
-    if (this.#survey.digests > 0 && !isVerified && !this.#checked.has(index)) {
+    const { backend = 0, unsupported = 0 } = taken?.counts ?? {};
+    const isIntact = keysIn(taken?.counts) > 0 && backend + unsupported === 0;
+    if (this.#survey.digests > 0 && !isIntact && !this.#checked.has(index)) {
       this.#checked.add(index);
       await checkDigests(this.#codec, stream, this.#ofFile);
     }
@@ -91,8 +91,7 @@ export class ImportVerification {
     result.skip("unsupported", (counts.unsupported ?? 0) + Math.max(0, unanswered));
     // Members whose ranges overlap have read some keys twice.
     result.verified = Math.max(0, (counts.verified ?? 0) + Math.min(0, unanswered));
-    const flushed = `; the target was flushed after ${belowFloor} of the keys were written, so it has not stored them: import into a node that has not been flushed`;
-    return result.note + (belowFloor > 0 ? flushed : "");
+    return result.note;
   }
 }
 

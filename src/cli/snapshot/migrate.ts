@@ -2,9 +2,11 @@
 // migration through its marker key on the target, so they work from any machine.
 
 import { setTimeout } from "node:timers/promises";
-import { RingletError } from "../../base/errors.ts";
+import { messageOf, RingletError } from "../../base/errors.ts";
+import { CompareError } from "../../migration/compare/server.ts";
 import { Progress } from "../../migration/progress.ts";
 import { NoAnswerError, NodeConnection } from "../../migration/rdb/node-connection.ts";
+import type { OpenSides } from "../../migration/replication/cutover-check.ts";
 import {
   findMarker,
   isRunning,
@@ -19,9 +21,10 @@ import type { Source } from "../../migration/replication/source-connection.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { loadCodec } from "../../runtime/node/wasm/whole-codec.ts";
 import { SOURCE_PASSWORD_VARIABLE } from "../arguments/environment.ts";
+import { openSide } from "../compare/open-side.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { dial, NodeSession, tlsFailure } from "../connect/node-session.ts";
-import { CannotMigrateError } from "../refusals.ts";
+import { CannotAskError, CannotMigrateError } from "../refusals.ts";
 import type { MigrateOptions } from "./migrate-options.ts";
 import { ProgressLines, type ProgressStream } from "./progress.ts";
 
@@ -55,7 +58,17 @@ export async function migrate(
     if (options.action === "status") return await status(node);
     if (options.action === "cutover") return await cutOver(node, options.isForced);
     const source = sourceOf(options.source);
-    const migration = new Migration({ source, codec, progress, control: node, connect });
+    const openSides: OpenSides = async (opened, primary) => {
+      const parts = { codec, progress, opened };
+      try {
+        const from = await openSide("A", options.source, parts, primary);
+        return [from, await openSide("B", options.target, parts)];
+      } catch (error) {
+        if (!(error instanceof CannotAskError)) throw error;
+        throw new CompareError(messageOf(error.cause), { cause: error });
+      }
+    };
+    const migration = new Migration({ source, codec, progress, control: node, connect, openSides });
     void (stopped ?? new StopRequest().requested).then(() => migration.stop());
     return await migration.run(options.replaces);
   } catch (cause) {

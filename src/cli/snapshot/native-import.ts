@@ -8,6 +8,7 @@ import type { ImportSource } from "../../migration/rdb/import-source.ts";
 import type { RdbFile } from "../../migration/rdb/rdb-file.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
+import { withoutMarks } from "../../snapshot/old-senders/unmarked-stream.ts";
 import {
   addTaken,
   NOTHING_TAKEN,
@@ -20,11 +21,16 @@ import { membersText, type Parts, streamsText } from "./channel-parts.ts";
 import { SnapshotReader } from "./file.ts";
 import { FileSurvey } from "./file-survey.ts";
 import { askChannels, importStream, streamOfFile } from "./import-channels.ts";
-import { type FlushPlan, planFlushes } from "./import-flushes.ts";
+import {
+  type FlushPlan,
+  olderTargetNote,
+  planFlushes,
+  requireNoneHidden,
+} from "./import-flushes.ts";
 import { ImportVerification } from "./import-verification.ts";
 import { findMembers, type SnapshotMembers } from "./members.ts";
-import { withoutFlushes, withoutMarks } from "./rewritten-streams.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
+import { withoutFlushes } from "./without-flushes.ts";
 
 /** A file that has been validated. */
 interface CheckedFile {
@@ -87,6 +93,7 @@ async function importChecked(
   verification.requireEqual();
   await cluster?.requireUnmoved("some keys may not have been imported");
   const all = results.map(({ taken }) => taken).reduce(addTaken);
+  requireNoneHidden(all.counts);
   const line = cluster
     ? importedText(results[0]!, membersText(cluster), all.applied)
     : lineOfOne(results[0]!, options.to);
@@ -94,7 +101,13 @@ async function importChecked(
     survey.incomplete && `; the file is INCOMPLETE: ${printable(survey.incomplete)}`;
   const scope = { isShare: !cluster && all.elsewhere > 0, hasOlder: flushes.older.size > 0 };
   const verified = verification.note(all.counts, scope);
-  return line + storageNotes(all, flushes) + verified + (incomplete ?? "");
+  return (
+    line +
+    storageNotes(all, flushes) +
+    verified +
+    (incomplete ?? "") +
+    olderTargetNote(all, flushes)
+  );
 }
 
 async function clusterToImportInto(

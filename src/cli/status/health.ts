@@ -32,16 +32,25 @@ export function toleranceTexts(ring: RingDescription, withLimits = true): string
   if (availability.members === null)
     return [`Failure tolerance: unknown, because ${availability.limitedBy}.`];
   const text = (margin: Tolerance, exceeded: string) =>
-    marginText(margin, nounOf(ring), exceeded) + (withLimits ? ` (${margin.limitedBy})` : "");
+    marginText(margin, ring, exceeded) + (withLimits ? ` (${margin.limitedBy})` : "");
   return [
     `Availability: ${text(availability, "a quorum is missing")}.`,
     `Data: ${text(data, "some keys have no reachable copy")}.`,
   ];
 }
 
-function marginText({ members, machines }: Tolerance, noun: string, exceeded: string): string {
+function marginText(
+  { members, machines }: Tolerance,
+  ring: RingDescription,
+  exceeded: string,
+): string {
+  const noun = nounOf(ring);
   if (members! < 0) return exceeded;
   if (members === 0) return `cannot lose any ${noun}`;
-  const ofMachines = machines === 0 ? ", but no machine" : ` or ${count(machines!, "machine")}`;
-  return `can lose ${count(members!, noun)}${ofMachines}`;
+  const text = `can lose ${count(members!, noun)}`;
+  if (machines !== 0) return `${text} or ${count(machines!, "machine")}`;
+  const hosts = new Set(ring.members.map(({ address }) => address.replace(/:\d+$/, "")));
+  return hosts.size === 1
+    ? `${text}. All ${noun}s run on one machine`
+    : `${text}, but not a whole machine`;
 }

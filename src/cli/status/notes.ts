@@ -57,6 +57,7 @@ export function memberNote(member: MemberDescription, now: number): string {
           "hint queue full (settings hint-bytes-per-member and hint-bytes): it will copy the rest when it returns",
         ]
       : []),
+    ...(member.memoryWarning && member.state !== "down" ? [member.memoryWarning] : []),
   ];
   return parts.join("; ").replaceAll(".; ", "; ");
 }

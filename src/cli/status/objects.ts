@@ -7,7 +7,7 @@ import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
 import { healthText } from "./health.ts";
 import { count } from "./member-cells.ts";
-import { keysOf, memoryText } from "./standalone.ts";
+import { keysOf, memoryText, memoryWarningLines } from "./standalone.ts";
 
 export function shardedText(report: ShardedReport, paint: Paint): string {
   const infos = report.objects.flatMap((shard) => ("info" in shard ? [shard.info] : []));
@@ -21,7 +21,12 @@ export function shardedText(report: ShardedReport, paint: Paint): string {
   const version = infos[0]?.get("ringlet_version");
   const summary = `Ringlet ${version}, ${count(keys, "key")} in ${count(infos.length, "Durable Object")}.`;
   const table = textTable(["SHARD", "STATE", "KEYS", "MEMORY"], rows, { paint });
-  return `${healthText(healthOf(report), paint)}\n${version ? `${wrap(summary)}\n\n` : ""}${table}`;
+  const warnings = report.objects
+    .flatMap((shard, index) =>
+      "info" in shard ? memoryWarningLines(`shard ${index}`, shard.info) : [],
+    )
+    .map((line) => `\n${wrap(line)}\n`);
+  return `${healthText(healthOf(report), paint)}\n${version ? `${wrap(summary)}\n\n` : ""}${table}${warnings.join("")}`;
 }
 
 function healthOf({ at, objects }: ShardedReport): Health {

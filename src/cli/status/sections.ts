@@ -3,7 +3,8 @@
 import { featuresOf } from "../../base/ring-format.ts";
 import { refusedScriptsText } from "../../ring/growth/growth-report.ts";
 import { CLOCKS_DIFFER } from "../../ring/peers/refused-clocks.ts";
-import { hasRingDatabases, neededMembers } from "../../ring/report/health.ts";
+import { clusterHealth, hasRingDatabases, neededMembers } from "../../ring/report/health.ts";
+import { bottleneckNote } from "../../ring/report/slow-writes.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import type { MemberReport } from "../connect/node-report.ts";
 import type { Paint } from "../output/colours.ts";
@@ -38,7 +39,8 @@ function noteOn(member: MemberDescription, now: number): string {
  */
 export function problemsText(ring: MemberReport, paint: Paint): string {
   const scripts = ring.growth === undefined ? "" : refusedScriptsText(ring.growth);
-  return `${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}`;
+  const note = bottleneckNote(ring, clusterHealth(ring)[0] === "Unavailable");
+  return `${note && `\n${wrap(note)}\n`}${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}`;
 }
 
 function refusingText(ring: RingDescription, paint: Paint): string {

@@ -2,6 +2,7 @@
 
 import { age } from "../../base/ages.ts";
 import { isObject, standaloneHealth } from "../../ring/report/health.ts";
+import { standaloneBottleneckNote } from "../../ring/report/slow-writes.ts";
 import { humanBytes } from "../../server/commands/info/section.ts";
 import type { StandaloneReport } from "../connect/node-report.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
@@ -23,10 +24,16 @@ export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): 
     field("backend_enabled") === "1"
       ? `Proxy mode: the data is stored in the backend at ${field("server_address")}.`
       : `${count(keysOf(report.info), "key")}, ${memoryText(report.info)} of memory used.\n${persistence}`,
+    ...memoryWarningLines("the node", report.info),
     ...bucketLines(report.info),
+    ...[standaloneBottleneckNote(report.info)].filter(Boolean),
   ];
   return `${healthText(standaloneHealth(report), paint)}\n${wrap(lines.join("\n"))}\n`;
 }
+
+/** Returns a line if `subject` is near its memory capacity. */
+export const memoryWarningLines = (subject: string, info: StandaloneReport["info"]): string[] =>
+  info.has("memory_warning") ? [`Warning: ${subject} ${info.get("memory_warning")}.`] : [];
 
 /** Describes the home or the backup from the fields of INFO. Returns no lines without a bucket. */
 export function bucketLines(info: StandaloneReport["info"]): string[] {

@@ -4,33 +4,41 @@ import { RingletError } from "../../base/errors.ts";
 import { copyArguments } from "../../codec/request-writer.ts";
 import { Call, type Result, resultOfSet } from "../call.ts";
 import {
-  type Formatted,
+  type AnyTransactionOptions as Options,
   ofCall,
   readExecuteOptions,
   readOptions,
   readSetOptions,
   setArguments,
   TRANSACTION_OPTIONS,
-  type TransactionOptions,
 } from "../call-options.ts";
 import type { CommandMethods } from "../command-client.ts";
 import { badArgument, notSent } from "../not-sent.ts";
 import type { CommandArgument } from "../pipelined-client.ts";
+import type { AnyFormat } from "../reply-format.ts";
 import { wayOf } from "../shared-commands.ts";
-import { type Commands, enclosed, resultsOf, type TransactionCommands } from "../transaction.ts";
+import {
+  type Commands,
+  checkResults,
+  enclosed,
+  resultsOf,
+  type TransactionCommands,
+} from "../transaction.ts";
 import { Pipelines, type Post } from "./pipelines.ts";
 import { jsonArgument } from "./protocol.ts";
 
-type Options = Formatted<TransactionOptions>;
-
-export function httpCommands(post: Post, runtime: TimeoutRuntime): CommandMethods {
+export function httpCommands(
+  post: Post,
+  runtime: TimeoutRuntime,
+  format: AnyFormat = "bytes",
+): CommandMethods {
   const pipelines = new Pipelines(post);
 
   /** Sends one command, or the commands of a transaction. */
   const send = (commands: Commands, options: Options, result: Result, blocks = false) => {
     check(options);
     const encoded = commands.map(encode);
-    const call = new Call(result, options.as ?? "bytes", undefined);
+    const call = new Call(result, options.as ?? format, undefined);
     call.limit(options, runtime);
     pipelines.add({
       commands: encoded,
@@ -64,7 +72,7 @@ export function httpCommands(post: Post, runtime: TimeoutRuntime): CommandMethod
       const read = readOptions(options, TRANSACTION_OPTIONS);
       check(read);
       const built = typeof commands === "function" ? await commands() : commands;
-      return send(enclosed(built), read, "reply");
+      return checkResults(await send(enclosed(built), read, "reply"), read.errors);
     },
   } as CommandMethods;
 }

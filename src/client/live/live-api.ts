@@ -1,9 +1,8 @@
 /** The public interface of live queries. */
 import type { RingletError } from "../../base/errors.ts";
 import type { As } from "../call-options.ts";
-import type { CommandArgument } from "../pipelined-client.ts";
-import type { ReplyFormat } from "../reply-format.ts";
-import type { ReplyTo } from "../reply-types.ts";
+import type { AnyFormat } from "../reply-format.ts";
+import type { Words as Command, Completed, ReplyTo } from "../reply-types.ts";
 
 /** The state of a live query. `data` is the reply, which is null for a key that does not exist. */
 export type LiveResult<T> =
@@ -28,8 +27,6 @@ export interface LiveQuery<T> {
   readonly getSnapshot: () => LiveResult<T>;
 }
 
-type Command = readonly CommandArgument[];
-
 /** A local database or an offline page. `Options` are its options apart from `as`. */
 export interface LiveSource<Options = unknown> {
   /**
@@ -43,17 +40,22 @@ export interface LiveSource<Options = unknown> {
    * const unsubscribe = db.live(["LRANGE", "todos", 0, -1]).subscribe(({ data }) => render(data));
    */
   live<const C extends Command, F extends "text">(
-    command: C,
+    command: Completed<C>,
     options?: Options & Partial<As<F>>,
   ): LiveQuery<ReplyTo<C, "text">>;
   /** Creates a live query that returns stored strings as Uint8Array. */
   live<const C extends Command, F extends "bytes">(
-    command: C,
+    command: Completed<C>,
     options: Options & As<F>,
   ): LiveQuery<ReplyTo<C, "bytes">>;
+  /** Creates a live query whose reply JSON.stringify() preserves. */
+  live<const C extends Command, F extends "plain">(
+    command: Completed<C>,
+    options: Options & As<F>,
+  ): LiveQuery<ReplyTo<C, "plain">>;
   // The overloads above have two type parameters, so that live<string[]>() selects this one.
   /** Creates a live query whose reply has the type `T`, as for JSON. The type is not checked. */
-  live<T = unknown>(command: Command, options?: Options & Partial<As<ReplyFormat>>): LiveQuery<T>;
+  live<T = unknown>(command: Completed, options?: Options & Partial<As<AnyFormat>>): LiveQuery<T>;
 }
 
 /** The options of a live query on a local database, apart from `as`. */

@@ -3,14 +3,14 @@ import { callEach } from "../../base/call-each.ts";
 import type { RingletError } from "../../base/errors.ts";
 import { checkListener } from "../listen.ts";
 import type { Reply } from "../plain-reply.ts";
-import { formatReply, type ReplyFormat } from "../reply-format.ts";
+import { type AnyFormat, formatReply } from "../reply-format.ts";
 import type { LiveQuery, LiveResult } from "./live-api.ts";
 import type { QueryPlan } from "./query-plan.ts";
 import { isSameReply } from "./same-reply.ts";
 
 /** A query's command. `prefixes` may change from one run to the next. */
 export interface QueryParts extends QueryPlan {
-  readonly as: ReplyFormat | undefined;
+  readonly as: AnyFormat | undefined;
   /** Runs the command. It may return or throw a RingletError. */
   readonly run: () => Reply | Promise<Reply>;
 }

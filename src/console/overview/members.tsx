@@ -3,6 +3,7 @@
 import { Fragment } from "preact";
 import { age } from "../../base/ages.ts";
 import { percent } from "../../base/quantity-texts.ts";
+import { absenceOf } from "../../cli/status/member-cells.ts";
 import { memberNote, roleOf, shardOf } from "../../cli/status/notes.ts";
 import type { Overview } from "../../doors/http/console/overview.ts";
 import type { NodeSummary } from "../../doors/member-summaries.ts";
@@ -89,15 +90,19 @@ export function memoryText({ usedBytes, limitBytes }: NodeSummary): string {
   return `${formatBytes(usedBytes)}${limitBytes > 0 ? ` of ${formatBytes(limitBytes)}` : ""}`;
 }
 
-function roleText({ address }: MemberDescription, ring: RingDescription): string {
+function roleText(member: MemberDescription, ring: RingDescription): string {
+  const { address } = member;
   const { shards } = ring;
+  // A member that is down neither leads nor follows.
+  const isAbsent = absenceOf(member) !== undefined;
   if (shards !== undefined) {
     const number = shardOf(address, shards);
     if (number === undefined) return shards.spare.includes(address) ? "spare" : "copying a shard";
+    if (isAbsent) return `member of shard ${number}`;
     return `${shards.all[number]!.leader === address ? "leader" : "follower"} of shard ${number}`;
   }
-  const inGroup = ring.strict?.members.find((member) => member.address === address);
-  if (inGroup !== undefined) return roleOf(inGroup, ring.strict!);
+  const inGroup = ring.strict?.members.find((each) => each.address === address);
+  if (inGroup !== undefined) return isAbsent ? UNKNOWN : roleOf(inGroup, ring.strict!);
   return hasRingDatabases(ring) ? "replica" : UNKNOWN;
 }
 

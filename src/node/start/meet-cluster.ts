@@ -42,7 +42,7 @@ import {
 import { readPeerList } from "../../ring/placement/peer-list.ts";
 import { parseSeed } from "../../ring/placement/seed.ts";
 import { checkName } from "../../ring/placement/topology.ts";
-import { dataLimitBytes } from "../../store/fullness.ts";
+import { dataLimitBytes } from "../../store/capacity.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
 import type { ClusterParts } from "../membership.ts";

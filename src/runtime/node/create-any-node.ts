@@ -2,6 +2,9 @@
  * The public createNode() of Node.js, Deno and Bun. It creates a standalone node, a cluster member
  * or an edge node.
  */
+
+import type { As, DefaultFormat } from "../../client/call-options.ts";
+import type { AnyFormat } from "../../client/reply-format.ts";
 import type { EdgeNode } from "../../edge/edge-node.ts";
 import type { CreateEdgeNodeOptions } from "../web/create-node.ts";
 import { createNode as createServingNode, type Node } from "./create-node.ts";
@@ -17,7 +20,9 @@ import type { CreateNodeOptions } from "./node-options.ts";
  * @example
  * const node = await createNode({ role: "edge", connect: "wss://node.example:8104" });
  */
-export function createNode(options: CreateEdgeNodeOptions): Promise<EdgeNode>;
+export function createNode<F extends AnyFormat = "bytes">(
+  options: CreateEdgeNodeOptions & Partial<As<F>>,
+): Promise<EdgeNode<DefaultFormat<F>>>;
 /**
  * Starts a Redis-compatible node in this process, and resolves when it is listening. By default the
  * node is standalone, holds its data in memory, and listens on 127.0.0.1:8102.
@@ -45,10 +50,12 @@ export function createNode(options: CreateEdgeNodeOptions): Promise<EdgeNode>;
  *   await node.close();
  * }
  */
-export function createNode(options?: CreateNodeOptions): Promise<Node>;
+export function createNode<F extends AnyFormat = "bytes">(
+  options?: CreateNodeOptions & Partial<As<F>>,
+): Promise<Node<DefaultFormat<F>>>;
 export function createNode(
   options: CreateEdgeNodeOptions | CreateNodeOptions = {},
-): Promise<EdgeNode | Node> {
+): Promise<unknown> {
   if (!isForEdge(options)) return createServingNode(options);
   return import("./create-edge-node.ts").then(({ createEdgeNode }) => createEdgeNode(options));
 }

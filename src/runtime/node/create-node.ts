@@ -27,6 +27,7 @@ import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
 import { warnOfContainerMemory } from "./container-memory.ts";
 import { fitMaxClients } from "./descriptors/max-clients.ts";
+import { declareNeeds } from "./descriptors/needs.ts";
 import { hasFreeDescriptors } from "./descriptors/probe.ts";
 import { warnOfEmptyBucket } from "./empty-bucket.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
@@ -162,6 +163,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       : await import("./disk/data-folder.ts").then(({ openDataFolder }) =>
           openDataFolder(folder, {
             log,
+            isStandalone: member === undefined,
             hasOthers: member?.hasOthers() ?? false,
             acceptsLoss: wanted.get("acceptDataLoss"),
             canImport: firstStart !== undefined,
@@ -309,7 +311,10 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   }
   const keepAlive = () => node.settings.get("tcpKeepalive");
   const forwarded = proxy?.forwarded ?? 0;
-  const refused = () => void served.dispatcher.clients.rejected++;
+  const refused = () => {
+    served.dispatcher.clients.rejected++;
+    served.dispatcher.clientLimit.noteRefusal(node.settings.get("maxClients"));
+  };
   const partsFor = (protocol?: "redis" | "memcached") => ({
     tls: clientTls,
     keepAlive,
@@ -381,6 +386,9 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     const { dispatcher } = served;
     const conversions =
       member && !backend ? new member.Conversions({ node, dispatcher, openStrict }) : undefined;
+    if (member || strict || node.persisted || (given.statsListen !== undefined && !backend)) {
+      (await import("../../doors/write-health/write-health.ts")).watchWrites(served);
+    }
     const first = strict;
     await node.start();
     await first?.group.start();
@@ -432,18 +440,24 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     const stats = statsListen && (await http!.listenForOperators(served, statsListen, clientTls));
     await supervised?.attach(served, { redis, memcached, web });
     if (traps.failure !== undefined) throw traps.failure;
+    const hasLinks = Boolean(member || backend || bucket || node.entropy);
+    declareNeeds({ hasLinks, hasOperators: stats !== undefined, explicitClients: 0 }, closed);
     // The clients of a node without listeners use no descriptors.
     if (redis || memcached || web || unixSocket || given.isOfInstance) {
       const { settings, state } = dispatcher;
-      state.highestMaxClients = fitMaxClients({ settings, log, forwarded, closed });
+      const isExplicit = given.settings.maxClients !== undefined;
+      state.highestMaxClients = fitMaxClients({ settings, isExplicit, log, forwarded, closed });
     }
     warnOfIneffectiveSettings(given, node.settings);
     // A supervisor warns for all of its members, and a proxy stores no data.
     if (supervised === undefined && given.backend === undefined) {
-      warnOfContainerMemory(node.settings, given.log);
+      warnOfContainerMemory(node.settings, given.log, { isCluster: member?.hasOthers() === true });
     }
     const yields = member !== undefined || bucket !== undefined;
-    client = new FollowingClient(served.clientParts(codec, yields));
+    // A spread would read the getter `refusal` only once.
+    client = new FollowingClient(
+      Object.assign(served.clientParts(codec, yields), { as: given.as }),
+    );
     traps.onTrap(() => void close().catch(() => {}));
     void member?.oldDirectory.then(({ error }) => {
       if (closing !== undefined) return;

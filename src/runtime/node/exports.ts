@@ -17,7 +17,7 @@ export type { Change, ChangesOptions } from "../../client/changes.ts";
 export type { Message, SubscribeOptions } from "../../client/messages.ts";
 export type { CommandArgument, ExecuteOptions, SetOptions } from "../../client/node-client.ts";
 export type { Reply } from "../../client/plain-reply.ts";
-export type { ReplyFormat, TextReply } from "../../client/reply-format.ts";
+export type { PlainReply, ReplyFormat, TextReply } from "../../client/reply-format.ts";
 export type { ReplyTo } from "../../client/reply-types.ts";
 export type { Subscription } from "../../client/subscription.ts";
 export type { Commands, TransactionCommands } from "../../client/transaction.ts";

@@ -1,5 +1,5 @@
 /** Recognizes the processes of Next.js. */
-import type { CreateNodeOptions } from "./node-options.ts";
+import type { CreateNodeOptions, NodeOptions } from "./node-options.ts";
 
 /** Returns true in every process in which Next.js evaluates the application's modules. */
 export function isNext(): boolean {
@@ -21,7 +21,10 @@ export function isNextHelper(): boolean {
 }
 
 /** Returns the options of an empty node that leaves the data directory and the ports free. */
-export function standInOptions(options: CreateNodeOptions, hasPort: boolean): CreateNodeOptions {
+export function standInOptions(
+  options: CreateNodeOptions & Pick<NodeOptions, "as">,
+  hasPort: boolean,
+): typeof options {
   const password = options.requirepass ?? options.password;
-  return { listen: hasPort ? "127.0.0.1:0" : false, password };
+  return { listen: hasPort ? "127.0.0.1:0" : false, password, as: options.as };
 }

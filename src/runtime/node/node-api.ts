@@ -3,6 +3,7 @@
 import type { RingletError } from "../../base/errors.ts";
 import type { CommandMethods } from "../../client/command-client.ts";
 import type { FollowingClient } from "../../client/following-client.ts";
+import type { AnyFormat } from "../../client/reply-format.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { GroupChoice } from "../../group/definition.ts";
 import type { MachineHost } from "../../group/state/hosted.ts";
@@ -17,9 +18,12 @@ import type { NodeReadyOptions } from "./until-ready.ts";
 
 /**
  * A running node, as returned by createNode(). Use its methods to run commands in-process, or
- * connect any Redis client to `url`. Both take the same path through the node.
+ * connect any Redis client to `url`. Both take the same path through the node. `F` is the
+ * option `as` that the node was created with.
  */
-export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | "subscribe"> {
+export interface Node<F extends AnyFormat = "bytes">
+  extends CommandMethods<F>,
+    Pick<FollowingClient, "changes" | "subscribe"> {
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. With
    * `listen: false`, reading `address` or `url` throws RingletError NOT_LISTENING.

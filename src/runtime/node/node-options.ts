@@ -30,6 +30,7 @@ import {
   settingsAmong,
 } from "../../base/settings/setting-options.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
+import { type AnyFormat, REPLY_FORMATS } from "../../client/reply-format.ts";
 import {
   type ClientListeners,
   clientListenersOf,
@@ -159,6 +160,8 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly snapshotSink: SnapshotSink | undefined;
   readonly settings: Partial<SettingValues>;
   readonly signal?: AbortSignal | undefined;
+  /** The default format of the application's calls. */
+  readonly as?: AnyFormat | undefined;
   /** Connects the node to the bucket that its settings name. */
   readonly bucket?: BucketHooks | undefined;
   readonly confFile?: UsedConfFile | undefined;
@@ -217,6 +220,7 @@ export function readNodeOptions(given: unknown): NodeOptions {
     snapshotSource,
     snapshotSink,
     signal: options.signal,
+    as: options.as,
     redisFiles: options.redisFiles,
     cluster: clusterAmong(options),
     log: neverThrowing(
@@ -247,6 +251,7 @@ interface FoundOptions extends ListenerChoice, Readonly<Record<string, unknown>>
   readonly logLevel?: LogLevel;
   readonly shutdown?: () => void;
   readonly signal?: AbortSignal;
+  readonly as?: AnyFormat;
   readonly snapshotSource?: SnapshotSource;
   readonly snapshotSink?: SnapshotSink;
 }
@@ -260,6 +265,7 @@ const READERS: OptionTable = {
   ),
   ...LISTENER_READERS,
   confFile: text,
+  as: choice(REPLY_FORMATS),
   logLevel: choice(LOG_LEVELS),
   log: callable<Logger>("debug", "info", "warn", "error"),
   shutdown: callable(),

@@ -1,11 +1,15 @@
 /** Implements Runtime (clocks, timers and randomness) for Node.js. */
 import { randomFillSync } from "node:crypto";
 import { memberTime } from "../../base/application-time.ts";
+import type { Crc32 } from "../../base/crc32.ts";
 import { afterAnyTime } from "../../base/long-timer.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
 import { applicationTime, fakeNow, timerOf } from "./fake-timers.ts";
+import { processBuffers } from "./process-buffers.ts";
+import { processWide } from "./process-wide.ts";
 import * as real from "./real-time.ts";
+import { loadClientCodec } from "./wasm/client-codec.ts";
 
 /** V8's heap limit includes the young generation, which cannot hold lasting data. */
 const MAX_YOUNG_BYTES = 192 * 1024 * 1024;
@@ -35,9 +39,16 @@ export const nodeRuntime: Runtime = {
     const youngBytes = Math.min(heap.heap_size_limit * MAX_YOUNG_SHARE, MAX_YOUNG_BYTES);
     return { usedBytes: heap.used_heap_size, limitBytes: heap.heap_size_limit - youngBytes };
   },
+  crc32: (bytes, previous = 0) => processWide("crc32", loadCrc32)(bytes, previous),
+  buffers: processBuffers(),
   // The project's tests define this before they load the package.
   invariant: Reflect.get(globalThis, Symbol.for("ringlet.invariant")),
 };
+
+/** Early versions of Deno and Bun have no zlib.crc32(). */
+function loadCrc32(): Crc32 {
+  return process.getBuiltinModule?.("node:zlib").crc32 ?? loadClientCodec().crc32;
+}
 
 function every(periodMs: number, task: () => void): Timer {
   return timerOf(real.setInterval(task, periodMs), real.clearInterval);

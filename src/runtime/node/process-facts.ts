@@ -64,6 +64,7 @@ export const PROCESS_FACTS = {
           microseconds: performance.eventLoopUtilization().active * 1000,
         }
       : {},
+  majorPageFaults: () => (IS_NODE ? process.resourceUsage().majorPageFault : 0),
   executable: process.execPath,
   pollApi: POLL_APIS[process.platform] ?? "kqueue",
   systemBytes: mayRead("systemMemoryInfo") ? totalmem() : 0,

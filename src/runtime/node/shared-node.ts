@@ -1,10 +1,17 @@
 /** Nodes that outlive the modules that create them, for development servers that reload code. */
 import { wrongOption } from "../../base/options/options.ts";
+import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
+import type { AnyFormat } from "../../client/reply-format.ts";
 import { createNode, type Node } from "./create-node.ts";
 import { isNextHelper, standInOptions } from "./next-process.ts";
 import type { CreateNodeOptions } from "./node-options.ts";
 import { startOnce } from "./start-once.ts";
 
+/** Returns this process's shared node, whose calls return the format `as` by default. */
+export function sharedNode<F extends AnyFormat = "bytes">(
+  options: CreateNodeOptions & As<F>,
+  name?: string,
+): Promise<Node<DefaultFormat<F>>>;
 /**
  * Returns this process's shared node, and starts it with createNode() on the first call. Later
  * calls return the same node, also after Next.js or Vite has reloaded the calling module. After the
@@ -21,7 +28,14 @@ import { startOnce } from "./start-once.ts";
  * @example
  * const node = await sharedNode({ listen: false, data: "./data" });
  */
-export async function sharedNode(options: CreateNodeOptions = {}, name = "default"): Promise<Node> {
+export function sharedNode<_F extends AnyFormat = "bytes">(
+  options?: CreateNodeOptions & AsBytes,
+  name?: string,
+): Promise<Node>;
+export async function sharedNode(
+  options: CreateNodeOptions = {},
+  name = "default",
+): Promise<unknown> {
   if (typeof options !== "object" || options === null) {
     throw wrongOption("options", "an object, as in { listen: false }", options);
   }

@@ -14,7 +14,7 @@ export type { Message, SubscribeOptions } from "../../client/messages.ts";
 export type { ExecuteOptions, NodeClient, SetOptions } from "../../client/node-client.ts";
 export type { CommandArgument } from "../../client/pipelined-client.ts";
 export type { Reply } from "../../client/plain-reply.ts";
-export type { ReplyFormat, TextReply } from "../../client/reply-format.ts";
+export type { PlainReply, ReplyFormat, TextReply } from "../../client/reply-format.ts";
 export type { ReplyTo } from "../../client/reply-types.ts";
 export type { Subscription } from "../../client/subscription.ts";
 export type { Commands, TransactionCommands } from "../../client/transaction.ts";

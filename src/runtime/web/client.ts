@@ -1,9 +1,11 @@
 /** Implements createClient(), a WebSocket client that works on any runtime with WebSockets. */
 
 import { readOptions } from "../../base/options/options.ts";
-import { callable, passwordOf, text } from "../../base/options/readers.ts";
+import { callable, choice, passwordOf, text } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
+import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
 import { NodeClient } from "../../client/node-client.ts";
+import { type AnyFormat, REPLY_FORMATS } from "../../client/reply-format.ts";
 import { StreamClient } from "../../client/stream-client.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { nodeDialer } from "./dial-node.ts";
@@ -34,6 +36,7 @@ export const WEB_READERS = {
 const READERS = {
   url: (value: unknown, at: string) => text(value instanceof URL ? value.href : value, at),
   password: passwordOf,
+  as: choice(REPLY_FORMATS),
   ...WEB_READERS,
 } as const;
 
@@ -51,12 +54,17 @@ const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as co
  * await client.set("greeting", "hello");
  * await client.execute(["INCR", "visits"], { timeoutMs: 1000 });
  */
-export type CreateClient = (options: CreateClientOptions) => NodeClient;
+export type CreateClient = {
+  <F extends AnyFormat = "bytes">(
+    options: CreateClientOptions & As<F>,
+  ): NodeClient<DefaultFormat<F>>;
+  <_F extends AnyFormat = "bytes">(options: CreateClientOptions & AsBytes): NodeClient;
+};
 
 /** Builds createClient() from a runtime's codec loader. */
 export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
-  return (options) => {
-    const { url, password = () => "", WebSocket } = readOptions(READERS, options, NAMING);
+  return (options: CreateClientOptions): NodeClient => {
+    const { url, password = () => "", WebSocket, as } = readOptions(READERS, options, NAMING);
     if (url === undefined) {
       throw new SettingError(
         "url",
@@ -74,6 +82,7 @@ export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
         return client;
       },
       password,
+      as,
     });
   };
 }

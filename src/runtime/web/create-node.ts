@@ -1,5 +1,7 @@
 /** Implements createNode() for runtimes that support only edge nodes. */
 
+import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
+import type { AnyFormat } from "../../client/reply-format.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { EdgeNode } from "../../edge/edge-node.ts";
 import { type EdgeNodeOptions, readEdgeOptions } from "../../edge/edge-options.ts";
@@ -25,12 +27,17 @@ export interface CreateEdgeNodeOptions extends EdgeNodeOptions {
  * const node = await createNode({ role: "edge", connect: "wss://node.example:8104" });
  * await node.set("greeting", "hello");
  */
-export type CreateEdgeNode = (options: CreateEdgeNodeOptions) => Promise<EdgeNode>;
+export type CreateEdgeNode = {
+  <F extends AnyFormat = "bytes">(
+    options: CreateEdgeNodeOptions & As<F>,
+  ): Promise<EdgeNode<DefaultFormat<F>>>;
+  <_F extends AnyFormat = "bytes">(options: CreateEdgeNodeOptions & AsBytes): Promise<EdgeNode>;
+};
 
 /** Builds createNode() from a runtime's codec loader. */
 export function edgeNodeMaker(loadCodec: () => ClientCodec): CreateEdgeNode {
-  return async (options) => {
-    const { addresses, password } = readEdgeOptions(options, WEB_READERS);
+  return async (options: CreateEdgeNodeOptions): Promise<EdgeNode> => {
+    const { addresses, password, as } = readEdgeOptions(options, WEB_READERS);
     const { WebSocket = globalThis.WebSocket } = options;
     if (WebSocket === undefined) throw noWebSocket();
     const dial = nodeDialer();
@@ -41,6 +48,7 @@ export function edgeNodeMaker(loadCodec: () => ClientCodec): CreateEdgeNode {
       onWake,
       dial: (address) => dial(address, WebSocket),
       password,
+      as,
     });
   };
 }

@@ -15,6 +15,7 @@ export const OBJECT_ADVICE: Advice = {
     "Import a snapshot into a new object or class, or set the option acceptDataLoss: true. The object then continues with what can still be read, and the rest is lost",
   loadLimits: "the options ceilingBytes and isolateMemoryBytes",
   indexLimits: "maxmemory or isolateMemoryBytes",
+  divideData: "divide the data among more objects",
 
   setPassword: "Set the option password or ticketKeys.",
   manageUsers: "Use ACL SETUSER, whose changes the object stores.",

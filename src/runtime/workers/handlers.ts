@@ -59,8 +59,7 @@ export class Handlers {
   }
 
   /** Warns once for each class whose own alarm is in the way of Ringlet's. */
-  warnIfDelayed(alarm: SharedAlarm | undefined, log: Logger, effect: string): void {
-    if (alarm === undefined) return;
+  warnIfDelayed(alarm: SharedAlarm, log: Logger, effect: string): void {
     const message = `This class has set its own alarm, which Ringlet never replaces. Until that alarm has run, ${effect}. Set your alarms in another Durable Object class.`;
     alarm.onDelayed = () => this.#warn(log, message);
   }

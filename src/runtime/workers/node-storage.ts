@@ -20,9 +20,9 @@ export interface NodeState extends ObjectState {
 }
 
 /** Returns a view of `state` with a new NodeStorage. */
-export const nodeState = (state: ObjectState, isAlarmShared: () => boolean): NodeState => ({
+export const nodeState = (state: ObjectState, hasOwnHandler: () => boolean): NodeState => ({
   id: state.id,
-  storage: new NodeStorage(state.storage, isAlarmShared),
+  storage: new NodeStorage(state.storage, hasOwnHandler),
   acceptWebSocket: (socket, tags) => state.acceptWebSocket(socket, tags),
   getWebSockets: (tag) => state.getWebSockets(tag),
   setWebSocketAutoResponse: (pair) => state.setWebSocketAutoResponse(pair),
@@ -40,18 +40,16 @@ export function untilErased<T extends { readonly state: NodeState }>(create: () 
 
 export class NodeStorage implements ObjectStorage {
   readonly sql: SqlStorage;
-  readonly #sharedAlarm: SharedAlarm;
-  readonly #isAlarmShared: () => boolean;
+  readonly sharedAlarm: SharedAlarm;
   readonly #inner: ObjectStorage;
   readonly #listeners = new Set<() => void>();
   #hasData = false;
   #isErased = false;
   #polledSize = 0;
 
-  constructor(inner: ObjectStorage, isAlarmShared: () => boolean) {
+  /** `hasOwnHandler` returns true if the application wraps or overrides alarm(). */
+  constructor(inner: ObjectStorage, hasOwnHandler: () => boolean) {
     this.#inner = inner;
-    this.#sharedAlarm = new SharedAlarm(inner);
-    this.#isAlarmShared = isAlarmShared;
     this.sql = {
       exec: (query, ...values) => this.#exec(query, values),
       get databaseSize() {
@@ -59,11 +57,8 @@ export class NodeStorage implements ObjectStorage {
       },
     };
     this.checkErased();
-  }
-
-  /** Undefined if the application has no alarm handler. */
-  get sharedAlarm(): SharedAlarm | undefined {
-    return this.#isAlarmShared() ? this.#sharedAlarm : undefined;
+    const hadData = this.#hasData;
+    this.sharedAlarm = new SharedAlarm(inner, () => hadData && !hasOwnHandler());
   }
 
   /** True if the tables of a node existed at the last check. */
@@ -123,28 +118,23 @@ export class NodeStorage implements ObjectStorage {
   }
 
   getAlarm(): Promise<number | null> {
-    return this.#alarm.getAlarm();
+    return this.sharedAlarm.getAlarm();
   }
 
   async setAlarm(time: number): Promise<void> {
-    if (!this.checkErased()) await this.#alarm.setAlarm(time);
+    if (!this.checkErased()) await this.sharedAlarm.setAlarm(time);
   }
 
   async deleteAlarm(): Promise<void> {
-    if (!this.checkErased()) await this.#alarm.deleteAlarm();
+    if (!this.checkErased()) await this.sharedAlarm.deleteAlarm();
   }
 
   /** Deletes the data of a node that has closed. This instance stays valid. */
   deleteAll(): Promise<void> {
-    const erase = () => {
+    return this.sharedAlarm.preserveDuring(() => {
       this.#hasData = false;
       return this.#inner.deleteAll!();
-    };
-    return this.sharedAlarm?.preserveDuring(erase) ?? erase();
-  }
-
-  get #alarm() {
-    return this.sharedAlarm ?? this.#inner;
+    });
   }
 }
 

@@ -1,13 +1,18 @@
 /** The public types of the Durable Object classes. */
+
+import type { InheritedField } from "#inherited";
 import type { CommandMethods } from "../../client/command-client.ts";
 import type { Reply } from "../../client/plain-reply.ts";
+import type { AnyFormat } from "../../client/reply-format.ts";
+import type { TransactionCommands } from "../../client/transaction.ts";
+import type { InMethods } from "./inherited.ts";
 import type { ObjectState } from "./platform.ts";
 
 /**
  * A node in a Durable Object. A Worker calls these methods through the object's binding. See
- * NodeClient for their options and errors.
+ * NodeClient for their options and errors. `F` is the option `as` that a client was created with.
  */
-export interface NodeObject extends CommandMethods {
+export interface NodeObject<F extends AnyFormat = "bytes"> extends CommandMethods<F> {
   /**
    * Handles a request. A WebSocket at CLIENT_PATH is a client connection from `ringlet/web`, and a
    * WebSocket at "/" is a link from another member. Other requests are commands over HTTP.
@@ -51,7 +56,10 @@ type Instance<Env, Methods, Double> = typeof globalThis extends { CloudflareWork
  */
 interface StubOverloads {
   execute(...args: Parameters<CommandMethods["execute"]>): Promise<StubReply>;
-  transaction(...args: Parameters<CommandMethods["transaction"]>): Promise<StubReply[]>;
+  transaction(
+    commands: TransactionCommands,
+    options?: Parameters<CommandMethods["transaction"]>[1],
+  ): Promise<StubReply[]>;
 }
 
 type StubReply = ReplyOf<ReplyOf<Scalar | object>>;
@@ -69,8 +77,8 @@ interface DurableBase<Env> extends Branded, InheritedFields<Env, "ctx", "env"> {
 
 /** The names are type parameters, so that the compiler does not inspect `this` in this declaration. */
 interface InheritedFields<Env, CtxName extends string, EnvName extends string> {
-  [ctx: Redeclarable<"ctx">]: UnlessDeclared<this, CtxName, PlatformState>;
-  [env: Redeclarable<"env">]: UnlessDeclared<this, EnvName, Env>;
+  [ctx: Redeclarable<"ctx">]: InheritedField<this, CtxName, PlatformState>;
+  [env: Redeclarable<"env">]: InheritedField<this, EnvName, Env>;
 }
 
 /** The inherited members of a class that has not been extended. */
@@ -90,25 +98,6 @@ interface OmittedFromStubs {
 }
 
 type HandlerName = "alarm" | "webSocketMessage" | "webSocketClose" | "webSocketError";
-
-/**
- * Has the type T in the methods of a subclass, where `this` is generic and the compiler ignores the
- * `any` branch. Elsewhere it is `any`, so that a subclass can declare its own field of any type.
- */
-type InMethods<This, T> = ({ inside: T } & Record<string, AnyEnv>)[[This] extends [unknown]
-  ? AnyEnv
-  : "inside"];
-
-/** Like InMethods, but has the type T elsewhere too, unless the subclass declares the field itself. */
-type UnlessDeclared<This, Name extends string, T> = ({ inherited: T } & Record<string, AnyEnv>)[[
-  This,
-  Name,
-] extends [Without<Name>, string]
-  ? "inherited"
-  : AnyEnv];
-
-/** An object without a field of this name. Private and optional fields count too. */
-type Without<Name extends string> = { [name in Name]?: never } & object;
 
 /**
  * A pattern that matches a name, for an index signature. In contrast to a property, the signature

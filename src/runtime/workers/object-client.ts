@@ -1,11 +1,21 @@
 /** Implements objectClient(), which calls a node in a Durable Object from a Worker. */
 import { RingletError } from "../../base/errors.ts";
 import { offAbort, onAbort } from "../../base/on-abort.ts";
+import { readOptions } from "../../base/options/options.ts";
+import { choice } from "../../base/options/readers.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
-import { readSignal } from "../../client/call-options.ts";
+import {
+  type AnySetOptions,
+  type As,
+  type DefaultFormat,
+  ofCall,
+  readSignal,
+} from "../../client/call-options.ts";
 import { badArgument } from "../../client/not-sent.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
+import type { Reply } from "../../client/plain-reply.ts";
+import { type AnyFormat, formatReply, REPLY_FORMATS } from "../../client/reply-format.ts";
 import { wayOf } from "../../client/shared-commands.ts";
 import { realTimer } from "../web/real-time.ts";
 import type { NodeObject } from "./object-api.ts";
@@ -26,29 +36,52 @@ export interface NodeStub {
 /** How long an aborted call waits for the object to confirm that it was cancelled, in ms. */
 const CONFIRM_MS = 1000;
 
+const BROKEN_STUB =
+  ". A stub fails for good after a reset of its object. For a client that recovers, pass a function: objectClient(() => env.NAME.getByName(name))";
+
+/** Returns the methods of a Durable Object, whose calls return the format `as` by default. */
+export function objectClient<F extends AnyFormat = "bytes">(
+  target: NodeStub | (() => NodeStub),
+  options: As<F>,
+): NodeObject<DefaultFormat<F>>;
 /**
  * Returns the methods of a Durable Object with the same behavior as those of an embedded node. In
  * contrast to the stub's own methods, they accept the `signal` option, and their errors are
  * RingletErrors at every compatibility date. Throws RingletError BAD_SETTING for an invalid target.
  *
  * ```js
- * const store = objectClient(env.STORE.getByName("main"));
+ * const store = objectClient(() => env.STORE.getByName("main"));
  * await store.execute(["BLPOP", "jobs", 0], { signal: request.signal });
  * ```
  *
  * @param target The object's stub, or a function that returns a new stub for each call. Cloudflare
- * preserves the order of calls only within one stub.
+ * preserves the order of calls only within one stub, but a stub fails for good once its object has
+ * been reset.
  */
-export function objectClient(target: NodeStub | (() => NodeStub)): NodeObject {
+export function objectClient<_F extends AnyFormat = "bytes">(
+  target: NodeStub | (() => NodeStub),
+): NodeObject;
+export function objectClient(target: NodeStub | (() => NodeStub), options?: object): unknown {
   if (typeof target !== "function") checked(target);
   const stub = () => (typeof target === "function" ? checked(target()) : target);
+  const advice = typeof target === "function" ? "" : BROKEN_STUB;
   return clientOver(
     (method, args) => {
       const callee = stub();
-      return callObject((send) => send(callee), { method, args });
+      return callThrough((call) => sendTo((send) => send(callee), call, advice), { method, args });
     },
     (request) => stub().fetch(request),
+    formatAmong(options),
   );
+}
+
+/**
+ * Validates the options of a client that has only `as`. Ignores the index that Array.prototype.map()
+ * passes. Throws SettingError.
+ */
+export function formatAmong(options: unknown): AnyFormat | undefined {
+  if (options === undefined || typeof options === "number") return undefined;
+  return readOptions({ as: choice(REPLY_FORMATS) }, options).as;
 }
 
 function checked(stub: NodeStub): NodeStub {
@@ -59,15 +92,24 @@ function checked(stub: NodeStub): NodeStub {
   );
 }
 
-/** Builds the methods of an object from one function that runs them all. */
+/** Builds the methods of an object from one function that runs them all. `format` is the default for `as`. */
 export function clientOver(
   call: (method: Method, args: unknown[]) => Promise<unknown>,
   fetch: NodeObject["fetch"],
+  format: AnyFormat | undefined,
 ): NodeObject {
   const method =
     (name: Method) =>
-    async (...args: unknown[]) =>
-      call(name, args) as never;
+    async (...args: unknown[]) => {
+      const options = formattedOptions(name, args);
+      const as = options && (options.as ?? format);
+      if (as === undefined) return call(name, args) as never;
+      // RPC would lose the errors inside objects, so the caller converts the maps.
+      const sent = args.slice(0, OPTIONS_AT[name]);
+      sent[OPTIONS_AT[name]] = { ...options, as: as === "plain" ? "text" : as };
+      if (as !== "plain") return call(name, sent) as never;
+      return formatReply((await call(name, sent)) as Reply, as) as never;
+    };
   return {
     get: method("get"),
     set: method("set"),
@@ -76,6 +118,14 @@ export function clientOver(
     transaction: method("transaction"),
     fetch,
   };
+}
+
+/** Returns the options of a call. Undefined if it returns no stored string, or if they are invalid. */
+function formattedOptions(method: Method, args: unknown[]): AnySetOptions | undefined {
+  const given = args[OPTIONS_AT[method]];
+  const options: AnySetOptions = (method === "get" ? ofCall(given, args.slice(2)) : given) ?? {};
+  const hasStrings = method === "set" ? options.get : method !== "del";
+  return hasStrings && typeof options === "object" ? options : undefined;
 }
 
 /** Sends a call to an object. The `signal` among its options cancels the command in the object. */
@@ -164,12 +214,12 @@ function sendCancellable(
 const aborted = ({ reason: cause }: AbortSignal): RingletError =>
   new RingletError("ABORTED", "the command was aborted; it may have been run", { cause });
 
-async function sendTo(withStub: WithStub, call: ObjectCall): Promise<CallOutcome> {
+async function sendTo(withStub: WithStub, call: ObjectCall, advice = ""): Promise<CallOutcome> {
   type Callee = NodeStub & { ringletCall: Send };
   try {
     return await withStub((stub) => (stub as Callee).ringletCall(call));
   } catch (cause) {
-    throw notCloned(cause) ?? callFailed(cause);
+    throw notCloned(cause) ?? callFailed(cause, advice);
   }
 }
 
@@ -180,9 +230,9 @@ export function notCloned(cause: unknown): RingletError | undefined {
 }
 
 /** Returns the error for a call that the platform has failed, for example by resetting the object. */
-export const callFailed = (cause: unknown): RingletError =>
+export const callFailed = (cause: unknown, advice = ""): RingletError =>
   new RingletError(
     "CLOSED",
-    `the call to the Durable Object failed, and the command may have been run: ${cause}`,
+    `the call to the Durable Object failed, and the command may have been run: ${`${cause}`.replace(/\.$/, "")}${advice}`,
     { cause },
   );

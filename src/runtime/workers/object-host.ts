@@ -84,7 +84,11 @@ export class ObjectHost {
 
   async alarm(): Promise<void> {
     // An alarm can outlive deleteAll(), and a start would create the tables again.
-    if (this.state.storage.hasData) (await this.#node()).running.hibernation?.alarm();
+    if (!this.state.storage.hasData) return;
+    // A standalone node sets alarms only for its sockets, so this one needs no data to be loaded.
+    const isUnused = this.#started === undefined && this.#platform.getWebSockets(TAG).length === 0;
+    if (isUnused && this.#configure().member === undefined) return;
+    (await this.#node()).running.hibernation?.alarm();
   }
 
   /** Runs a call of objectClient() or shardedClient(). */

@@ -42,7 +42,8 @@ export function memberParts({ onLeft, ...member }: ObjectMember): MemberParts {
   return {
     audiences,
     codec: parts.codec,
-    doors: memberDoors,
+    // The timers of an object pause while it sleeps, and its clients have no other address.
+    doors: { ...memberDoors, watchMember: undefined },
     accept: (stream) => member.transport.accept(stream),
     async meet(start) {
       const { cluster, defaults, founding } = await meet(parts, start);

@@ -17,12 +17,12 @@ import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { persistFunctions } from "../../scripts/persisted-functions.ts";
 import { persistScripts } from "../../scripts/persisted-scripts.ts";
 import { allCommands } from "../../server/all-commands.ts";
-import type { CommandSet } from "../../server/command-set.ts";
 import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
 import { sourceOfLines } from "../../server/users/acl-file.ts";
 import { usersOf } from "../../server/users/users.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
+import { kernelImports } from "../../store/kernel/kernel-instance.ts";
 import { fakeNow } from "../node/fake-timers.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { OBJECT_ADVICE } from "./advice.ts";
@@ -35,8 +35,9 @@ import type { MemberParts, Stopped } from "./member-parts.ts";
 import type { NodeStorage } from "./node-storage.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import { type Defer, deferWithTimer } from "./object-turns.ts";
+import { SqlIndexSizes } from "./sql-index-sizes.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
-import { persistInObject } from "./sql-table.ts";
+import { maxLoadBytes, persistInObject } from "./sql-table.ts";
 import { enforceLoginDeadline } from "./stranger-limits.ts";
 
 /**
@@ -100,6 +101,7 @@ export async function start(
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.audiences, log);
   const persistence = new SqlPersistence(storage);
+  const indexSizes = search && new SqlIndexSizes(storage, maxLoadBytes(isolateMemoryBytes));
   const runtime = objectRuntime(defer);
   const wake =
     member === undefined
@@ -111,13 +113,13 @@ export async function start(
   const make = (share: MemoryShare) =>
     new RingletNode({
       runtime: wake?.runtime ?? runtime,
-      kernel: instantiate<KernelExports>(kernel),
+      kernel: newKernel(kernel),
       log,
       share,
       groups,
       settings: given,
       defaults: met?.defaults,
-      table: persistInObject(storage, wake?.reportedUpTo),
+      table: persistInObject(storage, wake?.reportedUpTo, indexSizes?.totalBytes),
       persistence,
       cluster: met?.cluster,
     });
@@ -129,7 +131,7 @@ export async function start(
     facts: FACTS,
     commands: {
       ...(scripts ? commandsWithLua(node) : allCommands),
-      search: search?.attach as CommandSet["search"],
+      search: search && ((dispatcher) => search.attach(dispatcher as never, indexSizes as never)),
     },
     tickets,
     member: member?.doors,
@@ -225,3 +227,8 @@ const FACTS = {
   residentBytes: () => 0,
   cpuSeconds: () => ({ user: 0, system: 0 }),
 };
+
+function newKernel(module: Parameters<typeof instantiate>[0]): KernelExports {
+  const { imports, kernelOf } = kernelImports();
+  return kernelOf(instantiate(module, imports));
+}

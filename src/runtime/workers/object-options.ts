@@ -41,7 +41,7 @@ export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
 /** The search engine, as `ringlet/search` exports it. */
 export interface SearchOption {
   /** Called by the object when it starts. */
-  attach(dispatcher: never): void;
+  attach(dispatcher: never, sizes?: never): void;
 }
 
 const MIB = 1024 ** 2;

@@ -1,6 +1,7 @@
 /** Handles the HTTP requests and WebSocket upgrades that a Durable Object receives. */
 
 import { RingletError } from "../../base/errors.ts";
+import { MIN_CLIENT_BYTES } from "../../base/shared-memory.ts";
 import { CLIENT_PATH } from "./client-path.ts";
 import type { MemberParts } from "./member-parts.ts";
 import type { Running } from "./object-node.ts";
@@ -32,22 +33,19 @@ export async function answer(running: Running, request: Request): Promise<Respon
 const remoteAddressOf = ({ headers }: Request): string =>
   `worker/${headers.get("cf-connecting-ip") ?? "unknown"}:0`;
 
-/** A body up to this size does not count against the memory for the bodies of other requests. */
-const SMALL_BODY_BYTES = 1024 ** 2;
-
 /** Answers an HTTP request, and counts its body against the memory of the isolate. */
 async function answerHttp(running: Running, request: Request, remoteAddress: string) {
   const { door, share, served } = running;
   let charged = 0;
   const chargeBody = (bytes: number) => {
-    const isLarge = bytes > SMALL_BODY_BYTES;
-    if (bytes + (isLarge ? running.largeBodyBytes - charged : 0) > share.clientBudget) {
+    // A small body is always accepted, and does not count against the bodies of other requests.
+    if (bytes <= MIN_CLIENT_BYTES) return;
+    if (bytes + running.largeBodyBytes - charged > share.clientBudget) {
       throw new RingletError(
         "MEMORY_SHARED",
         `nothing was run: the objects of this isolate have no memory left for the body: together they may take ${share.limitBytes} bytes (isolateMemoryBytes)`,
       );
     }
-    if (!isLarge) return;
     running.largeBodyBytes += bytes - charged;
     charged = bytes;
     share.makeRoom(running.largeBodyBytes);

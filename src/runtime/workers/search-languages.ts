@@ -17,10 +17,11 @@ import type { SearchOption } from "./object-options.ts";
  * ```
  */
 export const search: SearchOption = {
-  attach: (dispatcher) =>
+  attach: (dispatcher, sizes) =>
     makeSearch(
       dispatcher,
       () => vectors,
       () => snowballStemmers(stemmers),
+      sizes,
     ),
 };

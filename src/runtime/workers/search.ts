@@ -18,5 +18,5 @@ import type { SearchOption } from "./object-options.ts";
  * ```
  */
 export const search: SearchOption = {
-  attach: (dispatcher) => makeSearch(dispatcher, () => vectors),
+  attach: (dispatcher, sizes) => makeSearch(dispatcher, () => vectors, undefined, sizes),
 };

@@ -1,21 +1,34 @@
 /**
- * The alarm of an object whose application may also set alarms. An object has only one alarm, so a
- * row records the time that Ringlet has set. An alarm at any other time belongs to the application,
- * and is never replaced or deleted.
+ * The alarm of an object, which the application may also set: in a subclass, or in another class
+ * that has the node in a field. An object has only one alarm, so a row records the time that Ringlet
+ * has set. An alarm at any other time is never replaced or deleted.
  */
 import type { ObjectStorage } from "./platform.ts";
 import { hasTable, run } from "./sql.ts";
 
+/** The ID of the row for Ringlet's alarm. */
+const OWN = 0;
+/**
+ * The ID of the row for an alarm of unknown origin. Releases up to 0.7.0 recorded their alarm only if
+ * the class had its own alarm().
+ */
+const INHERITED = 1;
+
 export class SharedAlarm {
-  /** The time of the application's alarm if it prevented the last setAlarm(), and otherwise 0. */
-  takenUntil = 0;
+  /** True if another alarm has prevented the last setAlarm(). */
+  isTaken = false;
   /** Called when Ringlet needs an alarm before that of the application. */
   onDelayed: (() => void) | undefined;
   readonly #storage: ObjectStorage;
+  readonly #mayInherit: () => boolean;
+  /** The recorded times by row ID. Undefined until they are needed. */
+  #times: Map<number, number> | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(storage: ObjectStorage) {
+  /** `mayInherit` returns true if an earlier release may have set an alarm without a record. */
+  constructor(storage: ObjectStorage, mayInherit: () => boolean) {
     this.#storage = storage;
+    this.#mayInherit = mayInherit;
   }
 
   /** Resolves to the time of Ringlet's alarm. */
@@ -23,23 +36,25 @@ export class SharedAlarm {
     return this.#withAlarm(async (current, isOwn) => (isOwn ? current : null));
   }
 
-  /** Sets the alarm, unless the application has set it. */
+  /** Sets the alarm, unless another alarm is set. */
   setAlarm(wanted: number): Promise<void> {
     const storage = this.#storage;
     return this.#withAlarm(async (current, isOwn) => {
-      this.takenUntil = isOwn ? 0 : (current ?? 0);
-      if (this.takenUntil > wanted) this.onDelayed?.();
-      if (this.takenUntil !== 0 || current === wanted) return;
+      if (current !== null && !isOwn) return this.#yieldTo(current, wanted);
+      this.isTaken = false;
+      if (current === wanted) return;
       // The platform moves a time in the past to the present, so the time is read back.
       const [, time] = await Promise.all([storage.setAlarm(wanted), storage.getAlarm()]);
-      run(storage, "CREATE TABLE IF NOT EXISTS ringlet_alarm (id INTEGER PRIMARY KEY, time)");
-      run(storage, "INSERT OR REPLACE INTO ringlet_alarm VALUES (0, ?)", time ?? wanted);
+      this.#record(OWN, time ?? wanted);
     });
   }
 
   deleteAlarm(): Promise<void> {
     return this.#withAlarm(async (_, isOwn) => {
-      if (isOwn) await this.#storage.deleteAlarm();
+      if (!isOwn) return;
+      await this.#storage.deleteAlarm();
+      // The application may choose the same time later, such as the expiry of a key.
+      this.#record(OWN, 0);
     });
   }
 
@@ -47,23 +62,43 @@ export class SharedAlarm {
   preserveDuring(erase: () => Promise<void>): Promise<void> {
     return this.#withAlarm(async (current, isOwn) => {
       await erase();
+      this.#times = undefined;
       if (isOwn) await this.#storage.deleteAlarm();
       else if (current !== null) await this.#storage.setAlarm(current);
     });
+  }
+
+  /** An inherited alarm is most likely Ringlet's, so it serves for any later time, without a warning. */
+  #yieldTo(current: number, wanted: number): void {
+    if (this.#recorded.size === 0) this.#record(INHERITED, this.#mayInherit() ? current : 0);
+    const isInherited = this.#recorded.get(INHERITED) === current;
+    this.isTaken = !isInherited || current > wanted;
+    if (!isInherited && current > wanted) this.onDelayed?.();
   }
 
   /** Runs `task` with the time of the current alarm, after all earlier tasks have finished. */
   #withAlarm<T>(task: (current: number | null, isOwn: boolean) => Promise<T>): Promise<T> {
     const done = this.#queue.then(async () => {
       const current = await this.#storage.getAlarm();
-      return task(current, current !== null && this.#isRecorded(current));
+      return task(current, current !== null && this.#recorded.get(OWN) === current);
     });
     this.#queue = done.catch(() => {});
     return done;
   }
 
-  #isRecorded(time: number): boolean {
-    if (!hasTable(this.#storage, "ringlet_alarm")) return false;
-    return run(this.#storage, "SELECT 1 FROM ringlet_alarm WHERE time = ?", time).length !== 0;
+  get #recorded(): Map<number, number> {
+    if (this.#times !== undefined) return this.#times;
+    const storage = this.#storage;
+    const rows = hasTable(storage, "ringlet_alarm")
+      ? run(storage, "SELECT id, time FROM ringlet_alarm")
+      : [];
+    this.#times = new Map(rows.map(({ id, time }) => [id as number, time as number]));
+    return this.#times;
+  }
+
+  #record(id: number, time: number): void {
+    run(this.#storage, "CREATE TABLE IF NOT EXISTS ringlet_alarm (id INTEGER PRIMARY KEY, time)");
+    run(this.#storage, "INSERT OR REPLACE INTO ringlet_alarm VALUES (?, ?)", id, time);
+    this.#recorded.set(id, time);
   }
 }

@@ -13,14 +13,16 @@ const SAFE_ISOLATE_BYTES = 96 * 1024 ** 2;
 /**
  * Returns the factory for `NodeParts.table`. It throws the same errors as that of persistOn(). Keys
  * that have expired by `loadAt`, in ms since the epoch, are not loaded. The default is the present.
+ * For `indexBytes`, see TableOptions.
  */
 export const persistInObject =
-  (storage: ObjectStorage, loadAt?: number) =>
+  (storage: ObjectStorage, loadAt?: number, indexBytes?: number) =>
   (node: Keeping): PersistedStore => {
     const disk = new SqlDisk(storage);
     const opened = openTable(disk, node, {
       loadAt,
-      maxLoadBytes: maxLoadBytes(node),
+      indexBytes,
+      maxLoadBytes: maxLoadBytes(node.share?.limitBytes, node.share?.linearBudget(0)),
       singleFile: mayRollBack(disk, node)
         ? undefined
         : (parts, restored, member) => new SingleFile({ ...parts, disk }, restored, member),
@@ -43,7 +45,6 @@ function mayRollBack(disk: SqlDisk, { settings, member }: Keeping): boolean {
  * Returns the memory that loading may take. It does not shrink with the configured limits, so that
  * an object whose limits were lowered still starts, and its data can be read or deleted.
  */
-function maxLoadBytes({ share }: Keeping): number {
-  if (share === undefined) return 1.25 * SAFE_ISOLATE_BYTES;
-  return 1.25 * (share.linearBudget(0) + Math.max(0, SAFE_ISOLATE_BYTES - share.limitBytes));
+export function maxLoadBytes(limitBytes = SAFE_ISOLATE_BYTES, freeBytes = limitBytes): number {
+  return 1.25 * (freeBytes + Math.max(0, SAFE_ISOLATE_BYTES - limitBytes));
 }

@@ -1,6 +1,7 @@
 // Serves one store at a time, of any kind and with any variant of its class, for
 // test/long/object-classes.test.ts.
 import { DurableObject } from "cloudflare:workers";
+import { search } from "ringlet/search";
 import {
   collections,
   memberObject,
@@ -47,7 +48,12 @@ const namespaceOf = ({ OBJECTS }, id = store.id) => ({
   get: (objectId) => OBJECTS.get(objectId),
 });
 
-const options = () => ({ password: "secret", isolateMemoryBytes: "2gb", ...store.options });
+const options = () => ({
+  password: "secret",
+  isolateMemoryBytes: "2gb",
+  ...store.options,
+  ...(store.options.search && { search }),
+});
 const cluster = { rack: "r", tokens: "0", advertise: "127.0.0.1:1", secret: "s".repeat(32) };
 const regions = { regions: ["enam", "weur"], primary: "enam", idleMs: 1000 };
 const single = (env) => objectClient(namespaceOf(env).getByName("main"));

@@ -2,7 +2,9 @@
 import { search } from "ringlet/search";
 import { nodeObject, shardedClient } from "ringlet/workers";
 
-export class Cache extends nodeObject(() => ({ password: "pass", search })) {
+const optionsOf = (env) => ({ password: "pass", search, isolateMemoryBytes: env.ISOLATE });
+
+export class Cache extends nodeObject(optionsOf) {
   /** Discards this instance, as hibernation does. */
   reset() {
     this.ctx.abort("reset");
@@ -19,6 +21,7 @@ function targetOf(path, env) {
 /** Runs each line of the body as a command, and returns the last reply. */
 export default {
   async fetch(request, env) {
+    if (request.headers.has("authorization")) return env.CACHE.getByName("/one").fetch(request);
     let last;
     for (const line of (await request.text()).split("\n")) {
       const target = targetOf(new URL(request.url).pathname, env);

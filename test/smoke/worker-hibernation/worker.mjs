@@ -70,7 +70,10 @@ export class Staged extends DurableObject {
 
   async fetch(request) {
     if (new URL(request.url).pathname !== "/stage") return this.#awake.fetch(request);
-    const { drop, options, kind, passMs, ring, setAlarm, detach } = await request.json();
+    const { drop, options, kind, passMs, ring, setAlarm, detach, ...orders } = await request.json();
+    if (orders.deleteAlarm) await this.ctx.storage.deleteAlarm();
+    // The platform does this to a class without alarm().
+    if (orders.refuseAlarms) this.ctx.storage.setAlarm = () => Promise.reject(new TypeError("no"));
     if (drop) this.#node = undefined;
     this.#options = options ?? this.#options;
     this.#kind = kind ?? this.#kind;

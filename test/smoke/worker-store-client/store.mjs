@@ -1,5 +1,6 @@
 // An object, shards and regions, for the tests in test/long/store-client.
-import { nodeObject, regionalObject, shardedClient } from "ringlet/workers";
+import { nodeObject, objectClient, regionalObject, shardedClient } from "ringlet/workers";
+import { describeFormats } from "../reply-formats.mjs";
 
 const OPTIONS = { password: "sesame", isolateMemoryBytes: "1gb" };
 const TOKYO = { latitude: "35.7", longitude: "139.7" };
@@ -12,12 +13,15 @@ export const Regional = regionalObject((env) => ({
   primary: "enam",
 }));
 
-const shards = (env) => shardedClient(env.SINGLE, { shards: 3, name: "shards" });
+const shards = (env, options) =>
+  shardedClient(env.SINGLE, { shards: 3, name: "shards", ...options });
 
 const CLIENTS = {
+  object: (env, options) => objectClient(env.SINGLE.getByName("main"), options),
   shards,
+  shard: (env, options) => shards(env, options).shard("{f}"),
   primary: Regional.primary,
-  nearest: (env) => Regional.nearest({ cf: TOKYO }, env),
+  nearest: (env, options) => Regional.nearest({ cf: TOKYO }, env, options),
 };
 
 /** Makes each new stub faster than the previous stub. Calls on one stub stay in order. */
@@ -62,6 +66,8 @@ export default {
       case "global":
         globals[path] ??= CLIENTS[path](env);
         return run(globals[path]);
+      case "formats":
+        return Response.json(await describeFormats((as) => CLIENTS[path](env, { as }), path));
       case "elsewhere":
         return new Response("<h1>Welcome</h1>");
       default:

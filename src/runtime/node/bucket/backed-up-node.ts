@@ -12,7 +12,7 @@ import { Settings } from "../../../base/settings/settings.ts";
 import { notABackup, timeText } from "../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../bucket/format.ts";
 import { readHead } from "../../../bucket/head.ts";
-import { loadAt } from "../../../bucket/restore.ts";
+import { loadAt, requireMatch } from "../../../bucket/restore.ts";
 import { functionsIn } from "../../../bucket/table/server-values.ts";
 import { type LoadedData, TableLoader } from "../../../bucket/table/table-loader.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
@@ -178,7 +178,9 @@ class BackupStart implements BucketHooks {
         settings: new Settings(settings),
       };
       const loader = new TableLoader({ ...parts, kernel: loadTypes() });
-      const { record } = await loadAt(bucket, loader, { signal });
+      const loaded = await loadAt(bucket, loader, { signal });
+      requireMatch(url, loaded);
+      const { record } = loaded;
       if (record.dataset !== head.dataset) throw lostDisk(folder, url, record);
       // From here on, a crash must repeat the adoption.
       await this.#store(persistence, { dataset: newDataset() });

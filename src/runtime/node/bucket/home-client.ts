@@ -3,6 +3,7 @@ import { RingletError } from "../../../base/errors.ts";
 import type { ExecuteOptions } from "../../../client/call-options.ts";
 import { FollowingClient } from "../../../client/following-client.ts";
 import { MemoryClient } from "../../../client/memory-client.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import { ANY_NODE } from "../../../client/request-limits.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
@@ -22,10 +23,11 @@ export class HomeClient extends FollowingClient {
   /** Set if the node's kernel has trapped. */
   failure: RingletError | undefined;
 
-  constructor(keeper: Keeper) {
+  constructor(keeper: Keeper, as?: AnyFormat) {
     const codec = loadClientCodec();
     super({
       runtime: nodeRuntime,
+      as,
       yields: true,
       name: "embedded",
       password: () => "",

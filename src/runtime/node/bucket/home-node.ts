@@ -75,7 +75,7 @@ export async function startHome(
     keeper = kept;
     await Promise.race([started, kept.closed]);
     if (signal?.aborted || kept.node === undefined) throw (await kept.closed) ?? signal?.reason;
-    const client = new HomeClient(kept);
+    const client = new HomeClient(kept, given.as);
     changed = () => client.forgetNode();
     return lastingNode({ link, keeper: kept, client, stats, tls, isCommand: !!given.isCommand });
   } catch (error) {

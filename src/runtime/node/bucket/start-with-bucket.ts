@@ -17,9 +17,10 @@ export function startWithBucket(given: NodeOptions, startNode: StartNode): Promi
 }
 
 function startInNext(given: NodeOptions, startNode: StartNode): Promise<Node> {
-  const { settings, listeners, cluster } = given;
+  const { settings, listeners, cluster, as } = given;
+  const options = { ...settings, as };
   const startStandIn = () =>
-    startNode(readNodeOptions(standInOptions(settings, listeners.ports.length > 0)));
+    startNode(readNodeOptions(standInOptions(options, listeners.ports.length > 0)));
   // `next build` may run with the production bucket's URL, so it must not open the bucket.
   if (isNextHelper()) return startStandIn();
   const isLocal = process.env.NODE_ENV === "development";
@@ -27,7 +28,7 @@ function startInNext(given: NodeOptions, startNode: StartNode): Promise<Node> {
   return startOnce({
     kind: "nextBuckets",
     name: settings.bucket ? parseBucketUrl(settings.bucket).url : "",
-    options: settings,
+    options,
     whenChanged:
       "the node of this bucket is already running with a different value: restart Next.js to apply the change",
     async start() {

@@ -4,9 +4,9 @@
  * that are in a handshake or have just been refused.
  */
 import type { Server, Socket } from "node:net";
-import { budgetOf } from "../../../base/descriptor-budget.ts";
 import { processWide } from "../process-wide.ts";
 import { descriptorLimit } from "./limit.ts";
+import { processBudget } from "./needs.ts";
 
 /** Describes a listener for clients. Other listeners may use the reserve. */
 export interface ClientAdmission {
@@ -34,9 +34,8 @@ export function admitWithinBudget(server: Server, clients?: ClientAdmission): vo
 /** Counts a new socket until it closes. If there is no room, closes it and returns false. */
 export function admit(socket: Socket, clients?: ClientAdmission): boolean {
   const open = processWide("inboundSockets", () => ({ all: 0, clients: 0 }));
-  const limit = descriptorLimit();
-  limit.measureFor(open.all);
-  const budget = budgetOf(limit.value, clients?.forwarded);
+  descriptorLimit().measureFor(open.all);
+  const budget = processBudget(clients?.forwarded);
   if (open.all >= budget.inbound || (clients && open.clients >= budget.clients + budget.surplus)) {
     clients?.refused?.();
     socket.on("error", () => {});

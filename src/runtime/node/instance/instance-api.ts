@@ -4,6 +4,7 @@ import type { InstanceHealth } from "../../../autopilot/health.ts";
 import type { RingletError } from "../../../base/errors.ts";
 import type { HostPort } from "../../../base/host-port.ts";
 import type { CommandMethods } from "../../../client/command-client.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import type { Node } from "../create-node.ts";
 import type { CreateNodeOptions } from "../node-options.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
@@ -79,8 +80,8 @@ export interface HandleSignalsOptions {
 }
 
 /** An application instance in a cluster. Its methods and connections work in every role. */
-export interface ClusterInstance
-  extends CommandMethods,
+export interface ClusterInstance<F extends AnyFormat = "bytes">
+  extends CommandMethods<F>,
     Pick<Node, "changes" | "subscribe" | "address" | "url" | "statsAddress"> {
   /** The connection point of `ringlet/adapters`. It is not part of the stable API. */
   readonly served: object;

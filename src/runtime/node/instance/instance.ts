@@ -2,15 +2,18 @@
 
 import cluster from "node:cluster";
 import { InstanceClients } from "../../../autopilot/forwarding/instance-clients.ts";
+import { ALL_NEEDS } from "../../../base/descriptor-budget.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import { SILENT } from "../../../base/logger.ts";
 import { SettingError, Settings } from "../../../base/settings/settings.ts";
 import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
 import { refuseClient } from "../../../doors/open-connections.ts";
 import { withFinding } from "../../../ring/report/health.ts";
+import { AT_MAXCLIENTS } from "../../../ring/report/slow-writes.ts";
 import { certificateProblem } from "../../../server/certificate-status.ts";
 import type { ByteStream, Listener, RefusedStream } from "../../../transport/stream.ts";
 import { fitMaxClients } from "../descriptors/max-clients.ts";
+import { declareNeeds } from "../descriptors/needs.ts";
 import { warnOfEmptyBucket } from "../empty-bucket.ts";
 import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
@@ -103,6 +106,7 @@ class Instance implements Stoppable {
       settings: this.#settings,
       codec: loadClientCodec(),
       log: node.log,
+      as: node.as,
       route: {
         open: () => this.#source?.open() ?? Promise.reject(notReady(this.#status)),
         whyNot: () => this.#status.reason ?? "all owners are down or unreachable",
@@ -142,7 +146,7 @@ class Instance implements Stoppable {
       statsAddress: stats && { host: stats.host, port: stats.port },
       status: () => this.#status,
       ready: (options) => this.#ready(options),
-      health: async () => this.#withCertificates(await source.health()),
+      health: async () => this.#withOwnProblems(await source.health()),
       closed,
       handleSignals: (shutdown, options) => signalStop().add(this, shutdown, options),
       close: (options) => this.close(options),
@@ -182,9 +186,11 @@ class Instance implements Stoppable {
     return this.#exiting === undefined ? status : { ...status, ...stopping };
   }
 
-  /** Adds the certificates of a standby, which the owners do not know. */
-  #withCertificates(health: InstanceHealth): InstanceHealth {
-    const problem = certificateProblem(certificatesOf(this.#tls));
+  /** Adds the instance's certificates and its limit on clients, which the owners do not know. */
+  #withOwnProblems(health: InstanceHealth): InstanceHealth {
+    const problem =
+      certificateProblem(certificatesOf(this.#tls)) ??
+      (this.#clients.limit.isReached ? AT_MAXCLIENTS : undefined);
     if (problem === undefined) return health;
     return { ...health, ...withFinding(health, ["Degraded", `this instance ${problem}`]) };
   }
@@ -205,9 +211,11 @@ class Instance implements Stoppable {
     // Any instance can become a standby, which opens a connection to an owner for each client.
     const forwarded = Number.POSITIVE_INFINITY;
     const admission = { protocol: "redis", forwarded } as const;
+    declareNeeds(ALL_NEEDS, closed);
     if (ports.length > 0 || unixSocket !== undefined) {
       const subject = "The limit for this instance's own clients (maxclients)";
-      fitMaxClients({ settings, log, forwarded, closed, subject });
+      const isExplicit = this.#options.node.settings.maxClients !== undefined;
+      fitMaxClients({ settings, isExplicit, log, forwarded, closed, subject });
     }
     const listen = listenOnPorts(ports, {
       admission,
@@ -224,6 +232,7 @@ class Instance implements Stoppable {
       node: () => this.#source?.node,
       certificates: () => certificatesOf(this.#tls),
       bucket: () => this.#source?.bucket,
+      clientLimit: this.#clients.limit,
     };
     const probes = statsListen && (await import("./probes.ts"));
     const stats = probes && add(await probes.listenForProbes(statsListen!, parts), this.#listeners);

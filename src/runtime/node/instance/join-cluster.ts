@@ -1,7 +1,14 @@
 /** The public joinCluster(). Its implementation is loaded on first use. */
+
+import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import { isNext } from "../next-process.ts";
 import type { ClusterInstance, JoinClusterOptions } from "./instance-api.ts";
 
+/** Makes this process an instance whose calls return the format `as` by default. */
+export function joinCluster<F extends AnyFormat = "bytes">(
+  options: JoinClusterOptions & As<F>,
+): Promise<ClusterInstance<DefaultFormat<F>>>;
 /**
  * Makes this process an instance of a cluster that manages its own membership. Up to `replicas`
  * instances store the data, and the others forward commands to them. Call `handleSignals()` at
@@ -25,7 +32,10 @@ import type { ClusterInstance, JoinClusterOptions } from "./instance-api.ts";
  * @example
  * const node = await joinCluster({ bucket: "s3://my-app/ringlet", secret });
  */
-export async function joinCluster(options: JoinClusterOptions): Promise<ClusterInstance> {
+export function joinCluster<_F extends AnyFormat = "bytes">(
+  options: JoinClusterOptions & AsBytes,
+): Promise<ClusterInstance>;
+export async function joinCluster(options: JoinClusterOptions): Promise<unknown> {
   if (isNext() && typeof options === "object" && options !== null) {
     return (await import("./next-instance.ts")).joinInNext(options);
   }

@@ -16,6 +16,7 @@ import type { ListenAddress } from "../node-options.ts";
 import type { InstanceStatus } from "./instance-api.ts";
 
 export interface ProbeParts extends Pick<LastingStatsParts, "settings" | "tls"> {
+  readonly clientLimit: { readonly isReached: boolean };
   status(): InstanceStatus;
   node(): Node | undefined;
   certificates(): readonly CertificateStatus[];
@@ -27,7 +28,7 @@ export function listenForProbes(address: ListenAddress, parts: ProbeParts): Prom
   const metricsWithoutNode = () => {
     const metrics = new MetricRegistry();
     const bucket = parts.bucket();
-    addInstanceMetrics(metrics, parts.status);
+    addInstanceMetrics(metrics, parts.status, parts.clientLimit);
     if (bucket !== undefined) addBucketMetrics(metrics, () => bucket);
     if (parts.certificates().length > 0) addCertificateMetrics(metrics, parts.certificates);
     return openMetrics(metrics);
@@ -35,7 +36,7 @@ export function listenForProbes(address: ListenAddress, parts: ProbeParts): Prom
   return listenAcrossNodes(address, {
     settings: parts.settings,
     tls: parts.tls,
-    prepare: ({ metrics }) => addInstanceMetrics(metrics, parts.status),
+    prepare: ({ metrics }) => addInstanceMetrics(metrics, parts.status, parts.clientLimit),
     route(path, request) {
       const { role, isReady, reason } = parts.status();
       // A failed liveness probe would kill the instance in the middle of its handover.

@@ -3,6 +3,7 @@
  * callback and an extra tick, which only writes that do not complete immediately need. Skipping
  * them saves about 10% of the CPU time of a short reply, including system time.
  */
+import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
 import { getSystemErrorName } from "node:util";
 import { Views } from "../../../base/views.ts";
@@ -16,6 +17,8 @@ export interface SocketHandle {
   writeBuffer(request: object, bytes: Uint8Array): number;
   /** The number of queued bytes. */
   readonly writeQueueSize: number;
+  /** The file descriptor. It is negative on Windows, and once the handle is closing. */
+  readonly fd?: number;
 }
 
 interface WriteRequest {
@@ -151,6 +154,24 @@ export class HandleWriter {
   /** Records that bytes are being written through the socket. */
   useSocket(): void {
     this.#usesSocket = true;
+  }
+
+  /**
+   * Passes as many bytes to the OS as it accepts at once, without copying them, and returns their
+   * number. writeBuffer() cannot do this, because it would keep reading the rest from `bytes` later.
+   * No bytes may be queued.
+   */
+  writeInPlace(bytes: Uint8Array): number {
+    // In a runtime that only imitates the handle, `fd` need not be a file descriptor.
+    if (this.#parts.request === undefined) return 0;
+    const { fd = -1, writeQueueSize } = this.#handle;
+    if (fd < 0 || writeQueueSize !== 0) return 0;
+    try {
+      return writeSync(fd, bytes);
+    } catch {
+      // The send buffer is full, or the connection has failed. The next write handles both.
+      return 0;
+    }
   }
 
   /**

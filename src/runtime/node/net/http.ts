@@ -4,19 +4,18 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { budgetOf } from "../../../base/descriptor-budget.ts";
 import { isLoopback } from "../../../base/host-port.ts";
 import type { HttpHandler, HttpRefusal } from "../../../doors/http/stats.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { PeerAddress } from "../../../transport/transport.ts";
 import type { ClientAdmission } from "../descriptors/admission.ts";
-import { descriptorLimit } from "../descriptors/limit.ts";
-import { setTimeout } from "../real-time.ts";
+import { processBudget } from "../descriptors/needs.ts";
+import { performance, setTimeout } from "../real-time.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import { answerFaults, type Refuse, refuseAsText } from "./http-faults.ts";
 import type { OpenResponses } from "./open-responses.ts";
 import { type KeepAlive, keepConnectionsAlive, listenOn } from "./tcp.ts";
-import { CLOSE_GRACE_MS, hostPort } from "./tcp-stream.ts";
+import { CLOSE_GRACE_MS, hostPort, queuedInHandle } from "./tcp-stream.ts";
 import type { SocketAdmission } from "./web-sockets.ts";
 
 /** The timeout for receiving the request headers, in ms. */
@@ -80,8 +79,12 @@ export async function listenHttp(
   const { refuse = refuseAsText, responses, admission } = options;
   const server = makeServer(options);
   const budget = { freeBytes: Math.max(LARGE_BODIES_BYTES, 2 * maxBodyBytes) };
+  const firstRequestAt = new WeakMap<Socket, number>();
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse) => {
-    const parts = { tls, maxBodyBytes, refuse, budget, responses };
+    const now = performance.now();
+    if (!firstRequestAt.has(incoming.socket)) firstRequestAt.set(incoming.socket, now);
+    const connectionAgeMs = now - firstRequestAt.get(incoming.socket)!;
+    const parts = { tls, maxBodyBytes, refuse, budget, responses, connectionAgeMs };
     answer(handler, incoming, outgoing, parts).catch(() => outgoing.destroy());
   };
   server.on("request", listener);
@@ -149,7 +152,7 @@ function makeRoomWhenFull(server: Server, admission: ClientAdmission | undefined
   server.on("connection", (socket: Socket) => {
     open.add(socket);
     socket.once("close", () => open.delete(socket));
-    const { clients, operators } = budgetOf(descriptorLimit().value, admission?.forwarded);
+    const { clients, operators } = processBudget(admission?.forwarded);
     const most = Math.min(server.maxConnections, admission ? clients : operators);
     if (open.size > most * FULL_SHARE) server.closeIdleConnections();
     if (admission || open.size < most) return;
@@ -164,7 +167,7 @@ async function answer(
   handler: HttpHandler,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
-  { tls, maxBodyBytes, refuse, budget, responses }: AnswerParts,
+  { tls, maxBodyBytes, refuse, budget, responses, connectionAgeMs }: AnswerParts,
 ): Promise<void> {
   const waits = incoming.headers.expect !== undefined;
   const refusal = distrust(incoming, tls) ?? refusalOf(incoming, maxBodyBytes);
@@ -204,6 +207,8 @@ async function answer(
     isLocal: isLocal(socket.remoteAddress),
     remoteAddress: hostPort(socket.remoteAddress, socket.remotePort),
     target,
+    connectionAgeMs,
+    socket: { writeProgress: () => queuedInHandle(socket), destroy: () => socket.destroy() },
   });
   await send(response, incoming, outgoing);
 }
@@ -217,13 +222,25 @@ async function send(
     await sendStream(response, outgoing);
     return;
   }
-  const content = new Uint8Array(await response.arrayBuffer());
+  const parts = await partsOf(response);
   const responseHeaders = {
     ...Object.fromEntries(response.headers),
-    "content-length": content.length,
+    "content-length": parts.reduce((sum, { length }) => sum + length, 0),
   };
   outgoing.writeHead(response.status, responseHeaders);
-  outgoing.end(method === "HEAD" ? undefined : content);
+  if (method === "HEAD") parts.length = 0;
+  const last = parts.pop();
+  for (const part of parts) outgoing.write(part);
+  outgoing.end(last);
+}
+
+/** Reads a body. A long one declares its length, and is not copied into one array. */
+async function partsOf(response: Response): Promise<Uint8Array[]> {
+  if (!response.headers.has("content-length") || response.body === null)
+    return [new Uint8Array(await response.arrayBuffer())];
+  const parts: Uint8Array[] = [];
+  for await (const part of response.body) parts.push(part);
+  return parts;
 }
 
 /** Streams an open-ended response body, with backpressure. */
@@ -260,6 +277,7 @@ interface AnswerParts {
   readonly maxBodyBytes: number;
   readonly refuse: Refuse;
   readonly responses: OpenResponses | undefined;
+  readonly connectionAgeMs: number;
   /** The memory that the large bodies of all requests may still use while they arrive. */
   readonly budget: { freeBytes: number };
 }

@@ -1,6 +1,7 @@
 /** Translates errors from listen() into errors that explain the cause and the fix. */
 import cluster from "node:cluster";
 import { RingletError } from "../../../base/errors.ts";
+import { formatHostPort } from "../../../base/host-port.ts";
 
 /**
  * Thrown if a node cannot listen on an address. `code` is LISTEN_IN_USE, LISTEN_DENIED,
@@ -15,7 +16,7 @@ export class ListenError extends RingletError {}
 export type SystemError = Error & { readonly code?: string | undefined };
 
 export function listenError(host: string, port: number, error: SystemError): ListenError {
-  const at = `${host}:${port}`;
+  const at = formatHostPort({ host, port });
   switch (error.code) {
     case "EADDRINUSE":
       return new ListenError(

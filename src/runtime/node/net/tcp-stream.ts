@@ -2,9 +2,11 @@
 
 import { connect, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { MIN_POOLED_BYTES } from "../../../base/buffer-pool.ts";
 import { Views } from "../../../base/views.ts";
 import type { ClosingReason } from "../../../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../../../transport/stream.ts";
+import { processBuffers } from "../process-buffers.ts";
 import { clearTimeout, setTimeout } from "../real-time.ts";
 import { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
@@ -14,19 +16,10 @@ import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts"
  * into the kernel's input region together with a leftover partial command.
  */
 export const READ_BYTES = 192 * 1024;
-/** The initial size of the reusable write buffer, which equals the kernel's output region. */
-const WRITE_BYTES = 256 * 1024;
-/**
- * The maximum size of the reusable write buffer. It holds what members of a group send in one turn.
- */
-const MOST_WRITE_BYTES = 1024 * 1024;
-/** The maximum number of drained write buffers that are kept for reuse. */
-const MAX_SPARE = 4;
-/**
- * Shorter writes are copied into a buffer of their own size, so that a slow client does not pin
- * much more memory than its queued bytes.
- */
-const LONG_WRITE_BYTES = 16 * 1024;
+/** Longer output is queued in parts of this size, whose buffers fit any later output. */
+const PART_BYTES = 1024 * 1024;
+/** From this length on, a copy costs more than asking the OS first how much it accepts. */
+const MIN_IN_PLACE_BYTES = 32 * 1024;
 /** How long a connection may stay half-open after end(), in ms. */
 export const CLOSE_GRACE_MS = 2000;
 
@@ -40,38 +33,28 @@ export class SharedBuffers {
   readonly parts = new WriteParts();
   /** Set only for client connections, whose replies are batched. */
   readonly replies: GatheredReplies | undefined;
-  #write = Buffer.allocUnsafeSlow(WRITE_BYTES);
-  readonly #spare: Buffer<ArrayBuffer>[] = [];
+  readonly #pool = processBuffers();
 
   constructor(areOfClients = false) {
     if (areOfClients) this.replies = new GatheredReplies();
   }
 
-  /**
-   * Writes a copy of `bytes`. If a large write does not complete immediately, the socket keeps the
-   * shared buffer and a new one takes its place.
-   */
+  /** Writes a copy of `bytes`. The socket keeps a borrowed buffer until its write has completed. */
   write(socket: Socket, bytes: Uint8Array): void {
-    const { length } = bytes;
-    if (length < LONG_WRITE_BYTES || length > MOST_WRITE_BYTES || socket.writableLength !== 0) {
-      const copy = Buffer.allocUnsafe(length);
+    // A slow client must not pin much more memory than its queued bytes.
+    if (bytes.length < MIN_POOLED_BYTES) {
+      const copy = Buffer.allocUnsafe(bytes.length);
       copy.set(bytes);
       socket.write(copy);
       return;
     }
-    if (length > this.#write.length) {
-      this.#write = Buffer.allocUnsafeSlow(Math.min(MOST_WRITE_BYTES, length * 2));
+    for (let at = 0; at < bytes.length; at += PART_BYTES) {
+      const copy = this.#pool.copy(bytes.subarray(at, at + PART_BYTES));
+      socket.write(copy, (error) => {
+        // The write of a destroyed socket is reported as done while the OS may still read from it.
+        if (!error && !socket.destroyed) this.#pool.give(copy);
+      });
     }
-    const buffer = this.#write;
-    buffer.set(bytes);
-    socket.write(buffer.subarray(0, length));
-    if (socket.writableLength === 0) return;
-    this.#write = this.#spare.pop() ?? Buffer.allocUnsafeSlow(WRITE_BYTES);
-    // If no "drain" event is due, the listener would leak together with its buffer.
-    if (!socket.writableNeedDrain) return;
-    socket.once("drain", () => {
-      if (this.#spare.length < MAX_SPARE) this.#spare.push(buffer);
-    });
   }
 }
 
@@ -156,6 +139,10 @@ export class TcpStream implements ByteStream {
     return writer === undefined ? this.#socket.writableLength : writer.bufferedBytes;
   }
 
+  get writeProgress(): number {
+    return queuedInHandle(this.#socket);
+  }
+
   start(handler: StreamHandler): void {
     this.#handler = handler;
     const accepted = this.#accepted;
@@ -208,11 +195,18 @@ export class TcpStream implements ByteStream {
   /** Like write(), but bypasses reply batching. */
   send(bytes: Uint8Array): void {
     const writer = this.#writer;
-    if (writer !== undefined && !this.#ending && writer.isFree && writer.write(bytes)) return;
+    let rest = bytes;
+    if (writer !== undefined && !this.#ending && writer.isFree) {
+      if (bytes.length >= MIN_IN_PLACE_BYTES) {
+        rest = bytes.subarray(writer.writeInPlace(bytes));
+        if (rest.length === 0) return;
+      }
+      if (writer.write(rest)) return;
+    }
     if (!this.#socket.writable) return;
     writer?.useSocket();
     // Write a copy, because the caller may overwrite the bytes before the OS has accepted them.
-    this.#buffers.write(this.#socket, bytes);
+    this.#buffers.write(this.#socket, rest);
   }
 
   pause(): void {
@@ -278,6 +272,11 @@ export function whenQuiet(
 function handleOf(socket: Socket): SocketHandle | undefined {
   const { _handle: handle } = socket as Socket & { _handle?: SocketHandle | null };
   return typeof handle?.writeBuffer === "function" ? handle : undefined;
+}
+
+/** Returns the bytes of a socket's current write that the OS has not accepted, or 0 if unknown. */
+export function queuedInHandle(socket: object): number {
+  return (socket as { _handle?: Partial<SocketHandle> | null })._handle?.writeQueueSize ?? 0;
 }
 
 type SocketKind = "accepted" | "dialled" | "secured";

@@ -15,7 +15,7 @@ import {
 } from "../../../transport/web-socket-stream.ts";
 import { clearInterval, performance, setInterval, setTimeout } from "../real-time.ts";
 import type { LookupOption } from "./name-lookups.ts";
-import { CLOSE_GRACE_MS, hostPort, whenQuiet } from "./tcp-stream.ts";
+import { CLOSE_GRACE_MS, hostPort, queuedInHandle, whenQuiet } from "./tcp-stream.ts";
 
 /** Limits and callbacks for inbound WebSockets. */
 export interface SocketAdmission {
@@ -173,7 +173,8 @@ function streamOf(
   /** The value of `bytesRead` at the end of the last complete message. */
   let wholeBytes = bytesRead();
   const held = () => bytesRead() - wholeBytes;
-  const stream = new WebSocketStream(messageSocket(webSocket, reportClose, held, bytesRead), {
+  const messages = messageSocket(webSocket, reportClose, held, bytesRead, socket);
+  const stream = new WebSocketStream(messages, {
     remoteAddress,
     localAddress: hostPort(socket.localAddress, socket.localPort),
     isEncrypted: "encrypted" in socket,
@@ -215,8 +216,12 @@ function messageSocket(
   reportClose: (code: number) => void,
   held: () => number,
   bytesRead: () => number,
+  socket: SocketAddresses,
 ): MessageSocket {
   return {
+    get writeProgress() {
+      return queuedInHandle(socket);
+    },
     get heldBytes() {
       return held();
     },

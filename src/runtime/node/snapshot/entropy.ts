@@ -43,10 +43,15 @@ export function entropyOf(settings: Settings, given: Given): ReturnType<typeof e
 
 async function activityOf(served: ServedNode): Promise<Map<number, ClientActivity>> {
   const { ring } = served.node;
-  const summaries = ring ? await askSummaries(ring, served) : { 0: summaryOf(served) };
-  return new Map(
-    Object.entries(summaries).flatMap(([index, { activity }]) =>
-      activity === undefined ? [] : [[Number(index), activity] as const],
-    ),
-  );
+  if (ring === undefined) return new Map([[0, summaryOf(served).activity!]]);
+  const summaries = await askSummaries(ring, served);
+  const activity = new Map<number, ClientActivity>();
+  for (const member of ring.topology.members) {
+    const known = summaries[member.index]?.activity;
+    if (known !== undefined || ring.isUp(member)) activity.set(member.index, known ?? UNKNOWN);
+  }
+  return activity;
 }
+
+/** A member that is slow, or runs release 0.7.0, may have active clients. NaN equals no earlier count. */
+const UNKNOWN: ClientActivity = { inputBytes: Number.NaN, blocked: 0 };

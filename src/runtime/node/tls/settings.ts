@@ -94,6 +94,6 @@ function requireCa({ flags, ca }: Names, settings: Settings): void {
   const orNot = flags === "--tls" ? `, or ${flags}-auth-clients no` : "";
   throw new SettingError(
     ca,
-    `peers must present a certificate, but no CA is trusted: set ${flags}-ca-cert-file${orNot}`,
+    `the other side must present a certificate, but no CA is trusted: set ${flags}-ca-cert-file${orNot}`,
   );
 }

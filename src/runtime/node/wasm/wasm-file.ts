@@ -3,20 +3,33 @@
  */
 import { readFileSync } from "node:fs";
 import { instantiateSync } from "@assemblyscript/loader";
+import type { KernelExports } from "../../../store/kernel/kernel.ts";
+import { kernelImports } from "../../../store/kernel/kernel-instance.ts";
 import { withAddressSpace } from "./address-space.ts";
+
+type ModuleSource = WebAssembly.Module | Uint8Array<ArrayBuffer>;
 
 /**
  * Instantiates a module and returns its raw exports. The loader's exports would wrap every call.
  */
-export function exportsOf<Exports>(module: WebAssembly.Module | Uint8Array<ArrayBuffer>): Exports {
-  return withAddressSpace(() => instantiateSync(module)).instance.exports as Exports;
+export function exportsOf<Exports>(module: ModuleSource, imports = {}): Exports {
+  return withAddressSpace(() => instantiateSync(module, imports)).instance.exports as Exports;
+}
+
+/** Like exportsOf(), for `kernel.wasm` and `types.wasm`. */
+export function kernelFrom(module: ModuleSource): KernelExports {
+  const { imports, kernelOf } = kernelImports();
+  return kernelOf(exportsOf(module, imports));
 }
 
 /**
  * Instantiates a module by name, for tests and tools. Library code must call readModule() directly.
  */
 export function loadModule<Exports>(name: ModuleName, module?: WebAssembly.Module): Exports {
-  return exportsOf(module ?? readModule(name));
+  const source = module ?? readModule(name);
+  return name === "kernel" || name === "types"
+    ? (kernelFrom(source) as Exports)
+    : exportsOf(source);
 }
 
 /**

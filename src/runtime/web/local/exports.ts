@@ -17,7 +17,7 @@ export type { LiveQuery, LiveResult, LocalLiveOptions } from "../../../client/li
 export type { Message, SubscribeOptions } from "../../../client/messages.ts";
 export type { CommandArgument } from "../../../client/pipelined-client.ts";
 export type { Reply } from "../../../client/plain-reply.ts";
-export type { ReplyFormat, TextReply } from "../../../client/reply-format.ts";
+export type { PlainReply, ReplyFormat, TextReply } from "../../../client/reply-format.ts";
 export type { ReplyTo } from "../../../client/reply-types.ts";
 export type { Subscription } from "../../../client/subscription.ts";
 export type { Commands, TransactionCommands } from "../../../client/transaction.ts";

@@ -1,5 +1,7 @@
 /** Assembles a local database from standard web APIs. */
 
+import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import { loaded } from "../../../local/loaded.ts";
 import { LocalDatabase } from "../../../local/local-database.ts";
 import { accessTo, type LocalNodeParts, startLocalNode } from "../../../local/local-node.ts";
@@ -9,6 +11,10 @@ import { loadKernel } from "../load-kernel.ts";
 import { FEATURES } from "./features.ts";
 import { localRuntime } from "./local-runtime.ts";
 
+/** Opens a local database whose calls return the format `as` by default. */
+export function openLocal<F extends AnyFormat = "bytes">(
+  options: LocalOptions & As<F>,
+): Promise<LocalDatabase<DefaultFormat<F>>>;
 /**
  * Opens a Redis-compatible database that runs in this page or web worker, without a server.
  *
@@ -20,8 +26,11 @@ import { localRuntime } from "./local-runtime.ts";
  * const db = await openLocal();
  * await db.execute(["ZADD", "board", 42, "ada"]);
  */
-export async function openLocal(options: LocalOptions = {}): Promise<LocalDatabase> {
-  const { name, log, settings } = readLocalOptions(options);
+export function openLocal<_F extends AnyFormat = "bytes">(
+  options?: LocalOptions & AsBytes,
+): Promise<LocalDatabase>;
+export async function openLocal(options: LocalOptions = {}): Promise<unknown> {
+  const { name, log, as, settings } = readLocalOptions(options);
   const runtime = localRuntime();
   const start = async (
     features: LocalNodeParts["features"],
@@ -36,7 +45,7 @@ export async function openLocal(options: LocalOptions = {}): Promise<LocalDataba
       : await (await loadShared()).openShared(name, FEATURES, start);
   const loadTransfer = async () =>
     (await import("../../../migration/local/transfer.ts")).rdbTransfer(name !== undefined);
-  return new LocalDatabase({ runtime, codec: loadClientCodec(), access, loadTransfer });
+  return new LocalDatabase({ runtime, codec: loadClientCodec(), access, loadTransfer, as });
 }
 
 /**

@@ -8,7 +8,7 @@ export type { As, ReadyOptions, SetConditions } from "../../../client/call-optio
 export type { LiveQuery, LiveResult } from "../../../client/live/live-api.ts";
 export type { CommandArgument } from "../../../client/pipelined-client.ts";
 export type { Reply } from "../../../client/plain-reply.ts";
-export type { TextReply } from "../../../client/reply-format.ts";
+export type { PlainReply, TextReply } from "../../../client/reply-format.ts";
 export type { ReplyTo } from "../../../client/reply-types.ts";
 export type { Commands } from "../../../client/transaction.ts";
 export type {

@@ -1,5 +1,7 @@
 /** Assembles an offline page from the browser's APIs. */
 import { RingletError } from "../../../base/errors.ts";
+import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import { openOfflinePage } from "../../../offline/page.ts";
 import type { OfflinePage } from "../../../offline/page-api.ts";
 import { type OfflinePageOptions, readPageOptions } from "../../../offline/page-options.ts";
@@ -12,6 +14,10 @@ import { dialWebSocket } from "../web-socket.ts";
 import { openIndexedDb } from "./indexed-db.ts";
 import { broadcastChannel, localWitness, webLock } from "./tabs.ts";
 
+/** Opens an offline page whose calls return the format `as` by default. */
+export function openPage<F extends AnyFormat = "bytes">(
+  options: OfflinePageOptions & As<F>,
+): Promise<OfflinePage<DefaultFormat<F>>>;
 /**
  * Opens a local copy of the keys under some prefixes, which accepts writes while offline. Resolves
  * as soon as the stored copy is loaded, and connects to the server in the background.
@@ -26,7 +32,10 @@ import { broadcastChannel, localWitness, webLock } from "./tabs.ts";
  * page.onChange(() => render(page.read(["HGETALL", "todo:items"], { as: "text" })));
  * await page.execute(["HSET", "todo:items", crypto.randomUUID(), "Buy milk"]);
  */
-export async function openPage(options: OfflinePageOptions): Promise<OfflinePage> {
+export function openPage<_F extends AnyFormat = "bytes">(
+  options: OfflinePageOptions & AsBytes,
+): Promise<OfflinePage>;
+export async function openPage(options: OfflinePageOptions): Promise<unknown> {
   const read = readPageOptions(options);
   checkEnvironment();
   const name = `ringlet-offline:${read.name}`;

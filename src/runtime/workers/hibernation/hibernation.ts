@@ -12,6 +12,7 @@ import { TICK_MS } from "../../../node/tick-timer.ts";
 import { restoreSession, saveSession } from "../../../server/saved-session.ts";
 import { EMBEDDED_ADDRESS } from "../../../transport/embedded-address.ts";
 import { TEXT_PING, TEXT_PONG } from "../../../transport/text-ping.ts";
+import { visibleLog } from "../ineffective-settings.ts";
 import type { NodeState } from "../node-storage.ts";
 import type { WorkerSocket } from "../platform.ts";
 import { isExpiryAwaited, mayHearOfExpiry, nextExpiry } from "./deadlines.ts";
@@ -61,6 +62,8 @@ export class Hibernation implements SocketOwner {
   readonly #parts: HibernationParts;
   readonly #sockets = new Map<WorkerSocket, SleepingSocket>();
   #alarmAt: number | undefined;
+  /** False if an alarm would not reach the node, or if the platform has refused one. */
+  #maySetAlarm: boolean;
   #check: Timer | undefined;
   /** True if there was an event since the last check. */
   #wasActive = false;
@@ -75,6 +78,7 @@ export class Hibernation implements SocketOwner {
     this.#parts = parts;
     this.stored = parts.stored;
     this.#alarmAt = parts.alarmAt;
+    this.#maySetAlarm = parts.handlers.alarm;
     const { node } = parts.served;
     parts.stored.followSettings(node.settings, parts.prints.options);
     node.onTick(() => this.#countPings());
@@ -215,7 +219,7 @@ export class Hibernation implements SocketOwner {
 
   /** Saves what can be saved. Returns false if the object has to stay awake. */
   #prepareToSleep(): boolean {
-    const { served, handlers, state } = this.#parts;
+    const { served, state } = this.#parts;
     if (this.#openRequests !== 0) return false;
     const now = served.node.runtime.now();
     const isWritten = served.node.persisted!.flush();
@@ -223,10 +227,10 @@ export class Hibernation implements SocketOwner {
     if (!isWritten || !isSaved || this.#hasOtherState(now)) return false;
     const deadline = this.#nextDeadline(now);
     if (deadline < now + NEAR_MS) return false;
-    const isAlarmTaken = now < (state.storage.sharedAlarm?.takenUntil ?? 0);
-    if (!handlers.alarm || isAlarmTaken) return deadline === Number.POSITIVE_INFINITY;
-    this.#setAlarm(deadline);
-    return true;
+    // While the alarm is taken, each check tries again, because the application may delete it.
+    const hasAlarm = this.#maySetAlarm && !state.storage.sharedAlarm.isTaken;
+    if (this.#maySetAlarm) this.#setAlarm(deadline);
+    return hasAlarm || deadline === Number.POSITIVE_INFINITY;
   }
 
   /** Saves the connections that have changed. Returns false if one cannot be saved now. */
@@ -295,22 +299,27 @@ export class Hibernation implements SocketOwner {
     const at = deadline === Number.POSITIVE_INFINITY ? undefined : Math.ceil(deadline);
     const set = this.#alarmAt;
     const { storage } = state;
-    const { sharedAlarm } = storage;
     const furthest = served.node.runtime.now() + MAX_ALARM_MS;
     const next = at === undefined ? at : Math.min(at, set ?? furthest);
-    // The application may have replaced a shared alarm in the meantime.
-    if (next === set && (next === undefined || sharedAlarm === undefined)) return;
+    // An unchanged time is set again, because the application may have replaced the alarm.
+    if (next === undefined && set === undefined) return;
     this.#alarmAt = next;
-    const stayAwakeIfTaken = () => {
-      if (!sharedAlarm?.takenUntil) return;
+    const stayAwake = () => {
       this.#alarmAt = undefined;
-      this.noteActivity();
+      if (this.#check === undefined) this.noteActivity();
     };
     const done =
-      next === undefined ? storage.deleteAlarm() : storage.setAlarm(next).then(stayAwakeIfTaken);
+      next === undefined
+        ? storage.deleteAlarm()
+        : storage.setAlarm(next).then(() => storage.sharedAlarm.isTaken && stayAwake());
+    // The platform refuses alarms if the class that has the node in a field has no alarm().
     done.catch((error: Error) => {
-      this.#alarmAt = set;
-      served.node.log.warn("Could not set the alarm of the object.", { reason: error.message });
+      this.#maySetAlarm = false;
+      stayAwake();
+      visibleLog(served.node.log).warn(
+        "Could not set the alarm of the object, which stays awake when it needs one.",
+        { reason: error.message },
+      );
     });
   }
 

@@ -1,5 +1,6 @@
 /** Implements the clients of Store.nearest() and Store.primary(), which run in a Worker. */
 import { hasCode, RingletError } from "../../../base/errors.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import { CallOrder } from "../../../regions/call-order.ts";
 import { ClientToken } from "../../../regions/client-token.ts";
 import type { RegionName } from "../../../regions/places.ts";
@@ -14,14 +15,14 @@ import { type Routed, route } from "../../../regions/routing.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
 import type { NodeObject } from "../object-api.ts";
 import type { CallOutcome, Method, ObjectCall } from "../object-calls.ts";
-import { callThrough, clientOver, notCloned } from "../object-client.ts";
+import { callThrough, clientOver, formatAmong, notCloned } from "../object-client.ts";
 import { SharedStubs } from "../shared-stubs.ts";
 import type { RoutedCalls } from "./client-protocol.ts";
 import { forwardRequest } from "./forward-request.ts";
 import type { RegionalConfig } from "./options.ts";
 
 /** The methods of a Durable Object, for a store in several regions. It reads its own writes. */
-export interface RegionalClient extends NodeObject {
+export interface RegionalClient<F extends AnyFormat = "bytes"> extends NodeObject<F> {
   /**
    * Identifies the writes of this client. Assign it to a later client, for example through a
    * cookie, and that client reads these writes too. An invalid token is ignored.
@@ -31,12 +32,17 @@ export interface RegionalClient extends NodeObject {
 
 type From = Routed<unknown>["from"];
 
-export function regionalClient(config: RegionalConfig, from: From): RegionalClient {
+export function regionalClient(
+  config: RegionalConfig,
+  from: From,
+  options?: object,
+): RegionalClient {
   const session = new Session(config, from);
   return {
     ...clientOver(
       (method, args) => session.call(method, args),
       (request) => session.fetch(request),
+      formatAmong(options),
     ),
     get syncToken() {
       return session.token.text;

@@ -1,6 +1,8 @@
 /** Implements regionalObject(), which replicates a store over one Durable Object in each region. */
 import { DurableObject } from "cloudflare:workers";
 import { RingletError } from "../../../base/errors.ts";
+import type { As, DefaultFormat } from "../../../client/call-options.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import type { Position } from "../../../regions/places.ts";
 import type { RequestKind } from "../../../regions/request-kind.ts";
 import type { SyncToken } from "../../../regions/sync-token.ts";
@@ -27,9 +29,19 @@ export interface RegionalObjectClass<Env>
    * Returns a client that reads in the region nearest to the sender of `request`, and writes as the
    * option `writes` says. Throws RingletError BAD_SETTING.
    */
-  readonly nearest: (request: Request, env: Env) => RegionalClient;
+  readonly nearest: {
+    <F extends AnyFormat = "bytes">(
+      request: Request,
+      env: Env,
+      options: As<F>,
+    ): RegionalClient<DefaultFormat<F>>;
+    <_F extends AnyFormat = "bytes">(request: Request, env: Env): RegionalClient;
+  };
   /** Returns a client that uses only the primary region. Throws RingletError BAD_SETTING. */
-  readonly primary: (env: Env) => RegionalClient;
+  readonly primary: {
+    <F extends AnyFormat = "bytes">(env: Env, options: As<F>): RegionalClient<DefaultFormat<F>>;
+    <_F extends AnyFormat = "bytes">(env: Env): RegionalClient;
+  };
 }
 
 /** A private field would fail if instrumentation calls the methods on a Proxy of the instance. */
@@ -53,13 +65,14 @@ export function regionalObject<Env = AnyEnv>(
   configure: (env: Env) => RegionalObjectOptions,
 ): RegionalObjectClass<Env> {
   const configOf = (env: Env) => readRegionalOptions(configure(env));
-  const nearest = (request: Request, env: Env) =>
-    regionalClient(configOf(env), (request as { cf?: Position }).cf);
+  const nearest = (request: Request, env: Env, options?: object) =>
+    regionalClient(configOf(env), (request as { cf?: Position }).cf, options);
 
   const warned = new WeakSet<object>();
   return class RegionalObject extends DurableObject<Env> implements RoutedCalls {
     static readonly nearest = nearest;
-    static readonly primary = (env: Env) => regionalClient(configOf(env), "primary");
+    static readonly primary = (env: Env, options?: object) =>
+      regionalClient(configOf(env), "primary", options);
     static readonly fetch = async (request: Request, env: Env) => {
       try {
         return await nearest(request, env).fetch(request);

@@ -2,6 +2,7 @@
 import { readOptions } from "../../../base/options/options.ts";
 import {
   callable,
+  choice,
   type SizeOption,
   size,
   text,
@@ -10,7 +11,9 @@ import {
 import { CLIENT_SETTINGS } from "../../../base/settings/client-settings.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { OPERATOR_HEADER } from "../../../base/shard-protocol.ts";
+import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
 import type { CommandArgument } from "../../../client/pipelined-client.ts";
+import { type AnyFormat, REPLY_FORMATS } from "../../../client/reply-format.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import { loadClientCodec } from "../client-codec.ts";
 import type { NodeObject } from "../object-api.ts";
@@ -37,14 +40,19 @@ export interface ShardOptions {
 }
 
 /** The methods of a Durable Object, for a store that consists of several objects. */
-export interface ShardedClient extends NodeObject {
+export interface ShardedClient<F extends AnyFormat = "bytes"> extends NodeObject<F> {
   /**
    * Returns the single object that owns a key, for example to open a WebSocket to it. Use it only
    * for keys of that shard, because other keys that it stores cannot be found.
    */
-  shard(key: CommandArgument): NodeObject;
+  shard(key: CommandArgument): NodeObject<F>;
 }
 
+/** Returns a client for shards, whose calls return the format `as` by default. */
+export function shardedClient<F extends AnyFormat = "bytes">(
+  namespace: ObjectNamespace,
+  options: ShardOptions & As<F>,
+): ShardedClient<DefaultFormat<F>>;
 /**
  * Returns a client that spreads keys over several Durable Objects by their Redis Cluster hash slot.
  * It runs in the Worker and has no state. Throws RingletError BAD_SETTING.
@@ -56,6 +64,10 @@ export interface ShardedClient extends NodeObject {
  *
  * @param namespace The binding of a class from nodeObject().
  */
+export function shardedClient<_F extends AnyFormat = "bytes">(
+  namespace: ObjectNamespace,
+  options: ShardOptions & AsBytes,
+): ShardedClient;
 export function shardedClient(namespace: ObjectNamespace, options: ShardOptions): ShardedClient {
   // Every property of a stub is a function, so only the missing fetch() identifies a namespace.
   const { getByName, fetch } = (namespace ?? {}) as { getByName?: unknown; fetch?: unknown };
@@ -68,8 +80,15 @@ export function shardedClient(namespace: ObjectNamespace, options: ShardOptions)
     name: text,
     shardBy: callable<ShardBy>(),
     webMessageBytes: size(limit.min, limit.max),
+    as: choice(REPLY_FORMATS),
   };
-  const { shards, name = "main", shardBy, webMessageBytes } = readOptions(readers, options ?? {});
+  const {
+    shards,
+    name = "main",
+    shardBy,
+    webMessageBytes,
+    as,
+  } = readOptions(readers, options ?? {});
   if (shards === undefined) {
     throw new SettingError("shards", "set the number of objects, as in { shards: 4 }");
   }
@@ -87,6 +106,7 @@ export function shardedClient(namespace: ObjectNamespace, options: ShardOptions)
         request.headers.has(OPERATOR_HEADER)
           ? answerOperator(parts, request)
           : answerSharded(parts, request),
+      as,
     ),
     shard(key) {
       const shard = planner.shardOfKey(key);
@@ -96,6 +116,7 @@ export function shardedClient(namespace: ObjectNamespace, options: ShardOptions)
           request.headers.has(OPERATOR_HEADER) && shards > 1
             ? refuseOneShard()
             : objects.fetch(shard, () => new Request(request.clone())),
+        as,
       );
     },
   };

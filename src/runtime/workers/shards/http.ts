@@ -13,6 +13,7 @@ import { isSubscription } from "../../../doors/web/event-stream.ts";
 import { errorJson, formatOf, JSON_TYPE, type ReplyFormat } from "../../../doors/web/formats.ts";
 import { hasTooManyValues, MAX_JSON_VALUES } from "../../../doors/web/json-command.ts";
 import { readTarget } from "../../../doors/web/path-command.ts";
+import { type WebBody, wholeBody } from "../../../doors/web/written-reply.ts";
 import { type BodyRules, withBody } from "../held-bodies.ts";
 import { mergeEventStreams } from "./events.ts";
 import type { Shards } from "./methods.ts";
@@ -159,7 +160,7 @@ class ShardedRequest {
     const headers = new Headers(accepted.headers);
     headers.delete("content-length");
     headers.set("content-type", type!);
-    return new Response(body, { status, headers });
+    return new Response(wholeBody(body as WebBody), { status, headers });
   }
 
   /** Runs commands on one shard. If the shard fails as a whole, each command gets that error. */

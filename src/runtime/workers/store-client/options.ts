@@ -1,6 +1,8 @@
 /** The arguments of storeClient(), and the validation of its options. */
 import { type OptionReader, readOptions, wrongOption } from "../../../base/options/options.ts";
-import { text, truth } from "../../../base/options/readers.ts";
+import { choice, text, truth } from "../../../base/options/readers.ts";
+import type { Formatted } from "../../../client/call-options.ts";
+import { REPLY_FORMATS } from "../../../client/reply-format.ts";
 import type { Position, RegionName } from "../../../regions/places.ts";
 import type { NodeStub } from "../object-client.ts";
 import { ROUTING_READERS } from "../regions/routing-options.ts";
@@ -48,10 +50,11 @@ const READERS = {
   ...ROUTING_READERS,
   cf: position,
   readYourWrites: truth,
+  as: choice(REPLY_FORMATS),
 } as const;
 
 const NAMING = { alsoCalled: { requirepass: "password", token: "password", request: "cf" } };
 
 /** Throws SettingError. */
-export const readStoreOptions = (given: StoreClientOptions): StoreClientOptions =>
+export const readStoreOptions = (given: StoreClientOptions): Formatted<StoreClientOptions> =>
   readOptions(READERS, given, NAMING);

@@ -1,6 +1,9 @@
 /** Implements storeClient(), which reaches a store in another Worker through its HTTP API. */
+
+import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
 import { httpCommands } from "../../../client/http/http-commands.ts";
 import { FORMAT_HEADER } from "../../../client/http/protocol.ts";
+import type { AnyFormat } from "../../../client/reply-format.ts";
 import { ClientToken } from "../../../regions/client-token.ts";
 import { credentialsOf, NO_ORIGIN } from "../../web/node-url.ts";
 import { webRuntime } from "../../web/web-runtime.ts";
@@ -12,7 +15,7 @@ import { routeTo } from "./routes.ts";
  * The command methods for a store in another Worker. They do not support the options `watch`,
  * `database` and `consistency`. fetch() passes a request on without adding the password.
  */
-export interface StoreClient extends NodeObject {
+export interface StoreClient<F extends AnyFormat = "bytes"> extends NodeObject<F> {
   /**
    * Identifies the writes of this client in a store with regions. Assign it to a later client, for
    * example through a cookie, and that client reads these writes too. An invalid token is ignored.
@@ -20,6 +23,11 @@ export interface StoreClient extends NodeObject {
   syncToken: string;
 }
 
+/** Returns a client for a store, whose calls return the format `as` by default. */
+export function storeClient<F extends AnyFormat = "bytes">(
+  target: StoreTarget,
+  options: StoreClientOptions & As<F>,
+): StoreClient<DefaultFormat<F>>;
 /**
  * Returns a client for an object, shards or regions. It holds no connection, so it can be created
  * for each request. Calls that are made together share a request, and run in their order. Throws
@@ -30,6 +38,10 @@ export interface StoreClient extends NodeObject {
  * await store.set("session:1", "Ada", { expiresInMs: 60_000 });
  * ```
  */
+export function storeClient<_F extends AnyFormat = "bytes">(
+  target: StoreTarget,
+  options?: StoreClientOptions & AsBytes,
+): StoreClient;
 export function storeClient(target: StoreTarget, options: StoreClientOptions = {}): StoreClient {
   const read = readStoreOptions(options);
   const route = routeTo(target, read);
@@ -43,7 +55,7 @@ export function storeClient(target: StoreTarget, options: StoreClientOptions = {
   const post = (body: string, signal: AbortSignal) =>
     fetch(new Request(url, { method: "POST", headers, body, signal }));
   return {
-    ...httpCommands(post, webRuntime),
+    ...httpCommands(post, webRuntime, read.as),
     fetch,
     get syncToken() {
       return token.text;
