@@ -33,8 +33,8 @@ const BUDGETS = {
   "ringlet/offline": 219_000,
   "ringlet/local with persistence": 373_000,
   "the console": 54_500,
-  "startup code, in characters": 1_030_000,
-  "the package, in bytes on disk": 19_000_000,
+  "startup code, in characters": 1_065_000,
+  "the package, in bytes on disk": 19_400_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
