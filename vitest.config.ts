@@ -9,6 +9,8 @@ import { WORKER_FLAGS } from "./test/v8-flags.ts";
 const { isFresh, parts } = await import(new URL("tools/build.mjs", import.meta.url).href);
 
 const BREADTH = "test/**/*.breadth.test.ts";
+/** The table of moves, which CI divides into parts of its own. */
+const MOVES = "test/system/moves/**/*.breadth.test.ts";
 
 /**
  * Matches a test that kills or pauses a process, by itself or through one of two helpers, or that
@@ -149,10 +151,15 @@ export default defineConfig({
       },
       ...projectsOf("breadth", [BREADTH], [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {
         env: { RINGLET_BREADTH: "true" },
-        exclude: [],
+        exclude: [MOVES],
         isolate: true,
         serialWorkers: 1,
       }),
+      projectsOf("breadth-moves", [MOVES], [], {
+        env: { RINGLET_BREADTH: "true" },
+        exclude: [],
+        isolate: true,
+      })[0]!,
       { test: { name: "soak", include: ["test/soak/**/*.test.ts"], testTimeout: 21_600_000 } },
     ].map((project) => ({ ...project, plugins: USES_COMPILED ? [compiledSources] : [] })),
   },

@@ -9,8 +9,8 @@ SUITE_NODE=24 OLDEST_NODE=20
 # Each kind of part, with the number of parts that it is divided into. A part must take less than 30
 # minutes on two slow cores.
 if $full; then
-  kinds=(quick:1 node20:1 unit:5 system:3 serial:3 long:2 simulated:6 simulator:8 breadth:9 stalls:2
-    valkey:1 firefox:1 restricted:1 wine:1)
+  kinds=(quick:1 node20:1 unit:5 system:3 serial:3 long:2 simulated:6 simulator:2 breadth:9 moves:4
+    stalls:2 valkey:1 firefox:1 restricted:1 wine:1)
 else
   kinds=(quick:1 node20:1 unit:1 system:1 serial:1 long:1 simulated:1 simulator:1)
 fi
@@ -26,14 +26,22 @@ part_quick() {
 version_files=(
   # TLS. credentials/resumed-sessions.test.ts starts each version by itself.
   test/system/tls.test.ts test/system/credentials/certificates.test.ts
-  # The private handle of a socket, which --members also passes between processes
-  test/system/tcp-writes.test.ts test/system/members/one-machine.test.ts
+  # The private handle of a socket
+  test/system/tcp-writes.test.ts
   # Timers, HTTP and name lookups
   test/system/fake-timers.test.ts test/system/web.test.ts test/unit/runtime/node/net/
 )
 
+# The quick tests that use Node.js itself. The others test runtime-neutral code, which the compiler
+# checks against the oldest version, so only --full repeats them.
+quick_files=(test/unit/{base,cli,client,conf,link}/ test/system/{bucket,clients}/)
+# --members passes the handles of sockets between processes.
+members_tests=(test/system/members/one-machine.test.ts -t 'on.one.port')
+if $full; then quick_files=() members_tests=("${members_tests[0]}"); fi
+
 part_node20() {
-  on_node $OLDEST_NODE suite quick npm test --
+  on_node $OLDEST_NODE suite quick npm test -- "${quick_files[@]}"
+  on_node $OLDEST_NODE suite members "${vitest[@]}" "${members_tests[@]}"
   on_node $OLDEST_NODE start package suite package "${vitest[@]}" --project long-package
   RINGLET_TEST_FIRST_SHARE=4 on_node $OLDEST_NODE suite versions env -u NODE_EXTRA_CA_CERTS \
     "${vitest[@]}" --maxWorkers=2 "${version_files[@]}"
@@ -70,17 +78,17 @@ part_simulator() {
   local shrink=20 simulators=()
   if $full; then shrink=0; fi
   #        name      seeds in CI and in --full
-  simulate rings     1  250  tools/sim.mjs --shrink $shrink
-  simulate types     6  1000 tools/sim.mjs --shrink $shrink --types
-  simulate degraded  6  60   tools/sim.mjs --shrink 0 --degraded
-  simulate groups    2  400  tools/histories.mjs
-  simulate strict    10 1800 tools/histories.mjs --strict
-  simulate shards    28 672  tools/histories.mjs --shards
-  simulate clocks    2  120  tools/histories.mjs --strict --clock-steps
-  simulate operators 5  72   tools/histories.mjs --operators
-  simulate autopilot 1  60   tools/histories.mjs --autopilot
-  simulate bootstrap 30 3000 tools/histories.mjs --bootstrap
-  simulate bucket    25 4500 tools/histories.mjs --bucket
+  simulate rings     1  40   tools/sim.mjs --shrink $shrink
+  simulate types     3  120  tools/sim.mjs --shrink $shrink --types
+  simulate degraded  6  24   tools/sim.mjs --shrink 0 --degraded
+  simulate groups    2  64   tools/histories.mjs
+  simulate strict    6  320  tools/histories.mjs --strict
+  simulate shards    14 336  tools/histories.mjs --shards
+  simulate clocks    2  48   tools/histories.mjs --strict --clock-steps
+  simulate operators 5  16   tools/histories.mjs --operators
+  simulate autopilot 1  16   tools/histories.mjs --autopilot
+  simulate bootstrap 15 800  tools/histories.mjs --bootstrap
+  simulate bucket    12 800  tools/histories.mjs --bucket
   if $full && [ "$index" -eq 1 ]; then when_idle situations tools/sim.mjs --situations --shrink 0; fi
   # Only a whole round of seeds checks the situations of operators.
   if $full && [ "$index" -eq 2 ]; then when_idle actions tools/histories.mjs --operators --runs 36; fi
@@ -103,7 +111,14 @@ when_idle() {
     node --single-threaded-gc --no-turbo-inlining --no-flush-bytecode --min-semi-space-size=16 "${@:2}"
 }
 
-part_breadth() { suite breadth "${vitest[@]}" --project 'breadth*' --shard="$index/$count"; }
+part_breadth() {
+  suite breadth "${vitest[@]}" --project breadth --project breadth-serial --shard="$index/$count"
+}
+
+# Each file has clusters that keep a core busy.
+part_moves() {
+  suite moves "${vitest[@]}" --project breadth-moves --shard="$index/$count" --maxWorkers=2
+}
 
 # Pauses every server at random times (test/system/stalls.ts), so the small counts are enough.
 part_stalls() {

@@ -58,7 +58,10 @@ export async function makeCommands() {
   });
   const exportedRows = found.map((each) => ({ ...each, path: join(FAMILIES, each.file) }));
   const sourceOf = (path) => readFileSync(join(root, path), "utf8");
-  writeIfChanged(REPLIES_FILE, repliesText([...exportedRows, ...ofSessions], sourceOf));
+  const names = [...commands, ...sessionCommands.filter((row) => !row.ofConnection)].map(
+    ({ name }) => name,
+  );
+  writeIfChanged(REPLIES_FILE, repliesText([...exportedRows, ...ofSessions], names, sourceOf));
 }
 
 /** Returns true unless an import specifier is a path. `win32` also accepts POSIX paths. */

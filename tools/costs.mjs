@@ -6,7 +6,9 @@ import { join } from "node:path";
 /** The duration of a whole run on two slow cores. */
 const BUDGET_MINUTES = 35;
 /** The same budget as a multiple of `npm test`, which depends less on the machine. Never raise it. */
-const BUDGET_MULTIPLE = 27;
+const BUDGET_MULTIPLE = 23;
+/** The duration of a whole run with --full. */
+const FULL_BUDGET_MINUTES = 180;
 /** The step that runs `npm test`. */
 const NPM_TEST_STEP = "quick.quick";
 
@@ -29,7 +31,7 @@ export function printCosts(folder, steps) {
 }
 
 /** Prints the total. With `runSeconds`, the duration of a whole run, also checks the budget. */
-export function printTotal(steps, runSeconds) {
+export function printTotal(steps, runSeconds, isFull) {
   const total = totalOf(steps);
   const npmTest = steps.find(({ name }) => name === NPM_TEST_STEP)?.processorSeconds;
   const multiple = npmTest ? total / npmTest : undefined;
@@ -40,9 +42,11 @@ export function printTotal(steps, runSeconds) {
   if (runSeconds === undefined) return;
   const minutes = runSeconds / 60;
   const excesses = [];
-  if (minutes > BUDGET_MINUTES) excesses.push(`${minutes.toFixed(1)} minutes`);
-  if (multiple > BUDGET_MULTIPLE) excesses.push(`${multiple.toFixed(1)} times npm test`);
-  const budget = `the budget of ${BUDGET_MINUTES} minutes and ${BUDGET_MULTIPLE} times npm test`;
+  const mostMinutes = isFull ? FULL_BUDGET_MINUTES : BUDGET_MINUTES;
+  if (minutes > mostMinutes) excesses.push(`${minutes.toFixed(1)} minutes`);
+  if (!isFull && multiple > BUDGET_MULTIPLE) excesses.push(`${multiple.toFixed(1)} times npm test`);
+  const ofMultiple = isFull ? "" : ` and ${BUDGET_MULTIPLE} times npm test`;
+  const budget = `the budget of ${mostMinutes} minutes${ofMultiple}`;
   console.log(
     excesses.length === 0
       ? `The run took ${minutes.toFixed(1)} minutes, and is within ${budget}.`

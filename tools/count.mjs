@@ -1,6 +1,6 @@
 // Summarizes a run of .ci/run: its costs, its failures, and the last line of CI. Exits with code 1 if
 // anything failed.
-// Usage: node tools/count.mjs <folder of reports> [duration in seconds, to compare with the budget]
+// Usage: node tools/count.mjs <folder of reports> [duration in seconds, to compare with the budget] [--full]
 // steps.tsv has a line for each step: part, step, exit code, seconds, processor seconds. A step that
 // ran vitest also has a report, <part>.<step>.json, and counts by its tests. Any other step counts as
 // one test.
@@ -11,13 +11,13 @@ import { printCosts, printTotal } from "./costs.mjs";
 
 const REASON_LINES = 30;
 
-const [folder, runSeconds] = process.argv.slice(2);
+const [folder, runSeconds, flag] = process.argv.slice(2);
 const count = { passed: 0, failed: 0, skipped: 0 };
 const steps = readFileSync(join(folder, "steps.tsv"), "utf8").trim().split("\n").map(readStep);
 
 printCosts(folder, steps);
 for (const step of steps) countStep(step);
-printTotal(steps, runSeconds && Number(runSeconds));
+printTotal(steps, runSeconds && Number(runSeconds), flag === "--full");
 if (count.skipped !== 0) console.log(`${count.skipped} skipped`);
 console.log(`${count.passed} passed, ${count.failed} failed`);
 process.exitCode = count.failed === 0 ? 0 : 1;

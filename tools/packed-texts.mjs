@@ -16,7 +16,8 @@ export default class PackedTexts extends Transform {
 /** Packs the string literals in a syntax tree, and returns their number. */
 function packAll(node) {
   if (typeof node !== "object" || node === null) return 0;
-  if (node.kind === NodeKind.Import || node.kind === NodeKind.Export) return 0;
+  // These strings name files and imported functions.
+  if ([NodeKind.Import, NodeKind.Export, NodeKind.Decorator].includes(node.kind)) return 0;
   if (node.kind === NodeKind.Literal && node.literalKind === LiteralKind.String) {
     node.value = packed(node.value);
     return 1;

@@ -13,6 +13,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "log-version.ts",
     "ring-format.ts",
     "intact.ts",
+    "progress.ts",
     "memory",
     "clock.ts",
     "random.ts",

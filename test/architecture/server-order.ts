@@ -7,7 +7,9 @@ export const SERVER_ORDER: FolderOrder = {
   entries: [
     // Helpers that know nothing of connections.
     "certificate-status.ts",
+    "client-limit.ts",
     "client-name.ts",
+    "disk-totals.ts",
     "facts.ts",
     "lost-directory.ts",
     "machine.ts",
@@ -42,6 +44,7 @@ export const SERVER_ORDER: FolderOrder = {
     "host-only.ts",
     "managing-members.ts",
     "monitors.ts",
+    "observed-commands.ts",
     "paused-writes.ts",
     "pause.ts",
     "queued-commands.ts",
@@ -79,6 +82,7 @@ export const SERVER_ORDER: FolderOrder = {
     "withheld.ts",
     "modules.ts",
     "storage-faults.ts",
+    "memory-use.ts",
     "until-held.ts",
     "commands",
     // The sets of commands that a node can load.

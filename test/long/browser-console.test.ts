@@ -238,6 +238,7 @@ it("the console follows a cluster with ring and strict databases while its membe
   ]);
   const status = () => runRinglet(["status", "--stats", new URL(viewed!.statsUrl).host]);
   await expect.poll(async () => (await status()).stdout.replaceAll("\n", " ")).toContain(degraded);
+  await texts(page, ".member:has(.bad) [data-label=Role]").toEqual([expect.stringMatching(/^–/)]);
   await texts(page, ".arc.bad title").toEqual([expect.stringContaining(`:${first!.port} in`)]);
   for (const database of [0, 1]) {
     expect((await postCommands(viewed!.statsUrl, [["SET", "k", "v"]], { database })).body).toBe(

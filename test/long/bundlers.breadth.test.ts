@@ -17,7 +17,13 @@ import { freePorts } from "../system/cluster-harness.ts";
 import { startNode, startRinglet } from "../system/harness.ts";
 import { requirePackages } from "../system/programs.ts";
 import { until } from "../system/until.ts";
-import { checkBundler, FEATURES_FILE, WITHOUT_PACKAGES } from "./package/bundled.ts";
+import {
+  checkBundler,
+  FEATURES_FILE,
+  MAIN,
+  RESTARTED,
+  WITHOUT_PACKAGES,
+} from "./package/bundled.ts";
 import { addSmokeTest, type InstalledPackage, installPackage } from "./package/installed.ts";
 
 it("webpack bundles an application with an embedded node", async (context) => {
@@ -30,6 +36,25 @@ it("webpack bundles an application with an embedded node", async (context) => {
   });
 });
 
+// Nuxt deploys the files that this tracer finds, which do not include the binary of lmdb.
+it("@vercel/nft traces an application with an embedded node", async (context) => {
+  const require = createRequire(join(requirePackages(context, "bundlers-full"), "/"));
+  const { nodeFileTrace } = require("next/dist/compiled/@vercel/nft");
+  const { folder, remove } = installPackage();
+  onTestFinished(remove);
+  copyFileSync(FEATURES_FILE, join(folder, "features.mjs"));
+  writeFileSync(join(folder, "main.mjs"), MAIN);
+  const { fileList } = await nodeFileTrace([join(folder, "main.mjs")], { base: folder });
+  const output = testDirectory();
+  for (const file of fileList) cpSync(join(folder, file), join(output, file));
+  remove();
+  const options = { cwd: output, env: { DATA_FOLDER: testDirectory() } };
+  for (const expected of [WITHOUT_PACKAGES, RESTARTED]) {
+    const { stdout } = await promisify(execFile)(process.execPath, ["main.mjs"], options);
+    expect(JSON.parse(stdout)).toEqual(expected);
+  }
+});
+
 const NEXT = "node_modules/next/dist/bin/next";
 const QUIET = { NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
 
@@ -39,24 +64,22 @@ export const GET = async () => Response.json(await tryFeatures());
 `;
 
 it.for([
-  { flag: "--turbopack", external: [] },
-  { flag: "--webpack", external: [] },
-  { flag: "--turbopack", external: ["ringlet"] },
+  { flag: "--turbopack", external: [], included: [] },
+  { flag: "--webpack", external: [], included: [] },
+  { flag: "--turbopack", external: ["ringlet"], included: [] },
+  { flag: "--turbopack", external: ["ringlet"], included: ["node_modules/@lmdb/**"] },
 ])(
-  "next build $flag builds an application with $external as external packages",
+  "next build $flag builds an application with $external as external packages, and includes $included",
   { timeout: 600_000 },
-  async ({ flag, external }, context) => {
+  async ({ flag, external, included }, context) => {
     const { folder, remove } = nextProject(context);
     copyFileSync(FEATURES_FILE, join(folder, "features.mjs"));
     writeFileSync(join(folder, "app/route.js"), ROUTE);
-    const outputFileTracingIncludes = {
-      "/**": external.length === 0 ? [] : ["node_modules/@lmdb/**"],
-    };
     // "standalone" only makes the output movable.
     const config = JSON.stringify({
       output: "standalone",
       serverExternalPackages: external,
-      outputFileTracingIncludes,
+      outputFileTracingIncludes: { "/**": included },
     });
     writeFileSync(join(folder, "next.config.mjs"), `export default ${config};\n`);
     await nextBuild(folder, flag);
@@ -64,12 +87,16 @@ it.for([
     cpSync(join(folder, ".next/standalone"), output, { recursive: true, verbatimSymlinks: true });
     remove();
 
-    const [port] = await freePorts(1);
-    const env = { ...QUIET, HOSTNAME: "127.0.0.1", PORT: `${port}`, DATA_FOLDER: testDirectory() };
-    const server = startRinglet([], { main: join(output, "server.js"), env });
-    expect(await responseOf(server, port!)).toEqual(
-      external.length === 0 ? WITHOUT_PACKAGES : { ...WITHOUT_PACKAGES, data: "value" },
-    );
+    const DATA_FOLDER = testDirectory();
+    for (const expected of [WITHOUT_PACKAGES, RESTARTED]) {
+      const [port] = await freePorts(1);
+      const env = { ...QUIET, HOSTNAME: "127.0.0.1", PORT: `${port}`, DATA_FOLDER };
+      const server = startRinglet([], { main: join(output, "server.js"), env });
+      expect(await responseOf(server, port!)).toEqual(
+        included.length === 0 ? expected : { ...expected, memberData: "value" },
+      );
+      server.process.kill("SIGKILL");
+    }
   },
 );
 

@@ -1,12 +1,15 @@
-// An application that embeds nodes, bundled by esbuild and rolldown without special settings.
+// An application that embeds nodes, bundled by esbuild, rolldown and Bun without special settings.
+import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { build } from "rolldown";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
 import { requirePackages } from "../system/programs.ts";
 import { checkBundler } from "./package/bundled.ts";
+import { inBun } from "./package/runtimes.ts";
 
 const FORMATS = [
   { format: "esm", extension: "mjs" },
@@ -47,6 +50,19 @@ it.for(breadth(FORMATS.slice(1), [...FORMATS]))(
       return join(dir, `main.${extension}`);
     }),
 );
+
+it("Bun compiles an application into an executable", (context) => {
+  const { node: bun, env } = inBun(context);
+  return checkBundler(
+    async (entry, cwd) => {
+      const outfile = join(cwd, "main");
+      const args = ["build", "--compile", entry, "--outfile", outfile];
+      await promisify(execFile)(bun, args, { cwd, env });
+      return outfile;
+    },
+    { isExecutable: true },
+  );
+});
 
 // Some bundlers replace import.meta.url with a path of the build machine, which hides the fault.
 it("the library does not locate files by import.meta", () => {

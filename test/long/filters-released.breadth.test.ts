@@ -11,7 +11,7 @@ import { REFUSES_DIRECTORY, releasedMain } from "./package/released.ts";
 const RELEASE = "9d506c69";
 const SERVE = ["serve", "--listen", "127.0.0.1:0"];
 
-it("opens a standalone directory until its first filter", async (context) => {
+it("opens a standalone directory that it has created, until its first filter", async (context) => {
   const main = releasedMain(context, RELEASE);
   const flags = ["--data", await newDirectory()];
   async function runAndKill(command: string[], program?: string) {
@@ -20,6 +20,7 @@ it("opens a standalone directory until its first filter", async (context) => {
     await node.stop("SIGKILL");
     return reply;
   }
+  await runAndKill(["PING"], main);
   await runAndKill(["JSON.SET", "json", "$", "7"]);
   expect(await runAndKill(["JSON.GET", "json"], main)).toBe("7");
   await runAndKill(["BF.ADD", "filter", "a"]);

@@ -34,6 +34,9 @@ it("a full Durable Object has every acknowledged write after SIGKILL", async (co
   const first = await start();
   const proofs = await fill(send, { shape: "string", valueBytes: 300_000, keys: 1, pipeline: 8 });
   expect(proofs.length).toBeGreaterThan(40);
+  expect(String(await send([["SET", "more", "x".repeat(2_000_000)]]))).toContain(
+    "'maxmemory'. The limit that was reached is ceilingBytes, not maxmemory. Delete keys, raise ceilingBytes, or divide the data among more objects.",
+  );
   first.process.kill("SIGKILL");
   await first.ended;
   await start();

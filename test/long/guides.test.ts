@@ -35,7 +35,7 @@ it("docs/features/bullmq.md: a worker completes a job on an embedded node", asyn
 
 it("docs/features/bullmq.md: BullMQ finds the leader through Sentinel, with a password", async (context) => {
   const shell = projectWith(context, "packages");
-  const [start, example] = blocksOf("docs/features/bullmq.md", "A queue with automatic failover");
+  const [start, example] = blocksOf("docs/features/bullmq.md", "With Sentinel");
   shell.set("RINGLET_REQUIREPASS", "secret");
   shell.set("REDIS_PASSWORD", "secret");
   // A busy machine must not cause an election, because BullMQ would print the reconnection.
@@ -187,8 +187,8 @@ it("docs/library/bundlers.md: a reloaded module reuses its node", async (context
   const [module] = blocksOf("docs/library/bundlers.md", "One node per process");
   writeFileSync(join(shell.folder, "node.mjs"), module!.text);
   const reload = `
-    const first = (await import("./node.mjs?first")).node;
-    const second = (await import("./node.mjs?second")).node;
+    const first = await (await import("./node.mjs?first")).getNode();
+    const second = await (await import("./node.mjs?second")).getNode();
     console.log(first === second); // true
     await first.close();`;
   await expectDocumentedOutput(shell, reload.replace(/^ +/gm, ""));

@@ -12,6 +12,7 @@ import {
   startNode,
   startRing,
 } from "../system/snapshot/import-rig.ts";
+import { until } from "../system/until.ts";
 import { releasedMain } from "./package/released.ts";
 
 const ITEMS = range(600).map((i) => `${i}`.padEnd(1000, "."));
@@ -34,6 +35,17 @@ it("a node of 0.7.0 gets whole values, and keeps its keys despite a flush", asyn
     const expected = await contentsOf(connect(source.address.port));
     expect(await contentsOf(target)).toMatchObject({ ...own, ...expected });
   }
+});
+
+it("a node of 0.7.0 takes the periodic snapshots of its peer", async (context) => {
+  const main = releasedMain(context, "31ed7bd0");
+  const entropyPeers = `${HOST}:${(await freePorts(1))[0]}`;
+  const flags = ["--listen", `${HOST}:0`, "--entropy-listen", entropyPeers, ...PLAIN];
+  const { client } = connect((await startProcess({ main, flags })).port);
+  const source = await startNode({ entropyPeers, entropyIntervalMs: 200 });
+  await ask(source, "RPUSH", "list", ...ITEMS);
+  await until(async () => (await client.llen("list")) > 0);
+  expect(await client.lrange("list", 0, -1)).toEqual(ITEMS);
 });
 
 it("a member of 0.7.0 counts towards the quorum of an import", async (context) => {

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
+import { breadth } from "../breadth.ts";
 import { freePorts } from "../system/cluster-harness.ts";
 import type { RingletProcess } from "../system/harness.ts";
 import { until } from "../system/until.ts";
@@ -105,7 +106,10 @@ const awaitingExpiry = () =>
 describe.each(KINDS)("a %s object", (kind) => {
   const hibernates = kind === "standalone" || kind === "shard";
 
-  it.each(FORWARDING)("loses no feature in the variant %s", async (variant) => {
+  // Each variant wraps all kinds in the same way, so the other kinds take one variant each.
+  const own = kind === "standalone" ? FORWARDING : [FORWARDING[KINDS.indexOf(kind)]!];
+
+  it.each(breadth(own, FORWARDING))("loses no feature in the variant %s", async (variant) => {
     await create(kind, variant);
     expect(await (await login()).run("GET key")).toBe("$3 old");
     if (hibernates) {
@@ -127,7 +131,7 @@ describe.each(KINDS)("a %s object", (kind) => {
     expect(await control("warnings")).toEqual([]);
   });
 
-  it.each([...REPLACING, "callsSuper"])(
+  it.each([...REPLACING, "callsSuper", "plain"])(
     "preserves the own alarm of %s, and warns once",
     async (variant) => {
       const time = Date.now() + HOUR;
@@ -135,14 +139,12 @@ describe.each(KINDS)("a %s object", (kind) => {
       await inObject("storage", "setAlarm", time);
       await expect.poll(() => run("SET key old")).toBe("OK");
       const client = await awaitingExpiry();
-      const remedy =
-        variant === "callsSuper" ? /in another Durable Object/ : /callsSuper = \["alarm"/;
+      const forwards = !REPLACING.includes(variant);
+      const remedy = forwards ? /in another Durable Object/ : /callsSuper = \["alarm"/;
       // A member uses none of the handlers.
       const warnings = kind === "member" ? [] : [expect.stringMatching(remedy)];
       await expect.poll(() => control("warnings")).toEqual(warnings);
-      expect(await inObject("hibernatingSockets")).toBe(
-        Number(hibernates && variant === "callsSuper"),
-      );
+      expect(await inObject("hibernatingSockets")).toBe(Number(hibernates && forwards));
       if (hibernates) {
         await control("change", { aheadMs: HOUR / 2 });
         await client.take(/soon/);
@@ -172,6 +174,21 @@ describe.each(KINDS)("a %s object", (kind) => {
       await expect.poll(() => run("KEYS *")).toEqual(["other"]);
     },
   );
+
+  it("builds each index at its first use after a restart", async () => {
+    await create(kind, "plain", { search: true });
+    for (const name of ["{b}i", "{b}j"]) {
+      await expect.poll(() => run(`FT.CREATE ${name} PREFIX 1 {b} SCHEMA t TEXT`)).toBe("OK");
+    }
+    for (const key of ["{b}1", "{b}2", "{b}3"]) await run(`HSET ${key} t word`);
+    await inAll("restart");
+    await expect.poll(() => run("HSET {b}4 t word")).toBe(1);
+    expect(await run("DEL {b}1")).toBe(1);
+    expect(await run("INFO search")).toMatch(/building_indexes:0\s+search_deferred_indexes:2/);
+    const { result } = await (await post("/", ["FT.SEARCH", "{b}i", "word", "NOCONTENT"])).json();
+    expect(result.toSorted()).toEqual([3, "{b}2", "{b}3", "{b}4"]);
+    expect(await run("INFO search")).toContain("search_deferred_indexes:1");
+  });
 
   it("serves no erased data to the first call after deleteAll()", async () => {
     await create(kind);

@@ -214,7 +214,7 @@ describe("the package", () => {
     expect(others.sort()).toEqual([
       ...[".ci/ringlet.mjs", ".github/SECURITY.md", "ARCHITECTURE.md", "CHANGELOG.md"],
       ...["CONTRIBUTING.md", "LICENSE", "README.md", "bin/bun.js", "bin/ringlet.mjs"],
-      ...["deploy/grafana-dashboard.json", "deploy/kubernetes.yaml"],
+      ...["deploy/grafana-dashboard.json", "deploy/haproxy.cfg", "deploy/kubernetes.yaml"],
       ...["deploy/prometheus-alerts.yaml", "package.json"],
     ]);
     const compiled = installed.files.filter((file) => file.startsWith("dist/"));

@@ -11,7 +11,8 @@ import {
   startCluster,
 } from "../system/cluster-harness.ts";
 import { RawClient } from "../system/differential/raw-client.ts";
-import { type RunOptions, startRinglet } from "../system/harness.ts";
+import { senderTo } from "../system/full-node.ts";
+import { type RunOptions, startNode, startRinglet } from "../system/harness.ts";
 import { until } from "../system/until.ts";
 import { type InstalledPackage, installPackage } from "./package/installed.ts";
 import { DATA_RIGHTS, inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
@@ -60,6 +61,17 @@ it.for(breadth(["tcp"], ["tcp", "websocket"]))(
     }
   },
 );
+
+it("a standalone node on Deno persists its data without the permission for native code", async (context) => {
+  const rights = DATA_RIGHTS.filter((right) => right !== "--allow-ffi");
+  const deno = inDeno(context, installed.folder, rights);
+  const flags = ["--data", join(installed.folder, "data", "standalone")];
+  for (const starts of ["1", "2"]) {
+    const node = await startNode({ ...deno, flags, main: join(ringlet, "dist/cli/main.js") });
+    expect(await (await senderTo(node))([["INCR", "starts"]])).toEqual([starts]);
+    await node.stop("SIGKILL");
+  }
+});
 
 /** A field of a hash through each member, which all others read. */
 async function writeThroughEach({ members }: Cluster, key: string): Promise<void> {

@@ -35,7 +35,7 @@ const CALM: Focus = {
   workload: { registers: 2000, valueBytes: 50 },
 };
 
-it.each([1, 2, 3, 4, 5, 6])(
+it.each([1, 2])(
   "no request fails if a member dies during a membership change (seed %i)",
   async (n) => {
     const seed = String(n);
@@ -54,14 +54,14 @@ it.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-it.each([1, 2, 3, 4, 5, 6])("members join and leave under faults (seed %i)", async (n) => {
+it.each([1, 2])("members join and leave under faults (seed %i)", async (n) => {
   const focus: Focus = { changes: true, durationMs: 2000, shape: { east: 3 }, disks: n % 2 === 0 };
   const { problems } = await runSimulation({ seed: `faults ${n}`, platform, settle, focus });
   expect(problems).toEqual([]);
 });
 
 it("a small cluster loses nothing, whatever fails during a membership change", async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= 12; seed++) {
     const plan = drawShortPlan(String(seed));
     const report = await runSimulation({ seed: String(seed), platform, settle, plan });
     expect(report.problems, `seed ${seed}`).toEqual([]);

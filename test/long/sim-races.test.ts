@@ -108,7 +108,10 @@ describe("the history of a healthy ring", () => {
     ["increments with WATCH on 6 members", { members: 6, level: "DC_QUORUM", onlyWatch: true }],
   ];
 
-  it.each(SCENARIOS)("is linearizable for %s", async (name, scenario) => {
+  // Each level runs on one size of ring by default.
+  const sample = SCENARIOS.filter((_, at) => breadth(at !== 1 && at !== 2, true));
+
+  it.each(sample)("is linearizable for %s", async (name, scenario) => {
     let increments = 0;
     for (const seed of seeds(breadth(1, 30))) {
       const report = await runHistories({ ...common, ...scenario, seed: `${seed} ${name}` });

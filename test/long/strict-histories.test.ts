@@ -190,7 +190,7 @@ describe("the checkers detect that", () => {
   it("a vote is not persisted", async () => {
     expect(await votesTwice(StrictStore)).toBe(false);
     const change = {
-      file: "strict/disk/found-log.ts",
+      file: "strict/disk/records.ts",
       from: ".text(vote ?? NO_VOTE)",
       to: ".text(NO_VOTE)",
     };

@@ -1,12 +1,15 @@
 // A program for types.test.ts. It states the types that calls infer, and uses the declarations in
 // the ways that applications did before replies had types.
 export const TYPED_REPLIES = `
-import { type CommandArgument, createNode, type Node, type Reply, type ReplyFormat, type ReplyTo, type SetOptions, type TextReply } from "ringlet/node";
+import { type CommandArgument, type Commands, createNode, type CreateNodeOptions, joinCluster, type Node, type PlainReply, type Reply, type RingletError, sharedNode, type TransactionOptions, type ReplyFormat, type ReplyTo, type SetOptions, type TextReply } from "ringlet/node";
 import { openLocal } from "ringlet/local";
-import type { OfflinePage } from "ringlet/offline";
+import { type OfflinePage, openPage } from "ringlet/offline";
 import { useRead } from "ringlet/react";
-import { createClient } from "ringlet/web";
-import { memberObject, type NodeObject, nodeObject } from "ringlet/workers";
+import { type CreateClient, createClient, type NodeClient } from "ringlet/web";
+import { memberObject, type NodeObject, nodeObject, objectClient, type RegionalClient, regionalObject, shardedClient } from "ringlet/workers";
+import { type StoreClient, storeClient } from "ringlet/workers/client";
+import { ioredisOptions } from "ringlet/adapters";
+import { defineCell } from "ringlet/collections";
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 declare function typeOf<Actual>(value: Actual): { is<Wanted>(...same: Same<Actual, Wanted> extends true ? [] : [Actual]): void };
@@ -133,6 +136,90 @@ typeOf(await node.transaction([])).is<Reply[]>();
 typeOf(await node.transaction([], { as: "text" })).is<TextReply[]>();
 const counted = await node.transaction<[number]>([["GET", "a"]], { as: "json" });
 typeOf(counted).is<[number]>();
+
+// With the option errors, each reply of a transaction has the type of its command.
+typeOf(await node.transaction([["INCR", key], ["GET", key]], { errors: "throw" })).is<[number, Uint8Array | null]>();
+typeOf(await object.transaction([["INCR", key], ["EVAL", key, 0]], { errors: "return", as: "text" })).is<[number | RingletError, TextReply]>();
+typeOf(await node.transaction(async () => [["HGETALL", key]], { errors: "throw", as: "plain", watch: key })).is<[Record<string, string>]>();
+typeOf(await node.transaction(keys.map((each) => ["TTL", each] as const), { errors: "throw" })).is<number[]>();
+typeOf(await node.transaction(anything as Commands, { errors: "throw" })).is<Reply[]>();
+typeOf(await node.transaction<[User]>([["GET", key]], { errors: "throw", as: "json" })).is<[User]>();
+typeOf(await page.transaction([["LLEN", key]], { errors: "return" })).is<[number | RingletError]>();
+const [attempts] = await node.transaction([["INCR", key], ["EXPIRE", key, 60]], { errors: "throw" });
+typeOf(attempts).is<number>();
+// @ts-expect-error: The reply is bytes.
+const notText: [string | null] = await node.transaction([["GET", key]], { errors: "throw" });
+typeOf(await node.transaction([["INCR", key]])).is<Reply[]>();
+typeOf(await node.transaction([["INCR", key]], {} as TransactionOptions)).is<Reply[]>();
+typeOf(await node.transaction([["INCR", key]], anything)).is<TextReply[]>();
+
+// Plain replies have objects instead of maps.
+const plain = { as: "plain" } as const;
+typeOf(await node.execute(["HGETALL", key], plain)).is<Record<string, string>>();
+typeOf(await node.execute(["ZRANGE", key, 0, 9, "WITHSCORES"], plain)).is<[string, number][]>();
+typeOf(await node.execute(keys, plain)).is<PlainReply>();
+typeOf(await node.get(key, plain)).is<string | undefined>();
+typeOf(await node.transaction([], plain)).is<PlainReply[]>();
+typeOf(useRead(page, ["HGETALL", key], plain).data).is<Record<string, string> | undefined>();
+
+// The types follow the default for as.
+const texts = await createNode({ listen: false, as: "text" });
+const values = storeClient(key, { as: "json" });
+typeOf(texts).is<Node<"text">>();
+typeOf(await texts.get(key)).is<string | undefined>();
+typeOf(await texts.get(key, { as: "bytes" })).is<Uint8Array | undefined>();
+typeOf(await texts.set(key, 1, { get: true })).is<string | undefined>();
+typeOf(await texts.set(key, 1, { nx: true })).is<boolean>();
+typeOf(await texts.execute(["GET", key], { database: 1 })).is<string | null>();
+typeOf(await texts.execute(["GET", key], { as: "bytes" })).is<Uint8Array | null>();
+typeOf(await texts.transaction([["GET", key]])).is<TextReply[]>();
+typeOf(await texts.transaction([["GET", key]], { as: "bytes" })).is<Reply[]>();
+typeOf(await texts.transaction([["GET", key]], { errors: "throw" })).is<[string | null]>();
+typeOf(await values.get<User>(key)).is<User | undefined>();
+typeOf(await values.execute(["GET", key])).is<unknown>();
+typeOf(await values.transaction([])).is<unknown[]>();
+const Regional = regionalObject(anything);
+for (const each of [
+  await sharedNode(plain), await joinCluster(plain), await createNode({ role: "edge", connect: key, ...plain }),
+  createClient({ url: key, ...plain }), await openLocal(plain), objectClient(anything, plain), storeClient(key, plain),
+  shardedClient(anything, { shards: 2, ...plain }).shard(key), Regional.nearest(anything, {}, plain), Regional.primary({}, plain),
+]) typeOf(await each.execute(["HGETALL", key])).is<Record<string, string>>();
+typeOf((await openPage({ connect: key, prefixes: key, as: "text" })).read(["GET", key])).is<string | null>();
+useRead(await openLocal(text), ["GET", key]);
+ioredisOptions(texts);
+defineCell({ name: key, type: key }).writer(texts);
+// @ts-expect-error: A Node returns bytes.
+const asBytes: Node = texts;
+// @ts-expect-error: A NodeObject returns bytes.
+const asObject: NodeObject = storeClient(key, text);
+// @ts-expect-error: The node has no default.
+const asText: Node<"text"> = await createNode({ listen: false });
+// @ts-expect-error: The format is not known to the compiler.
+await createNode({ as: key });
+
+// Types without a parameter mean bytes, and the earlier formats are still all of ReplyFormat.
+typeOf(await sharedNode(anything)).is<Node>();
+typeOf(await createNode({} as CreateNodeOptions)).is<Node>();
+typeOf(anything as Awaited<ReturnType<typeof createNode>>).is<Node>();
+typeOf(anything as ReturnType<typeof storeClient>).is<StoreClient>();
+typeOf([anything].map(objectClient)).is<NodeObject[]>();
+const labels: Record<ReplyFormat, number> = { bytes: 1, text: 2, json: 3 };
+const mockClient: CreateClient = (options) => [options.url.length] as unknown as NodeClient;
+const mockStore: typeof storeClient = (target, options) => storeClient(target, { password: options?.password });
+const mockNearest: typeof Regional.nearest = (request, env) => anything as RegionalClient;
+typeOf(await (isSet ? node : page).get(key)).is<Uint8Array | undefined>();
+typeOf(await (isSet ? node : page).get(key, text)).is<string | undefined>();
+class Overloaded implements Pick<Node, "get" | "transaction"> {
+  get(key: CommandArgument, options: { as: "text" }): Promise<string | undefined>;
+  get<T>(key: CommandArgument, options: { as: "json" }): Promise<T | undefined>;
+  get(key: CommandArgument, options?: { as?: "bytes" }): Promise<Uint8Array | undefined>;
+  get(): Promise<unknown> { return Promise.resolve(); }
+  transaction(commands: Commands, options: { as: "text" }): Promise<TextReply[]>;
+  transaction<T extends readonly unknown[]>(commands: Commands, options: { as: "json" }): Promise<T>;
+  transaction(commands: Commands, options?: { as?: "bytes" }): Promise<Reply[]>;
+  transaction(): Promise<unknown> { return Promise.resolve(); }
+}
+const fakeTransaction: Pick<Node, "transaction"> = { transaction: async () => [1, "OK"] };
 
 // Options may be undefined, and the environment of a Worker needs no annotation.
 await createNode({ cluster: { secret: unset, name: unset, peers: unset } });

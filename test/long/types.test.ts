@@ -1,115 +1,136 @@
-// Tests that a new project in TypeScript's strict mode compiles against the package's types,
-// without skipLibCheck or Node.js types.
-import { execFileSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { afterAll, beforeAll, expect, it, type TestContext } from "vitest";
+// Tests the package's types as applications meet them: in strict projects without skipLibCheck, with
+// the oldest and the newest supported compiler, and in an editor.
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect, it, type TestContext } from "vitest";
+import { typedEntryPoints } from "../../tools/typed-entry-points.mjs";
 import { breadth } from "../breadth.ts";
-import { WORKER_FLAGS } from "../v8-flags.ts";
-import { type InstalledPackage, installPackage } from "./package/installed.ts";
-import { requireRuntime } from "./package/runtimes.ts";
-import { TSC } from "./package/tsc.ts";
+import { testDirectory } from "../system/certificates.ts";
+import { requirePackages } from "../system/programs.ts";
+import { COMPILERS, compilersPackage, typeErrors } from "./package/compilers.ts";
+import { installPackage } from "./package/installed.ts";
+import { manualExamples } from "./package/manual-examples.ts";
 import { TYPED_REPLIES } from "./typed-replies-program.ts";
 
-const ENTRIES = [
-  "ringlet",
-  ...["node", "web", "offline", "codec", "collections", "sim", "deno", "bun", "workers"].map(
-    (name) => `ringlet/${name}`,
-  ),
-];
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
-const PROGRAM = `
+const SPECIFIERS = [...new Set<string>(typedEntryPoints(ROOT).map(({ specifier }) => specifier))];
+
+/** These entry points have the types of the clients that they replace, which need Node.js's types. */
+const needsPeers = (specifier: string) => specifier.startsWith("ringlet/testing");
+
+const importsOf = (specifiers: readonly string[]) =>
+  specifiers.map((specifier, i) => `export * as entry${i} from "${specifier}";\n`).join("");
+
+const ENTRY_POINTS = `${importsOf(SPECIFIERS.filter((specifier) => !needsPeers(specifier)))}
 import { createNode, type Node } from "ringlet/node";
-import { createClient } from "ringlet/web";
-${ENTRIES.map((entry, i) => `import * as entry${i} from "${entry}";`).join("\n")}
 const node: Node = await createNode({ listen: { host: "127.0.0.1", port: 0 } });
 const value: Uint8Array | undefined = await node.get("greeting");
-const client = createClient({ url: "ws://127.0.0.1:8104" });
-export const used = [value, client, ${ENTRIES.map((_, i) => `entry${i}`).join(", ")}];
+// @ts-expect-error: This error shows that the types were found.
+await createNode({ listen: true });
 `;
 
-let installed: InstalledPackage;
-beforeAll(() => {
-  installed = installPackage();
-  mkdirSync(join(installed.folder, "no-types"));
-  writeFileSync(join(installed.folder, "program.mts"), PROGRAM);
-});
-afterAll(() => installed?.remove());
-
-function compile(
-  compiler: readonly string[],
-  flags: readonly string[],
-  program = "program.mts",
-): string {
-  const strict = [
-    "--strict",
-    "--exactOptionalPropertyTypes",
-    "--noEmit",
-    "--skipLibCheck",
-    "false",
-    // This skips only the declarations that come with the compiler.
-    "--skipDefaultLibCheck",
-  ];
-  const all = [
-    ...compiler,
-    ...strict,
-    "--target",
-    "es2022",
-    "--typeRoots",
-    "no-types",
-    ...flags,
-    program,
-  ];
-  try {
-    return execFileSync(process.execPath, all, { cwd: installed.folder, encoding: "utf8" });
-  } catch (error) {
-    return (error as { readonly stdout: string }).stdout;
+/** Creates a project with the installed package, the files, and links to other packages. */
+function project(context: TestContext, files: Record<string, string>, links = {}): string {
+  const installed = installPackage({ readOnly: true });
+  context.onTestFinished(() => installed.remove());
+  const folder = testDirectory();
+  const place = (path: string) => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    return join(folder, path);
+  };
+  const packages = { ringlet: join(installed.folder, "node_modules/ringlet"), ...links };
+  for (const [name, target] of Object.entries(packages)) {
+    symlinkSync(target, place(`node_modules/${name}`), "junction");
   }
-}
-
-function compilerOf(context: TestContext, major: 5 | 7): readonly string[] {
-  return major === 5 ? [...WORKER_FLAGS, requireRuntime(context, "typescript5/bin/tsc")] : TSC;
+  for (const [name, text] of Object.entries({ "package.json": '{ "type": "module" }', ...files })) {
+    writeFileSync(place(name), text);
+  }
+  return folder;
 }
 
 it.for([
   ...breadth([], [
-    [5, "nodenext", "es2022,dom"],
-    [7, "nodenext", "es2022"],
+    ["oldest", "nodenext", "es2022,dom"],
+    ["newest", "nodenext", "es2022"],
   ] as const),
-  [5, "nodenext", "es2022"],
-  [7, "nodenext", "esnext,dom"],
-  [7, "esnext", "es2022,webworker"],
+  ["oldest", "nodenext", "es2022"],
+  ["newest", "nodenext", "esnext,dom"],
+  ["newest", "preserve", "es2022,webworker"],
 ] as const)(
-  "a strict project compiles with TypeScript %i, modules %s and the libraries %s",
-  ([major, module, lib], context) => {
-    const resolution = module === "esnext" ? ["--moduleResolution", "bundler"] : [];
-    const flags = ["--module", module, ...resolution, "--lib", lib];
-    expect(compile(compilerOf(context, major), flags)).toBe("");
+  "the entry points compile and infer replies with the %s compiler, modules %s and the libraries %s",
+  ([compiler, module, lib], context) => {
+    const files = { "entries.ts": ENTRY_POINTS, "replies.ts": TYPED_REPLIES };
+    const flags = ["--exactOptionalPropertyTypes", "--target", "es2022", "--typeRoots", "none"];
+    const args = [...flags, "--module", module, "--lib", lib, ...Object.keys(files)];
+    expect(typeErrors(context, compiler, project(context, files), args)).toBe("");
   },
 );
 
-it.for(breadth<(5 | 7)[]>([7], [5, 7]))(
-  "TypeScript %i infers replies, and accepts earlier code",
-  (major, context) => {
-    writeFileSync(join(installed.folder, "replies.mts"), TYPED_REPLIES);
-    // The tests above check the declaration files themselves.
-    const flags = [
-      "--module",
-      "nodenext",
-      "--lib",
-      "es2022,dom",
-      "--skipLibCheck",
-      breadth("true", "false"),
-    ];
-    expect(compile(compilerOf(context, major), flags, "replies.mts")).toBe("");
-  },
-);
+it.for(COMPILERS)("the manual's examples compile with the %s compiler", (compiler, context) => {
+  const examples = manualExamples();
+  expect(Object.keys(examples)).toContain("docs/edge/durable-objects/0.ts");
+  const files = {
+    ...examples,
+    "peers.ts": importsOf(SPECIFIERS.filter(needsPeers)),
+    // This file is a negative control, and must cause the only error.
+    "wrong.ts": "export const wrong: string = await env.STORE.getByName('a').del('a');",
+  };
+  const packages = join(requirePackages(context, "packages"), "node_modules");
+  const folder = project(context, files, {
+    "@cloudflare": compilersPackage(context, "@cloudflare"),
+    "@nestjs": compilersPackage(context, "@nestjs"),
+    "@types": join(ROOT, "node_modules/@types"),
+    "@upstash": join(packages, "@upstash"),
+    ioredis: join(ROOT, "node_modules/ioredis"),
+    redis: join(ROOT, "node_modules/redis"),
+  });
+  const flags = `--skipLibCheck --preserveSymlinks --experimentalDecorators --moduleDetection force
+    --module preserve --target es2023 --lib es2023 --types node,@cloudflare/workers-types`;
+  const errors = typeErrors(context, compiler, folder, [
+    ...flags.split(/\s+/),
+    ...Object.keys(files),
+  ]);
+  expect(errors.trim().split("\n").slice(1)).toEqual([expect.stringMatching(/^wrong\.ts\(1,/)]);
+});
 
-it("a project with a type error does not compile", (context) => {
-  writeFileSync(
-    join(installed.folder, "wrong.mts"),
-    'import { createNode } from "ringlet/node";\nawait createNode({ listen: true });\n',
-  );
-  const flags = ["--module", "nodenext", "--lib", "es2022"];
-  expect(compile(compilerOf(context, 7), flags, "wrong.mts")).toContain("wrong.mts(2,");
+it("an editor completes the names of commands", (context) => {
+  const calls = [
+    'node.execute(["|"])',
+    'node.execute(["HG|", "key"], { as: "text" })',
+    'node.execute<number>(["|"])',
+    'node.transaction([["GET", "key"], ["|"]])',
+    'node.transaction([["|"]], { errors: "throw" })',
+    'node.transaction(async () => [["|"]], { watch: "key" })',
+    'page.read(["|"])',
+    'page.live(["|"])',
+  ];
+  const marked = `declare const node: import("ringlet/workers/client").StoreClient;
+    declare const page: import("ringlet/offline").OfflinePage;\n${calls.join(";\n")}`;
+  const file = join(project(context, { "edited.ts": marked.replaceAll("|", "") }), "edited.ts");
+  // TypeScript 7 has no stable API.
+  const ts = createRequire(import.meta.url)(compilersPackage(context, "typescript-oldest"));
+  const options = {
+    strict: true,
+    module: ts.ModuleKind.Preserve,
+    lib: ["lib.es2022.d.ts"],
+    types: [],
+  };
+  const service = ts.createLanguageService({
+    ...ts.sys,
+    useCaseSensitiveFileNames: () => true,
+    getCompilationSettings: () => options,
+    getDefaultLibFileName: ts.getDefaultLibFilePath,
+    getScriptFileNames: () => [file],
+    getScriptVersion: () => "1",
+    getScriptSnapshot: (path: string) => ts.ScriptSnapshot.fromString(readFileSync(path, "utf8")),
+  });
+  for (const [i, { index }] of [...marked.matchAll(/\|/g)].entries()) {
+    const { entries = [] } = service.getCompletionsAtPosition(file, index - i) ?? {};
+    const names = entries.map(({ name }: { name: string }) => name);
+    expect.soft(names, calls[i]).toEqual(expect.arrayContaining(["HGETALL", "FT.SEARCH", "EVAL"]));
+    expect.soft(names, calls[i]).not.toContain("MULTI");
+  }
 });

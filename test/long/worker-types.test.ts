@@ -1,13 +1,10 @@
 // Compiles Workers against the types that `wrangler types` generates, and without them.
-import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, type TestContext } from "vitest";
 import { breadth } from "../breadth.ts";
-import { requireRuntime } from "./package/runtimes.ts";
+import { type Compiler, typeErrors } from "./package/compilers.ts";
 import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
 
-const TSC = fileURLToPath(new URL("../../node_modules/typescript/bin/tsc", import.meta.url));
 const EXAMPLE = new URL("../../examples/worker-regions/worker.ts", import.meta.url);
 
 const WORKER = `
@@ -52,11 +49,11 @@ export class Logged extends nodeObject(() => ({})) {
 const withAnyEnv = (namespace: DurableObjectNamespace<Logged>) => namespace.getByName("main").del("a");
 const partsOf = (cache: Cache): [DurableObjectState, Env] => [cache.ctx, cache.env];
 const stored = (member: Member) => member.ctx.storage.get<number>("size");
-const storedInSubclass = (cache: Cache) => cache.ctx.storage.get<number>("size");
-const lengths = (cache: Cache) => cache.env.TOKEN.split(",").map((part) => part.length);
-class Plain extends nodeObject((env: Env) => ({})) {}
-class Deeper extends Cache { value = this.ctx.storage.get<number>("size"); }
-const inOthers = (one: Plain, other: Deeper) => [one.ctx.storage.get<number>("a"), other.ctx.storage.get<number>("a")];
+export class Plain extends nodeObject((env: Env) => ({})) {}
+export class PlainMember extends memberObject((env: Env) => ({ cluster: { advertise: "host:443", secret: env.TOKEN } })) {}
+export class Deeper extends Cache { value = this.ctx.storage.get<number>("size"); }
+class Declared extends nodeObject((env: Env) => ({})) { declare ctx: DurableObjectState; }
+const storedInDeclared = (one: Declared) => one.ctx.storage.get<number>("size");
 
 // Sentry's wrapper has this constraint.
 declare function instrument<C extends new (state: DurableObjectState, env: any) => DurableObject<any>>(Class: C): C;
@@ -96,6 +93,15 @@ export default {
     return stub.fetch(request);
   },
 } satisfies ExportedHandler<Env>;
+`;
+
+/** Uses the types of inherited fields outside a subclass, which TypeScript 7.1 cannot resolve. */
+const OUTSIDE = `
+import type { Cache, Deeper, Plain } from "./worker";
+
+const storedInSubclass = (cache: Cache) => cache.ctx.storage.get<number>("size");
+const lengths = (cache: Cache) => cache.env.TOKEN.split(",").map((part) => part.length);
+const inOthers = (one: Plain, other: Deeper) => [one.ctx.storage.get<number>("a"), other.ctx.storage.get<number>("a")];
 `;
 
 /** A Worker that declares the platform's members itself, as earlier releases required. */
@@ -171,6 +177,7 @@ it("the classes and their stubs have the types that wrangler generates", async (
     "worker.ts": WORKER,
     "regions.ts": readFileSync(EXAMPLE, "utf8"),
     "earlier.ts": EARLIER_WORKER,
+    "outside.ts": OUTSIDE,
     ".dev.vars": "TOKEN=secret",
     "wrangler.json": JSON.stringify({
       ...WORKER_SETTINGS,
@@ -180,21 +187,24 @@ it("the classes and their stubs have the types that wrangler generates", async (
     }),
   });
   await wrangler(context, folder, ["types"]);
-  for (const tsc of breadth([TSC], [TSC, requireRuntime(context, "typescript5/bin/tsc")])) {
-    expect(errorsOf(tsc, folder, ["worker-configuration.d.ts", "worker.ts", "earlier.ts"])).toBe(
-      "",
-    );
+  const files = ["worker-configuration.d.ts", "worker.ts", "earlier.ts"];
+  expect(errorsOf(context, "newest", folder, files)).toBe("");
+  for (const compiler of breadth<Compiler[]>(["own"], ["own", "oldest"])) {
+    expect(errorsOf(context, compiler, folder, [...files, "outside.ts"])).toBe("");
   }
 });
 
-it("subclasses compile without Cloudflare's types", () => {
-  const source = `${EARLIER_WORKER} export const fake: InstanceType<typeof Base> = double;`;
-  expect(errorsOf(TSC, projectWith({ "earlier.ts": source }), ["earlier.ts"])).toBe("");
-});
+it.for<Compiler>(["own", "newest"])(
+  "subclasses compile without Cloudflare's types, with the %s compiler",
+  (compiler, context) => {
+    const source = `${EARLIER_WORKER} export const fake: InstanceType<typeof Base> = double;`;
+    expect(errorsOf(context, compiler, projectWith({ "earlier.ts": source }), ["earlier.ts"])).toBe(
+      "",
+    );
+  },
+);
 
-function errorsOf(tsc: string, cwd: string, files: readonly string[]): string {
-  const checks = ["--noEmit", "--strict", "--noImplicitOverride", "--skipLibCheck", "false"];
+function errorsOf(context: TestContext, compiler: Compiler, cwd: string, files: string[]): string {
   const target = ["--module", "preserve", "--target", "es2024", "--lib", "es2024"];
-  const result = spawnSync(process.execPath, [tsc, ...checks, ...target, ...files], { cwd });
-  return result.status === 0 ? "" : `tsc failed:\n${result.stdout}${result.stderr}`;
+  return typeErrors(context, compiler, cwd, ["--noImplicitOverride", ...target, ...files]);
 }

@@ -62,7 +62,9 @@ function newFolder(): string {
 
 /** Files in which something is kept. */
 const filesOf = (folder: string): string[] =>
-  readdirSync(folder).filter((name) => /^(table|changes)-\d+$|^manifest$|\.mdb$/.test(name));
+  readdirSync(folder).filter((name) =>
+    /^(table|changes)-\d+$|^manifest$|\.(mdb|records)$/.test(name),
+  );
 
 /** Changes a bit where something lies; returns where. */
 function changeBit(file: string, random: RandomSource): string {

@@ -88,7 +88,8 @@ interface ComposeService {
 
 export function composeMembers(secrets: Secrets, read = readDeployFile): DeployedMember[] {
   const { services } = parse(read("compose.yaml"), { merge: true });
-  return Object.entries<ComposeService>(services).map(([host, service]) => {
+  const { balancer: _, ...members } = services;
+  return Object.entries<ComposeService>(members).map(([host, service]) => {
     const env = Object.entries(service.environment).map(([name, value]) => [
       name,
       expand(value, variablesOf(secrets)),
@@ -130,7 +131,11 @@ interface PodVariable {
 }
 
 /** Returns the variables of a pod in the namespace "shop". */
-function podVariables(list: readonly PodVariable[], pod: string, secrets: Secrets): Variables {
+export function podVariables(
+  list: readonly PodVariable[],
+  pod: string,
+  secrets: Secrets,
+): Variables {
   const fields = { "metadata.name": pod, "metadata.namespace": "shop" };
   const env: Record<string, string> = {};
   for (const { name, value, valueFrom: { secretKeyRef, fieldRef } = {} } of list) {

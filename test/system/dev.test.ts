@@ -154,6 +154,10 @@ describe("ringlet dev", () => {
   it("kills and restarts a node on typed commands: the others keep serving, and the node catches up", async () => {
     const dev = await sharedDev();
     const [first, second] = dev.rows as [Row, Row];
+    const status = () => runInProcess(["status", "--stats", new URL(first.stats).host]);
+    await expect
+      .poll(async () => (await status()).stdout)
+      .toMatch(/can lose 1 member\. All members run on one machine/);
     expect(await ask(second.clients, ["SET", "before", "1"])).toEqual(["+OK\r\n"]);
     dev.type("kill 2");
     await dev.says("[2] exited (SIGKILL)");
@@ -200,7 +204,7 @@ describe("ringlet dev", () => {
     expect(await dev.ended).toEqual({ code: 0, signal: null });
     expect(runs(first.pid)).toBe(false);
     expect(dev.output()).toContain("Most replicas of a range have restarted without their data.");
-    expect(dev.output()).not.toMatch(/error:|was lost/);
+    expect(dev.output()).not.toMatch(/error:|was lost|--dyn-seeds/);
   });
 
   it("prints a command that starts a killed node in another terminal", async () => {
@@ -208,8 +212,9 @@ describe("ringlet dev", () => {
     const [first, , third] = dev.rows as [Row, Row, Row];
     expect(await ask(first.clients, ["SET", "k", "v"])).toEqual(["+OK\r\n"]);
     expect(dev.output()).toContain(`kill -9 ${third.pid}`);
+    expect(dev.output()).not.toContain("--dyn-seeds");
     process.kill(third.pid, "SIGKILL");
-    await dev.says("[3] exited (SIGKILL)");
+    await dev.says(/\[3\] exited \(SIGKILL\)[\s\S]*To restart node 3[\s\S]*--log-level/);
     const command = /^ +(node dist\/cli\/main\.js serve (?:.*\\\n)*.*)$/m.exec(dev.output())![1]!;
     const again = spawn(`exec ${command}`, { cwd: ROOT, shell: true, stdio: "ignore" });
     onTestFinished(() => void again.kill("SIGKILL"));

@@ -2,14 +2,18 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import fc from "fast-check";
+import { Redis } from "ioredis";
+import { ioredisOptions } from "ringlet/adapters";
 import { describe, expect, it, type TestContext } from "vitest";
 import { WebSocket } from "ws";
 import type { CommandMethods } from "../../src/client/command-client.ts";
 import { breadth } from "../breadth.ts";
+import { describeFormats, FORMATS } from "../smoke/reply-formats.mjs";
 import { FREE, PACKAGE, Site, TEXT } from "./bucket/nodes.ts";
+import { opened } from "./local/opened.ts";
 import { until } from "./until.ts";
 
-const { createClient } = await import(new URL("web.js", PACKAGE).href);
+const { createClient, createNode: createEdgeNode } = await import(new URL("web.js", PACKAGE).href);
 
 const RING = { rack: "a", tokens: "0", listen: { host: "127.0.0.1", port: 0 }, seeds: [] };
 
@@ -50,7 +54,13 @@ const value = fc.oneof(
   fc.uint8Array({ maxLength: 100, size: "max" }),
   fc.constantFrom(20_000, 70_000).map((length) => "v".repeat(length)),
 );
-const format = fc.constantFrom(undefined, { as: "bytes" }, { as: "text" }, { as: "json" });
+const format = fc.constantFrom(
+  undefined,
+  { as: "bytes" },
+  { as: "text" },
+  { as: "json" },
+  { as: "plain" },
+);
 const command = fc.oneof(
   fc.tuple(fc.constantFrom("GET", "incr", "TYPE", "STRLEN", "LPOP", "PERSIST", "NOSUCH"), key),
   fc.tuple(fc.constantFrom("APPEND", "DECRBY", "GETSET", "RPUSH", "MGET"), key, value),
@@ -100,6 +110,55 @@ describe("random calls return the same as through a socket", () => {
     const batches = batchesOf(mode.length);
     const expected = await run(await overSocket(context), batches);
     expect(await run(await start(mode, context), batches)).toEqual(expected);
+  });
+});
+
+describe("the default for as, plain replies and the errors of transactions", () => {
+  const OPENERS = {
+    "a standalone node": (site: Site, as: object) => site.node({ bucket: "", ...as }),
+    "a member of a strict cluster": (site: Site, as: object) =>
+      site.node({ bucket: "", cluster: RING, strict: true, ...as }),
+    "a node with a home": (site: Site, as: object) => site.node(as),
+    "an instance": (site: Site, as: object) => site.instance(as),
+  };
+
+  it.for(Object.entries(OPENERS))("on %s", async ([, start], context) => {
+    const open = async (as: string) => {
+      const node = await start(new Site(context), { as });
+      await node.ready();
+      return node;
+    };
+    expect(await describeFormats(open, "")).toEqual(FORMATS);
+  });
+
+  it.for(["a remote client", "an edge node"])("on %s", async (kind, context) => {
+    const { webAddress } = await new Site(context).node({ bucket: "", webListen: FREE });
+    const url = `ws://127.0.0.1:${webAddress!.port}`;
+    const open = async (as: string) => {
+      const client = await (kind === "an edge node"
+        ? createEdgeNode({ role: "edge", connect: url, WebSocket, as })
+        : createClient({ url, WebSocket, as }));
+      context.onTestFinished(() => client.close());
+      return client;
+    };
+    expect(await describeFormats(open, "")).toEqual(FORMATS);
+    if (kind !== "an edge node") return;
+    const followed = (await open("json")).follow({ prefix: "{f}k" });
+    await until(() => followed.get("{f}k") !== undefined);
+    expect(followed.get("{f}k")).toEqual(new TextEncoder().encode("[1]"));
+  });
+
+  it("on a local database", async () => {
+    const open = async (as: string) => (await opened({ as } as object)).db;
+    expect(await describeFormats(open, "")).toEqual(FORMATS);
+  });
+
+  it("do not affect the adapters", async (context) => {
+    const node = await new Site(context).node({ bucket: "", ...({ as: "json" } as object) });
+    const redis = new Redis(ioredisOptions(node));
+    context.onTestFinished(() => redis.disconnect());
+    await redis.set("key", "[1]");
+    expect([await redis.get("key"), await node.get("key")]).toEqual(["[1]", [1]]);
   });
 });
 

@@ -61,8 +61,14 @@ describe.each([
       expect(proofs.length * load.valueBytes).toBeGreaterThan(4_000_000);
       await Promise.all(cluster.members.map((member) => member.kill()));
       await Promise.all(cluster.members.map((member) => member.start()));
+      for (const member of cluster.members) await member.ready();
+      const send = await senderTo(cluster.members[2]!);
+      expect(await countMissing(send, proofs)).toBe(0);
+      // The other members can copy such a write only after keys have been deleted.
+      const keys = new Set(proofs.slice(0, proofs.length / 2).map(({ command }) => command[1]!));
+      expect(await send([["DEL", ...keys]])).toEqual([`${keys.size}`]);
       await cluster.ready();
-      expect(await countMissing(await senderTo(cluster.members[2]!), proofs)).toBe(0);
+      if (mode === "ring") await cluster.equal();
     },
   );
 });

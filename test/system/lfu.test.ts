@@ -27,7 +27,7 @@ it.each([
       names.map((key) => ["SET", key, VALUE]),
     );
   await write(hot);
-  // Every member must see the accesses, because any of them may choose the keys to evict.
+  // Each member of a ring evicts by its own counters.
   for (const member of nodes) await sendTo(member, Array(200).fill(["MGET", ...hot]));
   expect(await node.execute(["OBJECT", "FREQ", "hot:0"])).toBeGreaterThan(5);
   for (let round = 0; round < 12; round++) await write(keys(`cold${round}`, 100));

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../breadth.ts";
 import { isReachable } from "./other-servers.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -44,17 +45,22 @@ async function npmStart(): Promise<Started> {
   }
 }
 
-it.each([
+const SIGNALS = [
   ["SIGTERM to npm alone", "SIGTERM", 1],
+  ["SIGINT to the whole group, as by Ctrl-C", "SIGINT", -1],
   ["SIGINT to npm alone", "SIGINT", 1],
   ["SIGTERM to the whole group", "SIGTERM", -1],
-  ["SIGINT to the whole group, as by Ctrl-C", "SIGINT", -1],
-] as const)("%s stops the node, and npm exits with code 0", async (_, signal, sign) => {
-  const { npm, port, output } = await npmStart();
-  expect(await isReachable(port)).toBe(true);
-  const ended = once(npm, "close");
-  process.kill(sign * npm.pid!, signal);
-  expect(await ended).toEqual([0, null]);
-  expect(output()).toContain('"msg":"Stopped."');
-  expect(await isReachable(port)).toBe(false);
-});
+] as const;
+
+it.each(SIGNALS.slice(0, breadth(2, 4)))(
+  "%s stops the node, and npm exits with code 0",
+  async (_, signal, sign) => {
+    const { npm, port, output } = await npmStart();
+    expect(await isReachable(port)).toBe(true);
+    const ended = once(npm, "close");
+    process.kill(sign * npm.pid!, signal);
+    expect(await ended).toEqual([0, null]);
+    expect(output()).toContain('"msg":"Stopped."');
+    expect(await isReachable(port)).toBe(false);
+  },
+);

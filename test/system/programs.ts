@@ -12,6 +12,7 @@ const PROGRAMS = {
   "redis-benchmark": "apt-get install redis-tools",
   "redis-server": "apt-get install redis-server",
   memcached: "apt-get install memcached",
+  haproxy: "apt-get install haproxy",
   openssl: "apt-get install openssl",
   curl: "apt-get install curl",
   script: "apt-get install bsdutils",
@@ -39,7 +40,8 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** Returns the program's path, or undefined if it is not installed. */
 export function findProgram(name: Program | "micromamba"): string | undefined {
   const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => folder !== "");
-  return folders.map((folder) => join(folder, name)).find(isExecutable);
+  // Debian installs HAProxy in a folder that is only on the PATH of root.
+  return [...folders, "/usr/sbin"].map((folder) => join(folder, name)).find(isExecutable);
 }
 
 /**

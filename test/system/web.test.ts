@@ -120,6 +120,25 @@ describe("an HTTP request", () => {
     expect(await node.get("never")).toBeUndefined();
   });
 
+  it.each([
+    ["characters of every length", Buffer.from('\ufeffé"€\n😀'.repeat(40_001))],
+    ["rare escapes", Buffer.from(["", '"', "\\", "\x1f", "\0", ""].join("a".repeat(140_001)))],
+    ["invalid UTF-8", Buffer.alloc(400_001, Uint8Array.of(240, 159, 128, 128, 128, 128, 226))],
+  ])("returns a long string with %s whole, in every format", async (_, bytes) => {
+    await node.set("long", bytes);
+    const text = bytes.toString();
+    const response = await post("/", ["GET", "long"]);
+    const body = Buffer.from(await response.arrayBuffer());
+    expect(response.headers.get("content-length")).toBe(String(body.length));
+    expect(body.toString() === JSON.stringify({ result: text })).toBe(true);
+    const [{ result }] = await (await post("/pipeline", [["MGET", "long", "long"]])).json();
+    expect(result.map((one: string) => one === text)).toEqual([true, true]);
+    const base64 = await post("/", ["GET", "long"], { "upstash-encoding": "base64" });
+    expect((await base64.json()).result === bytes.toString("base64")).toBe(true);
+    const resp = await post("/", ["GET", "long"], { "upstash-response-format": "resp2" });
+    expect(Buffer.from(await resp.arrayBuffer()).includes(bytes)).toBe(true);
+  });
+
   it("keeps the digits of large integers", async () => {
     await node.set("big", "9223372036854775806");
     expect(await (await post("/", ["INCR", "big"])).text()).toBe('{"result":9223372036854775807}');

@@ -53,7 +53,13 @@ it.for([
   expect(status).toBe(0);
 });
 
-it("applies no budget to a partial or a full run", () => {
+it("gives a run with --full three hours", () => {
+  const verdict = (seconds: string) => summarize(9000, seconds, "--full").closing[1];
+  expect(verdict("10000")).toContain("is within the budget of 180 minutes.");
+  expect(verdict("12000")).toContain("OVER BUDGET: the run took 200.0 minutes, which exceeds");
+});
+
+it("applies no budget to a partial run", () => {
   expect(summarize(4900).stdout).not.toMatch(/budget/i);
 });
 

@@ -65,7 +65,12 @@ describe(".ci/run", () => {
   beforeEach((context) => context.skip(process.platform !== "linux", ".ci/run needs Linux"));
 
   it("runs every project except the breadth tests and the soak", () => {
-    expect(projectsMissingFrom(commandsOf())).toEqual(["breadth", "breadth-serial", "soak"]);
+    expect(projectsMissingFrom(commandsOf())).toEqual([
+      "breadth",
+      "breadth-moves",
+      "breadth-serial",
+      "soak",
+    ]);
   });
 
   it("runs every project except the soak with --full", () => {
@@ -94,11 +99,12 @@ describe(".ci/run", () => {
     expect(commands).toEqual([
       expect.stringContaining("node tools/setup.mjs"),
       expect.stringContaining("npm test"),
+      expect.stringContaining("test/system/members/one-machine.test.ts"),
       expect.stringContaining("--project long-package"),
       expect.stringContaining("test/system/tls.test.ts"),
     ]);
     // Vitest ignores a path that matches no test, as long as another path matches.
-    const paths = commands.at(-1)!.match(/(?<= )test\/\S+/g)!;
+    const paths = commands.join(" ").match(/(?<= )test\/\S+/g)!;
     expect(paths.filter((path) => !existsSync(path))).toEqual([]);
   });
 

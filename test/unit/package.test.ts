@@ -60,6 +60,7 @@ const TOOLS = [
   "bundlers",
   "bundlers-full",
   "firefox-full",
+  "compilers",
   "package-managers-full",
   "test-runners",
   "wrangler",

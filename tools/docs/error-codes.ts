@@ -38,7 +38,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "LMDB_MISSING",
-      "A data directory needs the native package `lmdb`. [Install it](../library/bundlers.md#persistence-in-a-bundle).",
+      "The data directory of a member, or of 0.7.0 or earlier, needs the native package `lmdb`. [Install it](../library/bundlers.md#persistence-in-a-bundle).",
     ],
     [
       "TLS_FILE_MISSING TLS_FILE_UNREADABLE TLS_BAD_CERT TLS_BAD_KEY TLS_BAD_CA TLS_KEY_MISMATCH",

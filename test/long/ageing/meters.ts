@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm";
 import binaryen from "assemblyscript/binaryen";
 import { readModule } from "../../../src/runtime/node/wasm/wasm-file.ts";
 import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
+import { kernelImports } from "../../../src/store/kernel/kernel-instance.ts";
 
 const steps = new WebAssembly.Global({ value: "i64", mutable: true }, 0n);
 
@@ -25,8 +26,10 @@ export function meteredKernel(name: "kernel" | "types"): () => KernelExports {
   module.addFunction("log_execution", binaryen.i32, binaryen.none, [], count);
   const compiled = new WebAssembly.Module(module.emitBinary().slice());
   module.dispose();
-  return () =>
-    new WebAssembly.Instance(compiled, { meter: { steps } }).exports as unknown as KernelExports;
+  return () => {
+    const { imports, kernelOf } = kernelImports();
+    return kernelOf(new WebAssembly.Instance(compiled, { ...imports, meter: { steps } }).exports);
+  };
 }
 
 /** Returns the steps of all metered kernels since the last call. */

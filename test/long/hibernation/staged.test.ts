@@ -23,6 +23,7 @@ afterAll(() => worker?.stop());
 
 const HOUR = 3_600_000;
 const KEY = "a-ticket-key-of-at-least-thirty-two-bytes";
+const EVENTS = "CONFIG SET notify-keyspace-events Exh";
 const WITH_TICKETS = { password: "secret", ticketKeys: KEY };
 
 const base = () => `${worker.address}/staged/${objects}`;
@@ -71,6 +72,62 @@ function ticket(expiresAt: number, ringlet: object): string {
   const text = `${part({ alg: "HS256" })}.${part({ exp: expiresAt / 1000, sub: "ann", ringlet })}`;
   return `${text}.${createHmac("sha256", KEY).update(text).digest("base64url")}`;
 }
+
+describe("a node in a field of another object", () => {
+  /** Resolves to a client that waits for a key to expire at `time`. */
+  const awaitingExpiry = (time: number) =>
+    login(EVENTS, `SET k v PXAT ${time}`, "SUBSCRIBE __keyevent@0__:expired");
+
+  it("stays awake while that object has the alarm, and sleeps once it is deleted", async () => {
+    const { now } = await stage();
+    const { alarm } = await stage({ setAlarm: now + HOUR });
+    await awaitingExpiry(now + 2 * HOUR);
+    await expectAwake();
+    expect(await stage()).toMatchObject({ alarm });
+    await stage({ deleteAlarm: true });
+    expect(await hibernate()).toMatchObject({ alarm: now + 2 * HOUR });
+  });
+
+  it("leaves an alarm at a time that it has used itself before", async () => {
+    const alarm = (await stage()).now + HOUR;
+    const client = await awaitingExpiry(alarm);
+    expect(await hibernate()).toMatchObject({ alarm });
+    await client.close();
+    await expect.poll(stage).toMatchObject({ alarm: null });
+    await hibernate({ setAlarm: alarm });
+    expect(await http("GET", "k")).toBe("v");
+    expect(await hibernate()).toMatchObject({ alarm });
+  });
+
+  it("stays awake if that object cannot have an alarm", async () => {
+    const { now } = await stage({ refuseAlarms: true });
+    const client = await awaitingExpiry(now + HOUR);
+    await expectAwake();
+    await stage({ passMs: HOUR });
+    await client.take(/expired \$1 k/);
+  });
+
+  it("loads no data for an alarm of that object", async () => {
+    await http("SET", "k", "v");
+    await hibernate({ options: { password: "secret", maxMemoryBytes: "no size" } });
+    expect(await stage({ ring: true })).toMatchObject({ isAwake: true });
+  });
+
+  it("sleeps until an alarm that an earlier release has left, but never changes it", async () => {
+    await http("SET", "old", "v");
+    const { now } = await hibernate();
+    const { alarm } = await stage({ setAlarm: now + 2 * HOUR });
+    const client = await awaitingExpiry(now + 3 * HOUR);
+    expect(await hibernate()).toMatchObject({ alarm });
+    await http("SET", "soon", "v", "PXAT", String(now + HOUR));
+    await expectAwake();
+    await stage({ passMs: HOUR });
+    await client.take(/soon/);
+    expect(await hibernate({ passMs: HOUR })).toMatchObject({ alarm });
+    await stage({ ring: true });
+    expect(await hibernate()).toMatchObject({ alarm: now + 3 * HOUR });
+  });
+});
 
 describe("a socket", () => {
   it("keeps its ID, protocol, database, name and modes through several hibernations", async () => {
@@ -294,8 +351,6 @@ describe("edge nodes", () => {
 });
 
 describe("expiry", () => {
-  const EVENTS = "CONFIG SET notify-keyspace-events Exh";
-
   it("sets no alarm unless a client listens", async () => {
     const client = await login("HELLO 3", "SET k v EX 3600", "SUBSCRIBE __keyevent@0__:expired");
     expect((await hibernate()).alarm).toBeNull();

@@ -2,7 +2,10 @@
 
 /** The type whose members the first columns of a section's tables list, and how many columns. */
 const MEMBERS_BY_HEADING: Record<string, readonly [type: string, columns: number]> = {
-  "Options of createNode": ['import("ringlet/node").CreateNodeOptions', 1],
+  "Options of createNode": [
+    'import("ringlet/node").CreateNodeOptions & import("ringlet/node").As<"text">',
+    1,
+  ],
   "Lifecycle and cluster state": ['import("ringlet/node").Node', 1],
   "Options of set": [
     'import("ringlet/node").SetGetOptions & import("ringlet/node").SetConditions',

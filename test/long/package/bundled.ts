@@ -13,6 +13,11 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** The module that exports tryFeatures(). */
 export const FEATURES_FILE = join(ROOT, "test/smoke/bundled.mjs");
 
+/** A program that prints the result of tryFeatures(), which is in features.mjs beside it. */
+export const MAIN =
+  'import { tryFeatures } from "./features.mjs";\n' +
+  "tryFeatures().then((results) => console.log(JSON.stringify(results)));\n";
+
 /** The result of tryFeatures() in a bundle that runs without installed packages. */
 export const WITHOUT_PACKAGES = {
   lua: '["job"]',
@@ -22,35 +27,36 @@ export const WITHOUT_PACKAGES = {
   webSocket: "value",
   collection: "key,value",
   console: "script, +PONG",
-  data: expect.stringMatching(/^LMDB_MISSING: .*npm install lmdb.*external/),
+  data: "default,start-1",
+  memberData: expect.stringMatching(/^LMDB_MISSING: .*cluster member.*npm install lmdb/),
 };
+
+/** The result of the second run on the same data. */
+export const RESTARTED = { ...WITHOUT_PACKAGES, data: "default,start-1,start-2" };
 
 /** Bundles the module `entry` into `folder`, and resolves to the file to run. */
 export type Bundler = (entry: string, folder: string) => Promise<string>;
 
-/** Checks that all features work in the bundle, and the data folder once lmdb is installed. */
-export async function checkBundler(bundle: Bundler): Promise<void> {
+/**
+ * Checks that all features work in the bundle, also after a restart on its data. A member's data
+ * directory works once lmdb is installed, unless the bundle is an executable.
+ */
+export async function checkBundler(bundle: Bundler, { isExecutable = false } = {}): Promise<void> {
   const source = testDirectory();
   copyFileSync(FEATURES_FILE, join(source, "features.mjs"));
-  writeFileSync(
-    join(source, "main.mjs"),
-    'import { tryFeatures } from "./features.mjs";\n' +
-      "tryFeatures().then((results) => console.log(JSON.stringify(results)));\n",
-  );
+  writeFileSync(join(source, "main.mjs"), MAIN);
   link(source, "ringlet", ROOT);
   const output = testDirectory();
   const main = await bundle(join(source, "main.mjs"), output);
+  const env = { DATA_FOLDER: testDirectory() };
+  const [program, ...args] = isExecutable ? [main] : [process.execPath, ...CHILD_FLAGS, main];
   const run = async () => {
-    const env = { DATA_FOLDER: testDirectory() };
-    const { stdout } = await promisify(execFile)(process.execPath, [...CHILD_FLAGS, main], {
-      cwd: output,
-      env,
-    });
+    const { stdout } = await promisify(execFile)(program!, args, { cwd: output, env });
     return JSON.parse(stdout);
   };
   expect(await run()).toEqual(WITHOUT_PACKAGES);
-  link(output, "lmdb", join(ROOT, "node_modules/lmdb"));
-  expect(await run()).toEqual({ ...WITHOUT_PACKAGES, data: "value" });
+  if (!isExecutable) link(output, "lmdb", join(ROOT, "node_modules/lmdb"));
+  expect(await run()).toEqual(isExecutable ? RESTARTED : { ...RESTARTED, memberData: "value" });
 }
 
 function link(folder: string, name: string, target: string): void {

@@ -1,5 +1,5 @@
 // Data directories that a node of an earlier release has filled, or still uses.
-import { mkdirSync, readdirSync, statSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
@@ -8,7 +8,7 @@ import { countMissing, fill, type Load } from "../../fill.ts";
 import { senderTo } from "../../system/full-node.ts";
 import { runRinglet, startNode } from "../../system/harness.ts";
 import { newDirectory } from "../../system/killed-under-load.ts";
-import { type Release, releasedMain } from "./released.ts";
+import { PREVIOUS, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 
 const LOADS: Load[] = [
   { shape: "string", valueBytes: 50_000, keys: 1, pipeline: 4 },
@@ -17,8 +17,55 @@ const LOADS: Load[] = [
 
 const serveAt = (data: string) => ["serve", "--listen", "127.0.0.1:0", "--data", data];
 
+/** Returns the contents of all regular files. The sockets of the lock hold no data. */
+function filesIn(data: string): Record<string, string> {
+  const files = readdirSync(data, { withFileTypes: true }).filter((entry) => !entry.isSocket());
+  return Object.fromEntries(
+    files.map(({ name }) => [name, readFileSync(join(data, name), "latin1")]),
+  );
+}
+
+/** Declares the tests of a standalone node that returns to a release. */
+export function testRollbackTo(release: Release): void {
+  const options = { listen: false, log: SILENT, diskReserveBytes: 4096 } as const;
+
+  it("the release refuses a new standalone directory, also without its manifest", async (context) => {
+    const main = releasedMain(context, release);
+    const data = await newDirectory();
+    const node = await createNode({ ...options, data });
+    await node.set("key", "value");
+    await node.close();
+    const expectRefusal = async (message: RegExp) => {
+      const before = filesIn(data);
+      const { code, stderr } = await runRinglet(serveAt(data), { main });
+      expect(stderr).toMatch(message);
+      expect(code).not.toBe(0);
+      expect(filesIn(data)).toEqual(before);
+    };
+    // The first release reads no manifest.
+    await expectRefusal(release === "4dfb69c" ? /ringlet\.mdb/ : REFUSES_DIRECTORY);
+    rmSync(join(data, "manifest"));
+    await expectRefusal(/ringlet\.mdb/);
+  });
+
+  it("a standalone directory of the release keeps its LMDB file", async (context) => {
+    const main = releasedMain(context, release);
+    const data = await newDirectory();
+    await (await startNode({ flags: ["--data", data], main })).stop();
+    const node = await createNode({ ...options, data });
+    await node.set("key", "value");
+    await node.close();
+    expect(readdirSync(data)).not.toContain("ringlet.records");
+    if (release !== PREVIOUS.release) return;
+    const send = await senderTo(await startNode({ flags: ["--data", data], main }));
+    expect(await send([["GET", "key"]])).toEqual(["value"]);
+  });
+}
+
 /** Declares the tests for one release. */
 export function testDirectoriesOf(release: Release): void {
+  testRollbackTo(release);
+
   it.for(LOADS)(
     "a full directory of the release opens with the same flags, and becomes private: $shape",
     async (load, context) => {

@@ -12,6 +12,7 @@ import { RingletError, type StoreTarget, storeClient } from "ringlet/workers/cli
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { bundle } from "../../../bench/bundle.ts";
+import { describeFormats, FORMATS } from "../../smoke/reply-formats.mjs";
 import { requireRuntime } from "../package/runtimes.ts";
 import { NO_KEEP_ALIVE } from "../package/workerd.ts";
 
@@ -117,6 +118,10 @@ describe.for(Object.entries(TARGETS))("on Node.js, through %s", ([name, open]) =
     expect(await popped).toEqual([key("jobs"), "job"]);
   });
 
+  it("follows its default for as", async () => {
+    expect(await describeFormats((as: string) => open({ as }), name)).toEqual(FORMATS);
+  });
+
   it("needs the password", async () => {
     await expect(open({ password: "not it" }).get("a")).rejects.toThrow(/^WRONGPASS/);
     await expect(open({ password: undefined }).get("a")).rejects.toThrow(/^NOAUTH.*password/);
@@ -195,6 +200,11 @@ describe.for([true, false])("with readYourWrites: %s", (readYourWrites) => {
     expect(tokens).toEqual([null, readYourWrites ? token : null]);
   });
 });
+
+it.for(["object", "shards", "shard", "nearest", "primary"])(
+  "the client %s in the store's Worker follows its default for as",
+  async (client) => expect(await post(`formats/${client}`, [])).toEqual(FORMATS),
+);
 
 describe.for(["nearest", "primary", "shards"])("the client %s in the store's Worker", (client) => {
   it("runs calls in their order, although new stubs overtake older stubs", async () => {

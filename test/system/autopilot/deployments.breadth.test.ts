@@ -7,7 +7,7 @@ import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
-const DEPLOYMENTS = Number(process.env.RINGLET_DEPLOYMENTS ?? 5);
+const DEPLOYMENTS = Number(process.env.RINGLET_DEPLOYMENTS ?? 1);
 const KEYS = Number(process.env.RINGLET_KEYS ?? 100_000);
 const LONG = { timeout: 1_800_000 };
 

@@ -66,7 +66,7 @@ describe.for(Object.entries(RUNTIMES))("in %s", ([, runIn]) => {
       expect(await page(`${node.statsUrl}/healthz`)).toBe("ok\n");
       expect(await accepts(node.port)).toBe(true);
     }
-    const leaked = await leak(tls, 157);
+    const leaked = await leak(tls, 125);
     expect(await send("SAVE")).toBe(OK);
     leaked.close();
     await expect.poll(() => certificateAt(tls, authority)).toBe("first");
@@ -108,7 +108,7 @@ it("files that could not be reloaded or written during a shortage are used after
   await expect.poll(() => readFileSync(log, "utf8")).toMatch(/configuration file cannot be used/);
   await expect.poll(() => certificateAt(tls, authority)).toBe("second");
   node.process.kill("SIGHUP");
-  await expect.poll(() => send("CONFIG GET maxclients")).toContain("\r\n128\r\n");
+  await expect.poll(() => send("CONFIG GET maxclients")).toContain("\r\n184\r\n");
 });
 
 it("a server starts with closed outputs", async () => {
@@ -166,10 +166,10 @@ it("a server with --members survives leaked connections and a blocked log", asyn
   const flags = [...STATS, "--members", "2", "--dir", dir, "--unixsocket", join(dir, "socket")];
   const node = await startNode({ ...limited(), flags });
   const send = await session(node.port);
-  const leaks = [await leak(node.port, 45), await leak(join(dir, "socket")), await leak(node.port)];
+  const leaks = [await leak(node.port, 13), await leak(join(dir, "socket")), await leak(node.port)];
   for (const { replies } of leaks)
     expect(replies).toContain("-ERR max number of clients reached\r\n");
-  expect(await send("CONFIG SET maxclients 129")).toMatch(/try with 128/);
+  expect(await send("CONFIG SET maxclients 201")).toMatch(/try with 200/);
   expect(await send("SAVE")).toBe(OK);
   expect(await page(`${node.statsUrl}/healthz`)).toBe("ok\n");
   for (const leaked of leaks) leaked.close();

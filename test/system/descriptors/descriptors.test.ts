@@ -11,10 +11,13 @@ import {
   exhaustServer,
   failLookups,
   leakToEveryListener,
+  serveExplicitMaximum,
 } from "./scenarios.ts";
 
 it("a server lowers maxclients, and keeps descriptors for files and probes", () =>
   leakToEveryListener());
+
+it("a server shrinks its reserves for an explicit maxclients", () => serveExplicitMaximum());
 
 it("a server works without free descriptors, and after a failed accept()", async () => {
   const node = await exhaustServer();

@@ -99,12 +99,12 @@ export async function leakToEveryListener(run?: RunOptions): Promise<void> {
   ];
   const node = await startNode({ ...limited(run), flags: [...STATS, ...listeners, "--dir", dir] });
   const send = await session(node.port);
-  const redis = await leak(node.port, LEAKED - 127);
-  expect(redis.replies).toEqual(Array(LEAKED - 127).fill("-ERR max number of clients reached\r\n"));
-  expect(await send("INFO stats")).toContain(`rejected_connections:${LEAKED - 127}\r\n`);
-  await until(() => /"warn".*maxclients was lowered from 10000 to 128.* 11024/.test(node.stderr));
-  expect(await send("CONFIG SET maxclients 129")).toMatch(/^-ERR .*try with 128/);
-  expect(await send("CONFIG SET maxclients 128")).toBe(OK);
+  const redis = await leak(node.port, LEAKED - 159);
+  expect(redis.replies).toEqual(Array(LEAKED - 159).fill("-ERR max number of clients reached\r\n"));
+  expect(await send("INFO stats")).toContain(`rejected_connections:${LEAKED - 159}\r\n`);
+  await until(() => /"warn".*maxclients was lowered from 10000 to 160.* 10576/.test(node.stderr));
+  expect(await send("CONFIG SET maxclients 209")).toMatch(/^-ERR .*try with 208/);
+  expect(await send("CONFIG SET maxclients 160")).toBe(OK);
 
   const stats = Number(new URL(node.statsUrl).port);
   const others = [await leak(memcached, 284), await leak(web, 284), await leak(stats, 285)];
@@ -216,4 +216,13 @@ export async function failLookups(backend: number, codes: readonly string[], tim
     await expect.poll(() => send("SET key value")).toBe(OK);
   }
   return node;
+}
+
+export async function serveExplicitMaximum(): Promise<void> {
+  const node = await startNode({ ...limited(), flags: [...STATS, "--maxclients", "200"] });
+  const send = await session(node.port);
+  const { replies } = await leak(node.port, LEAKED - 199);
+  expect(replies).toEqual(Array(LEAKED - 199).fill("-ERR max number of clients reached\r\n"));
+  expect(await send("INFO clients")).toContain("connected_clients:200\r\n");
+  expect(await page(`${node.statsUrl}/healthz`)).toBe("ok\n");
 }

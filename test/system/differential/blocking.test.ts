@@ -1,7 +1,6 @@
 // Compares blocking commands with redis-server. Several clients of each server run the same steps,
 // and must get the same replies in the same order.
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { startNodes } from "../strict/targets.ts";
 import { Players } from "./players.ts";
 import { REDIS_IS_MISSING, redisServerPath } from "./redis-server.ts";
 
@@ -216,11 +215,7 @@ describe.skipIf(redisServerPath === undefined)(
 describe.skipIf(redisServerPath === undefined)("blocking commands at three strict members", () => {
   let players: Players;
   beforeAll(async () => {
-    const nodes = await startNodes(3, { strict: "all" });
-    players = await Players.start({
-      addresses: nodes.map(({ address }) => ({ ...address, noDelay: true })),
-      stop: () => Promise.all(nodes.map((node) => node.close())),
-    });
+    players = await Players.atStrictMembers();
   });
   afterAll(() => players.stop());
 

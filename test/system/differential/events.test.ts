@@ -5,6 +5,7 @@
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";
+import { breadth } from "../../breadth.ts";
 import { startNodes } from "../strict/targets.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
@@ -179,6 +180,17 @@ it.skipIf(redisServerPath === undefined)(
     });
     onTestFinished(async () => void (await Promise.all(ring.map((node) => node.close()))));
     expect(await eventsOn(() => new Redis(ring[1]!.address))).toEqual(theirs);
+    const members = await startNodes(3, { strict: "all" });
+    onTestFinished(async () => void (await Promise.all(members.map((node) => node.close()))));
+    // The subscriber and the writer are connected to different members.
+    let next = 0;
+    // Only the member that serves a read reports its misses.
+    const ofWrites = (events: object) => Object.entries(events).slice(0, linesOf(WRITES).length);
+    for (let left = breadth(1, 3); left > 0; left--) {
+      await members[0]!.execute(["FLUSHALL"]);
+      const ours = await eventsOn(() => new Redis(members[next++ % 3]!.address));
+      expect(ofWrites(ours)).toEqual(ofWrites(theirs));
+    }
   },
 );
 

@@ -1,6 +1,7 @@
 // Compares Pub/Sub with redis-server. Several clients of each server run the same steps, and must
 // receive the same messages in the same order.
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { Players } from "./players.ts";
 import { REDIS_IS_MISSING, redisServerPath } from "./redis-server.ts";
 
@@ -59,6 +60,19 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     b PUBLISH x two
     a PUBSUB NUMSUB x y
     a GET k`,
+  "subscribers that leave right after a message": `
+    a SUBSCRIBE x
+    b PSUBSCRIBE x*
+    c PUBLISH x one
+    a:2 UNSUBSCRIBE
+    c PUBSUB NUMSUB x
+    c PUBLISH x two
+    b:3 RESET
+    c PUBLISH x three
+    a SSUBSCRIBE x
+    c SPUBLISH x four
+    a:2 QUIT
+    c SPUBLISH x five`,
   transactions: `
     a SUBSCRIBE x
     b MULTI
@@ -72,15 +86,18 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     b GET k`,
 };
 
-describe.skipIf(redisServerPath === undefined)(
-  redisServerPath === undefined ? REDIS_IS_MISSING : "messages, against redis-server",
-  () => {
-    let players: Players;
-    beforeAll(async () => {
-      players = await Players.start();
-    });
-    afterAll(() => players.stop());
+describe.skipIf(redisServerPath === undefined).each([
+  ["a standalone node", () => Players.start()],
+  ["three strict members", () => Players.atStrictMembers()],
+])(redisServerPath === undefined ? REDIS_IS_MISSING : "messages at %s", (_, start) => {
+  let players: Players;
+  beforeAll(async () => {
+    players = await start();
+  });
+  afterAll(() => players.stop());
 
-    it.each(Object.entries(SCRIPTS))("%s", (_, script) => players.compare(script));
-  },
-);
+  it.each(Object.entries(SCRIPTS))("%s", async (_, script) => {
+    // The order of the members' messages differs from run to run.
+    for (let left = breadth(1, 20); left > 0; left--) await players.compare(script);
+  });
+});

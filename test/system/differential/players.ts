@@ -5,6 +5,7 @@
 import type { NetConnectOpts } from "node:net";
 import { expect } from "vitest";
 import { startNode } from "../harness.ts";
+import { startNodes } from "../strict/targets.ts";
 import { until } from "../until.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer } from "./redis-server.ts";
@@ -23,6 +24,15 @@ export class Players {
   /** Omit `nodes` to use a standalone node. */
   static async start(nodes?: Nodes): Promise<Players> {
     return new Players(nodes ?? (await alone()), await RedisServer.start());
+  }
+
+  /** Connects each client of a script to another member of a strict cluster. */
+  static async atStrictMembers(): Promise<Players> {
+    const nodes = await startNodes(3, { strict: "all" });
+    return Players.start({
+      addresses: nodes.map(({ address }) => ({ ...address, noDelay: true })),
+      stop: () => Promise.all(nodes.map((node) => node.close())),
+    });
   }
 
   private constructor(nodes: Nodes, redis: RedisServer) {
@@ -88,6 +98,8 @@ async function play(addresses: readonly NetConnectOpts[], script: string): Promi
     // The HELLO reply identifies the server and the client, so it is not compared.
     if (command[0] !== "HELLO") heard.push(`${line} → ${replies.join("")}`);
   }
+  // Unlike closing the socket, QUIT ends the subscriptions before the next script starts.
+  if (/subscribe/i.test(script)) await Promise.all([...clients.values()].map((one) => one.quit()));
   for (const client of [...clients.values(), ...observers]) client.close();
   return heard;
 }

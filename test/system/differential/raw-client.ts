@@ -67,6 +67,13 @@ export class RawClient {
     return replies;
   }
 
+  /** Sends QUIT, and resolves when the server has closed the connection. */
+  async quit(): Promise<void> {
+    if (this.#socket.destroyed) return;
+    this.begin([["QUIT"]]);
+    await new Promise((resolve) => this.#socket.once("close", resolve));
+  }
+
   close(): void {
     this.#socket.destroy();
   }

@@ -1,7 +1,8 @@
 // Compares scripts with redis-server. The same script must return the same bytes.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { createNode } from "../../../src/runtime/node/create-any-node.ts";
+import { breadth } from "../../breadth.ts";
+import { startNodes } from "../strict/targets.ts";
 import { RawClient } from "./raw-client.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
@@ -82,28 +83,69 @@ const COMMANDS: readonly (readonly string[])[] = [
   ["FUNCTION", "LIST"],
 ];
 
+/** Sends each command to the next member, except while the connection has state. */
+async function inTurns(
+  clients: readonly RawClient[],
+  commands: readonly (readonly string[])[],
+): Promise<string[]> {
+  const replies: string[] = [];
+  let [turn, hasState] = [0, false];
+  for (const command of commands) {
+    if (!hasState) turn++;
+    replies.push(...(await clients[turn % clients.length]!.send([command])));
+    if (/^(MULTI|EXEC|SELECT)$/.test(command[0]!))
+      hasState = !/^(EXEC|SELECT,0)$/.test(command.join());
+  }
+  return replies;
+}
+
+/** Returns true where strict databases differ: their scripts do not know commands about the server. */
+function differsInStrict(command: readonly string[], ours: string, theirs: string): boolean {
+  const isAboutServer = /'(multi|config|client|auth|debug|script)'/.test(command[1] ?? "");
+  return (
+    isAboutServer &&
+    ours ===
+      theirs.replace(/^-ERR .*? from script/, "-ERR Unknown Redis command called from script")
+  );
+}
+
 describe.skipIf(redisServerPath === undefined)(
   redisServerPath === undefined ? REDIS_IS_MISSING : "scripts, beside redis-server",
   () => {
-    it.each([2, 3])("return the same replies in RESP %i", async (protocol) => {
-      const server = await RedisServer.start();
-      const node = await createNode({ listen: "127.0.0.1:0" });
-      const { port } = node.address;
-      const client = await RawClient.connect({ host: "127.0.0.1", port });
-      try {
-        const commands = [...SCRIPTS.map((script) => ["EVAL", script, "0"]), ...COMMANDS];
-        const hello = ["HELLO", String(protocol)];
-        const [, ...expected] = await server.client.send([hello, ...commands]);
-        const [, ...answers] = await client.send([hello, ...commands]);
-        const differing = commands.flatMap((command, i) =>
-          answers[i] === expected[i] ? [] : [{ command, is: answers[i], redis: expected[i] }],
-        );
-        expect(differing).toEqual([]);
-      } finally {
-        client.close();
-        await node.close();
-        await server.stop();
-      }
-    });
+    const modes = [
+      ["a standalone node", 1, {}],
+      ["strict members", 3, { strict: "all" }],
+    ] as const;
+    const runs = modes
+      .slice(0, breadth(1, 2))
+      .flatMap((mode) => [2, 3].map((protocol) => [protocol, ...mode] as const));
+    it.each(runs)(
+      "return the same replies in RESP %i at %s",
+      async (protocol, _name, members, options) => {
+        const server = await RedisServer.start();
+        const nodes = await startNodes(members, options);
+        const clients = await Promise.all(nodes.map(({ address }) => RawClient.connect(address)));
+        try {
+          const commands = [...SCRIPTS.map((script) => ["EVAL", script, "0"]), ...COMMANDS];
+          const hello = ["HELLO", String(protocol)];
+          const [, ...expected] = await server.client.send([hello, ...commands]);
+          for (const client of clients) await client.send([hello]);
+          const answers = await (members === 1
+            ? clients[0]!.send(commands)
+            : inTurns(clients, commands));
+          const isSame = (i: number) =>
+            answers[i] === expected[i] ||
+            (members > 1 && differsInStrict(commands[i]!, answers[i]!, expected[i]!));
+          const differing = commands.flatMap((command, i) =>
+            isSame(i) ? [] : [{ command, is: answers[i], redis: expected[i] }],
+          );
+          expect(differing).toEqual([]);
+        } finally {
+          for (const client of clients) client.close();
+          await Promise.all(nodes.map((node) => node.close()));
+          await server.stop();
+        }
+      },
+    );
   },
 );

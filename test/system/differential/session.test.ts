@@ -2,21 +2,28 @@
 // RESP2 and RESP3.
 import type { NetConnectOpts } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { type RunningNode, startNode } from "../harness.ts";
 import { requireFound } from "../programs.ts";
+import { startNodes } from "../strict/targets.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer, redisServerPath } from "./redis-server.ts";
 
 let node: RunningNode;
+/** The members of a strict cluster, which get the same scripts. */
+let members: Node[] = [];
 let redis: RedisServer | undefined;
 beforeAll(async () => {
   node = await startNode({ keep: true });
+  if (breadth(false, true)) members = await startNodes(3, { strict: "all" });
   if (redisServerPath !== undefined) {
     redis = await RedisServer.start("--enable-debug-command", "yes");
   }
 });
 afterAll(async () => {
   await node.stop();
+  await Promise.all(members.map((member) => member.close()));
   await redis?.stop();
 });
 
@@ -90,6 +97,15 @@ const scripts = SCRIPTS.trim()
     (line) => [line, line.split(" → ").map((command) => command.split(" ").map(plain))] as const,
   );
 
+/** The commands in whose replies a member describes its cluster. */
+const ABOUT_CLUSTER = /^(role|cluster info|info cluster|wait -?\d+ \d+)$/;
+
+function isAboutCluster(commands: readonly string[][], at: number): boolean {
+  const concerned =
+    commands[at]?.[0] === "exec" ? commands.slice(0, at) : commands.slice(at, at + 1);
+  return concerned.some((words) => ABOUT_CLUSTER.test(words.join(" ")));
+}
+
 function plain(word: string): string {
   if (word === "''") return "";
   return word.replace(/\\x(..)/g, (_, code: string) => String.fromCharCode(parseInt(code, 16)));
@@ -105,6 +121,10 @@ describe.each([2, 3] as const)("in RESP %i", (protocol) => {
     const ours = await answers({ host: node.host, port: node.port }, protocol, commands);
     const theirs = await answers({ path: server.path }, protocol, commands);
     expect(ours).toEqual(theirs);
+    const shared = (replies: string[]) => replies.filter((_, at) => !isAboutCluster(commands, at));
+    for (const { address } of members) {
+      expect(shared(await answers(address, protocol, commands))).toEqual(shared(theirs));
+    }
   });
 });
 

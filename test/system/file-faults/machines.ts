@@ -72,6 +72,7 @@ class Machine extends ClusterMember {
 export class Machines {
   readonly all: readonly Machine[];
   readonly acknowledged: string[] = [];
+  readonly #users: string[] = [];
   readonly #mode: Mode;
   #writes = 0;
 
@@ -108,12 +109,15 @@ export class Machines {
   /** Writes a new key, and resolves to true if that was acknowledged. */
   async write(machine = this.all[this.#writes % this.all.length]!): Promise<boolean> {
     const key = `key-${this.#writes++}`;
-    const [reply] = await machine
-      .send(["SET", key, key], ["SET", "filler", FILLER])
+    // Users are stored in the records file, whose calls can fail only on a standalone node.
+    const ofUser = this.#mode === "standalone" ? [["ACL", "SETUSER", key]] : [];
+    const [reply, , userReply] = await machine
+      .send(["SET", key, key], ["SET", "filler", FILLER], ...ofUser)
       .catch(() => []);
+    if (userReply === "+OK\r\n") this.#users.push(key);
     if (reply !== "+OK\r\n") return false;
     this.acknowledged.push(key);
-    return true;
+    return ofUser.length === 0 || userReply === reply;
   }
 
   /** Returns the acknowledged keys that some node does not return. */
@@ -201,6 +205,8 @@ export class Machines {
     await this.start();
     expect(await this.lost()).toEqual([]);
     for (const machine of this.all) {
+      const [users] = await machine.send(["ACL", "USERS"]);
+      expect(this.#users.filter((name) => !users!.includes(`\n${name}\r`))).toEqual([]);
       expect(machine.log).not.toMatch(FALSE_DIAGNOSIS);
       expect(machine.events("repeated sync")).toEqual([]);
     }

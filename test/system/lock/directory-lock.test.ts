@@ -88,8 +88,9 @@ describe("of two workers", () => {
 
   it.each(["cluster", "threads"])("only one gets a directory: %s", async (kind) => {
     const options = { listen: "127.0.0.1:0", data: await newDirectory() };
+    const advice = kind === "threads" ? /another thread.*its URL$/ : /its own directory$/;
     expect(await results(kind, options)).toMatchObject([
-      { code: "DATA_IN_USE" },
+      { code: "DATA_IN_USE", message: expect.stringMatching(advice) },
       { code: "started" },
     ]);
   });

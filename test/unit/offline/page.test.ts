@@ -1,10 +1,22 @@
 /** Tests offline pages against a real node: local commands, replay, rebase, tabs and clocks. */
 import { describe, expect, it } from "vitest";
+import { describeFormats, FORMATS } from "../../smoke/reply-formats.mjs";
 import { read, Stage } from "./stage.ts";
 
 const DAY_MS = 86_400_000;
 
 describe("a page", () => {
+  it("follows its default for as", async () => {
+    const stage = new Stage();
+    const open = async (as: string) => (await stage.open(stage.browser(), { as } as object)).page;
+    const pages = new Map([
+      ["plain", await open("plain")],
+      ["json", await open("json")],
+    ]);
+    const described = describeFormats((as: string) => pages.get(as) ?? open(as), "a:");
+    expect(await stage.run(described)).toEqual(FORMATS);
+  });
+
   it("holds the keys of all types under its prefixes, and follows their changes", async () => {
     const stage = new Stage();
     stage.server("SET", "a:string", "text");

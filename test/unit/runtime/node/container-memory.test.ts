@@ -3,6 +3,8 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
+import { Settings } from "../../../../src/base/settings/settings.ts";
+import { memoryBudget } from "../../../../src/runtime/node/container-memory.ts";
 import { createNode } from "../../../../src/runtime/node/exports.ts";
 
 const MIB = 2 ** 20;
@@ -40,6 +42,27 @@ it.each([
   [2 ** 64, {}, false],
 ])("a container of %d bytes and %j cause a warning: %s", async (limit, settings, warns) => {
   expect(await warningsWith(limit, settings)).toEqual(warns ? [WARNING] : []);
+});
+
+it.each([
+  [{}, 1.1 * 1000 + 128],
+  [{ strict: "all" }, 1.1 * 1000 + 512 + 208],
+  [{ strict: "1" }, 2.2 * 1000 + 512 + 208],
+])("a node with %j and 1,000 MiB of data needs %d MiB", async (options, mebibytes) => {
+  const settings = { ...options, maxmemory: "1000mb" };
+  expect(await warningsWith((mebibytes + 1) * MIB, settings)).toEqual([]);
+  const [warning] = await warningsWith((mebibytes - 1) * MIB, settings);
+  const [, advised] = /about (\d+mb)/.exec(warning)!;
+  expect(await warningsWith((mebibytes - 1) * MIB, { ...options, maxmemory: advised })).toEqual([]);
+});
+
+it.each([
+  ["", 1, true, 1.1 * 1800 + 352],
+  ["", 4, false, 1.1 * 1800 + 4 * 176],
+  ["all", 1, true, 2.1 * 1800 + 512 + 208],
+])("members with --strict %j, %i to a machine, need more", (strict, members, isCluster, needed) => {
+  const settings = new Settings({ strictDatabases: strict });
+  expect(memoryBudget(1800 * MIB, settings, { members, isCluster }) / MIB).toBeCloseTo(needed);
 });
 
 it.each([

@@ -51,7 +51,8 @@ it("leaves the data directory to the server in the helper processes of Next.js",
   ] as const) {
     vi.stubEnv("NEXT_PHASE", undefined);
     vi.stubEnv(name, value);
-    await using helper = await sharedNode(options);
+    await using helper = await sharedNode({ ...options, as: "text" });
     expect(await helper.get("key")).toBeUndefined();
+    expect(await helper.execute(["ECHO", "text"])).toBe("text");
   }
 });

@@ -1,0 +1,34 @@
+// The oldest and the newest supported TypeScript compilers, which tools/compilers pins.
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import type { TestContext } from "vitest";
+import { requirePackages } from "../../system/programs.ts";
+import { WORKER_FLAGS } from "../../v8-flags.ts";
+import { TSC } from "./tsc.ts";
+
+export const COMPILERS = ["oldest", "newest"] as const;
+
+/** "own" is the compiler that builds this checkout. */
+export type Compiler = (typeof COMPILERS)[number] | "own";
+
+/** Returns the folder of a package in tools/compilers. */
+export function compilersPackage(context: TestContext, name: string): string {
+  return join(requirePackages(context, "compilers"), "node_modules", name);
+}
+
+/** Runs a compiler in `cwd`, and returns its errors. */
+export function typeErrors(
+  context: TestContext,
+  compiler: Compiler,
+  cwd: string,
+  args: readonly string[],
+): string {
+  const [own, ...nativeFlags] = TSC;
+  const tsc =
+    compiler === "own" ? own : compilersPackage(context, `typescript-${compiler}/bin/tsc`);
+  const start = compiler === "oldest" ? [...WORKER_FLAGS, tsc] : [tsc, ...nativeFlags];
+  // This skips only the declarations that come with the compiler.
+  const flags = ["--noEmit", "--strict", "--skipDefaultLibCheck"];
+  const result = spawnSync(process.execPath, [...start, ...flags, ...args], { cwd });
+  return result.status === 0 ? "" : `tsc failed:\n${result.stdout}${result.stderr}`;
+}
