@@ -36,7 +36,8 @@ export function embeddedBench(options: BenchOptions): BenchSection {
     rows.push([name, ...[ringletUs, sqliteUs, ratio].map((n) => n.toFixed(2)), goalCell(goal)]);
   }
   const columns = ["call", "Ringlet", "better-sqlite3", "ratio", "goal"];
-  const method = `Node.js ${run.version}, in memory, 100-byte values. Processor µs per call:`;
+  const inChild = isNewEnough ? "" : ` and Node.js ${run.version}`;
+  const method = `In memory, with 100-byte values${inChild}. Processor µs per call:`;
   const published = plainTable(
     columns,
     rows.filter(([name]) => name! in GOALS),

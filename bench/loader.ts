@@ -25,13 +25,13 @@ const PACED_WINDOW_MS = 8;
 /**
  * Sets the keys 0 to `keys` - 1, in redis-benchmark's 16-byte format ("key:000000000042"). Throws
  * if a reply is not +OK, or if the server does not hold exactly `keys` keys afterwards. Stops early
- * once `isEnough` returns true.
+ * once `isEnough` returns true. Resolves to the number of keys that were set.
  */
 export async function fill(
   server: Server,
   { keys, valueBytes, perSecond }: Fill,
   isEnough: () => boolean = () => false,
-): Promise<void> {
+): Promise<number> {
   const socket = await open(server.port);
   const requests = new Requests(keys, valueBytes);
   const windowRequests =
@@ -71,9 +71,10 @@ export async function fill(
     clearInterval(pacer);
     socket.destroy();
   }
-  if (isEnough()) return;
+  if (isEnough()) return requests.written;
   const held = await ask(server.port, "DBSIZE");
   if (held !== `:${keys}`) throw new Error(`${server.name} answered DBSIZE ${held}, not :${keys}`);
+  return keys;
 }
 
 /** Generates one SET request per key, in an order that favours no server. */

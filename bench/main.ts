@@ -11,6 +11,7 @@ import { bloomBench } from "./bloom.ts";
 import { bucketBench } from "./bucket.ts";
 import { bulkBench } from "./bulk/section.ts";
 import { cacheBench } from "./cache.ts";
+import { oneUrlBench } from "./client-failover/one-url/section.ts";
 import { clientFailoverBench } from "./client-failover/section.ts";
 import { cliffsBench } from "./cliffs.ts";
 import { aesBench } from "./codec-aes.ts";
@@ -26,6 +27,7 @@ import { groupsBench } from "./groups.ts";
 import { idleBench } from "./idle.ts";
 import { instanceCallsBench } from "./instance-calls.ts";
 import { killedMemberBench } from "./killed-member.ts";
+import { largeValuesBench } from "./large-values/section.ts";
 import { localStorageBench } from "./local-storage.ts";
 import { membersBench } from "./members.ts";
 import { memcachedBench } from "./memcached-throughput.ts";
@@ -59,6 +61,7 @@ import { strictBench } from "./strict.ts";
 import { strictAwayBench } from "./strict-away.ts";
 import { strictFailoverBench } from "./strict-failover.ts";
 import { strictPauseBench } from "./strict-pause.ts";
+import { strictRestartBench } from "./strict-restart.ts";
 import type { BenchTable } from "./table.ts";
 import { textSearchBench } from "./text-search.ts";
 import { typesMemoryBench } from "./types-memory.ts";
@@ -149,6 +152,8 @@ async function run(
       return typesMemoryBench(processes, options, say);
     case "programs":
       return programsBench(processes, options, say);
+    case "large-values":
+      return largeValuesBench(processes, options, say);
     case "memory":
       return memoryBench(processes, options, say);
     case "pause":
@@ -183,6 +188,8 @@ async function run(
       return bloomBench(processes, options, say);
     case "ring-removals":
       return ringRemovalsBench(processes, options, say);
+    case "strict-restart":
+      return strictRestartBench(processes, options, say);
     case "strict-pause":
       return strictPauseBench(processes, options, say);
     case "strict-away":
@@ -191,6 +198,8 @@ async function run(
       return strictFailoverBench(processes, options, say);
     case "client-failover":
       return clientFailoverBench(processes, options, say);
+    case "one-url":
+      return oneUrlBench(processes, options, say);
     case "instance-calls":
       say(name);
       return instanceCallsBench(processes, options);

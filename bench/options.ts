@@ -11,6 +11,7 @@ export const SECTIONS = [
   "throughput",
   "types-memory",
   "programs",
+  "large-values",
   "memory",
   "pause",
   "backup",
@@ -27,11 +28,13 @@ export const SECTIONS = [
   "ring-version-1",
   "strict",
   "strict-pause",
+  "strict-restart",
   "bloom",
   "ring-removals",
   "strict-away",
   "strict-failover",
   "client-failover",
+  "one-url",
   "instance-calls",
   "members",
   "killed",
@@ -113,6 +116,19 @@ export interface FailoverOptions {
   readonly runs: number;
 }
 
+const LARGE_VALUE_SETUPS = ["disk", "memory", "tls", "secret", "follower"] as const;
+export type LargeValueSetup = (typeof LARGE_VALUE_SETUPS)[number];
+
+/** The cases that the part "large-values" measures. */
+export interface LargeValueOptions {
+  readonly setups: readonly LargeValueSetup[];
+  /** The value sizes, in bytes. */
+  readonly sizes: readonly number[];
+  /** The data that one run writes, and the number of runs. */
+  readonly megabytes: number;
+  readonly runs: number;
+}
+
 export interface BenchOptions {
   readonly sections: readonly SectionName[];
   /** Alternating repetitions of each throughput measurement. */
@@ -144,6 +160,9 @@ export interface BenchOptions {
   readonly homeMegabytes: readonly number[];
   readonly minio: boolean;
   readonly failover: FailoverOptions;
+  readonly largeValues: LargeValueOptions;
+  /** The amount of data and the value sizes in the part "strict-restart". */
+  readonly restart: Pick<LargeValueOptions, "megabytes" | "sizes">;
   /** Whether to use fewer and shorter runs. */
   readonly quick: boolean;
   /** Whether to write the results to the documentation. */
@@ -158,22 +177,23 @@ export class BenchUsageError extends Error {}
 export const USAGE = `npm run bench -- [flags]
   --quick                 fewer and shorter runs
   --only <names>          runs only these parts, separated by commas: ${SECTIONS.join(", ")}
-  --reps <number>         alternating repetitions (default 7, and 1 in client-failover)
-  --sizes <bytes>         value sizes (default 3,100,1024,16384, of which a ring uses 3 and 1024)
+  --reps <number>         alternating repetitions (default 7, and 1 in client-failover, one-url and large-values)
+  --sizes <bytes>         value sizes (default 3,100,1024,16384, of which a ring uses 3 and 1024; 100000,1000000,10000000 in large-values; 1000 in strict-restart)
   --pipelines <numbers>   pipeline depths (default 1,16,128)
   --members <numbers>     ring sizes for scaling (default 3,6,12) and ring-size (default 12,48,96)
-  --commands <names>      measures only these commands in scaling, cliffs and members
-  --modes <names>         measures only these modes in application, bulk, cliffs, round-trips and soak: ${MODES.join(", ")}
+  --commands <names>      measures only these commands in scaling, cliffs, large-values and members
+  --modes <names>         measures only these modes in application, bulk, cliffs, large-values, round-trips and soak: ${MODES.join(", ")}
   --baseline <folder>     a built checkout of release 0.2.0, whose SET is the unit of the goals of scaling
   --cranfield <folder>    the Cranfield collection, for text-search
   --rows <names>          measures only these rows of degraded: ${DEGRADED_ROWS.join(", ")}
   --overload <seconds>    the duration of each overload in degraded (default 300)
-  --megabytes <number>    the data for cut, wipe and fill in degraded (default 40; small-cut uses a tenth)
+  --megabytes <number>    the data for cut, wipe and fill in degraded (default 40; small-cut uses a tenth), for a run of large-values (default 300), and for strict-restart (default 600)
+  --setups <names>        measures only these setups in large-values: ${LARGE_VALUE_SETUPS.join(", ")}
   --home-sizes <MB>       the amounts of data in bucket (default 100)
   --minio                 runs bucket against build/minio/bin/minio instead of a directory
   --targets <names>       the servers in client-failover (default ${DEFAULT_FAILOVER_TARGETS.join(",")}; also ${FAILOVER_TARGETS.slice(DEFAULT_FAILOVER_TARGETS.length).join(", ")})
   --events <names>        measures only these events in client-failover: ${FAILOVER_EVENTS.join(", ")}
-  --clients <names>       measures only these clients in client-failover: ${CLIENTS.join(", ")}
+  --clients <names>       measures only these clients in client-failover and one-url: ${CLIENTS.join(", ")}
   --client-modes <names>  measures only these modes of the clients: ${CLIENT_MODES.join(", ")}
   --settings <name>       the settings of the clients: default or recommended (default: recommended, except with a single server)
   --publish               updates the tables of README.md, docs/reference/performance.md and docs/internals/benchmarks.md
@@ -206,6 +226,11 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
     homeMegabytes: wholeNumbers("home-sizes", values["home-sizes"] ?? "100"),
     minio: values.minio ?? false,
     failover: failoverOptions(values),
+    largeValues: largeValueOptions(values),
+    restart: {
+      megabytes: wholeNumber("megabytes", values.megabytes ?? (quick ? "100" : "600")),
+      sizes: wholeNumbers("sizes", sizes ?? "1000"),
+    },
     quick,
     publish,
     flags: Object.entries(values).flatMap(([name, value]) => {
@@ -213,6 +238,17 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
       if (name === "baseline" || name === "cranfield") return `--${name} <folder>`;
       return value === true ? `--${name}` : `--${name} ${value}`;
     }),
+  };
+}
+
+function largeValueOptions(values: ReturnType<typeof parse>): LargeValueOptions {
+  const { setups, sizes, megabytes, reps, quick } = values;
+  return {
+    setups:
+      setups?.split(",").map(oneOf(LARGE_VALUE_SETUPS, "--setups: no setup")) ?? LARGE_VALUE_SETUPS,
+    sizes: wholeNumbers("sizes", sizes ?? "100000,1000000,10000000"),
+    megabytes: wholeNumber("megabytes", megabytes ?? (quick ? "100" : "300")),
+    runs: wholeNumber("reps", reps ?? "1"),
   };
 }
 
@@ -258,6 +294,7 @@ function parse(args: readonly string[]) {
         "client-modes": { type: "string" },
         settings: { type: "string" },
         reps: { type: "string" },
+        setups: { type: "string" },
         sizes: { type: "string" },
         pipelines: { type: "string" },
       },

@@ -7,11 +7,20 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 const TICK_US = 10_000;
 
 /** Returns the user plus system CPU time of a process, in microseconds. */
-export function cpuMicroseconds(pid: number): number {
+export const cpuMicroseconds = (pid: number): number => timeAt(pid, 11);
+
+/** Returns the CPU time of a process's children, running or exited, in microseconds. */
+export function childrenCpuMicroseconds(pid: number): number {
+  const running = childrenOf(pid).reduce((sum, child) => sum + (cpuMicroseconds(child) || 0), 0);
+  return running + timeAt(pid, 13);
+}
+
+/** Returns the sum of a user time and of the system time after it, in microseconds. */
+function timeAt(pid: number, field: number): number {
   const stat = read(`/proc/${pid}/stat`);
   // The second field is the process name in parentheses, which may contain any character.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * TICK_US;
+  return (Number(fields[field]) + Number(fields[field + 1])) * TICK_US;
 }
 
 /**

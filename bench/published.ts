@@ -1,6 +1,7 @@
 // Writes benchmark results into the documentation, between the markers of each section.
 
 import { readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { availableParallelism, cpus } from "node:os";
 import type { BenchTable } from "./table.ts";
 
@@ -82,7 +83,9 @@ const wrapped = (text: string): string =>
 export function measuredBy(name: string, flags: readonly string[]): string {
   const command = ["npm run bench -- --only", name, ...flags, "--publish"].join(" ");
   const processor = cpus()[0]?.model.replace(/\((?:R|TM)\)/g, "") ?? "unknown processor";
-  return `\`${command}\`, on ${availableParallelism()} × ${processor}. `;
+  const { version } = createRequire(import.meta.url)("ringlet/package.json");
+  const versions = `Ringlet ${version} and Node.js ${Number.parseInt(process.versions.node, 10)}`;
+  return `\`${command}\`, on ${availableParallelism()} × ${processor}, with ${versions}. `;
 }
 
 /** Formats a Markdown table without column padding, as in the documentation. */

@@ -26,6 +26,8 @@ export interface RingShape {
   readonly flagsOf?: (node: number) => readonly string[];
   /** Returns the data folder of a node, counted from 0. If omitted, the nodes run in memory. */
   readonly dataOf?: (node: number) => string;
+  /** Starts a relay to the peer port of a node, and returns the port that the node advertises. */
+  readonly relayOf?: (node: number, port: number) => Promise<number>;
   /** The built checkout that the nodes run. Defaults to this one. */
   readonly tree?: string;
 }
@@ -56,13 +58,17 @@ export async function withRing<T>(
       tokens.map(async (token) => ({ rack: `r${rack + 1}`, token, port: await freePort() })),
     ),
   );
-  const seeds = members.map(({ rack, token, port }) => `127.0.0.1:${port}:${rack}:dc1:${token}`);
+  const advertised = await Promise.all(
+    members.map(async ({ port }, i) => `127.0.0.1:${(await shape.relayOf?.(i, port)) ?? port}`),
+  );
+  const seeds = members.map(({ rack, token }, i) => `${advertised[i]}:${rack}:dc1:${token}`);
   const nodes: ServerProcess[] = [];
   const start = async (i: number): Promise<Server> => {
     const { rack, token, port } = members[i]!;
     const flags = [
       ...["--cluster-name", "bench", "--datacenter", "dc1", "--rack", rack, "--tokens", token],
       ...["--dyn-listen", `127.0.0.1:${port}`],
+      ...(shape.relayOf === undefined ? [] : ["--dyn-advertise", advertised[i]!]),
       ...["--dyn-seeds", seeds.join(",")],
       // Nodes start and stop one at a time, so warnings about unreachable peers are expected.
       ...["--log-level", "error"],

@@ -101,24 +101,39 @@ export class BulkRun {
     return { valkey, ringlet };
   }
 
-  /** Measures `ringlet snapshot import` into empty nodes, and then the export. */
-  async importAndExport(mode: Mode): Promise<{ imported: number; exported: number }> {
+  /**
+   * Measures `ringlet snapshot import` into empty nodes, the export, and the import of that export.
+   * Only the last import is verified, because Valkey's file has no digests.
+   */
+  async importAndExport(mode: Mode): Promise<Record<"imported" | "exported" | "restored", number>> {
     const dir = this.#newFolder();
-    const measure = async ([node]: readonly Server[]) => ({
-      imported: await this.#snapshot("import", this.dump, node!),
-      exported: await this.#snapshot("export", join(dir, "dump.rdb"), node!),
-    });
+    const own = join(dir, "dump.rdb");
+    const seconds = await this.#withEmptyNodes(mode, async (node) => ({
+      imported: await this.#snapshot("import", this.dump, node),
+      exported: await this.#snapshot("export", own, node),
+    }));
+    const restored = await this.#withEmptyNodes(mode, (node) =>
+      this.#snapshot("import", own, node),
+    );
+    await this.#verify(dir);
+    return { ...seconds, restored };
+  }
+
+  async #withEmptyNodes<T>(mode: Mode, work: (first: Server) => Promise<T>): Promise<T> {
+    if (mode === "standalone") {
+      const node = await this.#startRinglet();
+      return work(node).finally(() => node.stop());
+    }
+    const dir = this.#newFolder();
     const shape = {
       racks: STRICT_RACKS,
       level: "dc_quorum",
       flags: mode === "strict" ? ["--strict", "all"] : [],
       dataOf: (node: number) => join(dir, `data-${node}`),
     };
-    const node = mode === "standalone" ? await this.#startRinglet() : undefined;
-    const seconds = await (node ? measure([node]) : withRing(this.#processes, shape, measure));
-    await node?.stop();
-    await this.#verify(dir);
-    return seconds;
+    const result = await withRing(this.#processes, shape, ([node]) => work(node!));
+    rmSync(dir, { recursive: true });
+    return result;
   }
 
   /** Measures the time from a restart until the index has all documents and answers a query. */

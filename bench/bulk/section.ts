@@ -18,6 +18,8 @@ interface Row {
   readonly ringlet: number;
   /** The goal for Ringlet's time over Valkey's. */
   readonly limit?: number;
+  /** For a verified import: the seconds that the same keys take from a file without digests. */
+  readonly unverified?: number;
 }
 
 const TARGETS: Readonly<Record<Mode, { name: string; imports: number; exports: number }>> = {
@@ -27,6 +29,8 @@ const TARGETS: Readonly<Record<Mode, { name: string; imports: number; exports: n
 };
 /** The goal for the time per key at the largest size, over that at the smallest. */
 const MAX_GROWTH = 1.25;
+/** The goal for the time of a verified import, over that of an import without digests. */
+const MAX_VERIFIED = 1.2;
 const TEXT_DOCUMENTS = 200_000;
 const VECTORS = 50_000;
 
@@ -49,13 +53,18 @@ export async function bulkBench(
       await run.generate(keys, isFirst);
       const size = `${keys.toLocaleString("en")} keys`;
       const rows: string[][] = [];
-      for await (const { what, valkey, ringlet, limit } of measured(run, modes, isFirst)) {
+      for await (const row of measured(run, modes, isFirst)) {
+        const { what, valkey, ringlet, limit, unverified } = row;
         say(`bulk, ${size}: ${what}: ${ringlet.toFixed(1)} s, Valkey ${valkey?.toFixed(1) ?? "-"}`);
         const ratio = valkey && ringlet / valkey;
         const goal = limit
           ? goalAtMost(`${size}: ${what}, over Valkey`, ratio!, limit, "")
           : undefined;
         if (goal !== undefined) goals.push(goal);
+        if (unverified !== undefined) {
+          const name = `${size}: ${what}, over Valkey's file`;
+          goals.push(goalAtMost(name, ringlet / unverified, MAX_VERIFIED, " times", 2));
+        }
         if (isFirst) first.set(what, ringlet / keys);
         else {
           const growth = ringlet / keys / first.get(what)!;
@@ -87,8 +96,10 @@ async function* measured(
   yield { what: "`SAVE`", ...save, limit: 1.5 };
   for (const mode of modes) {
     const { name, imports, exports } = TARGETS[mode];
-    const { imported, exported } = await run.importAndExport(mode);
+    const { imported, exported, restored } = await run.importAndExport(mode);
     yield { what: `import into ${name}`, valkey: start.valkey, ringlet: imported, limit: imports };
+    const what = `import of Ringlet's file into ${name}`;
+    yield { what, valkey: start.valkey, ringlet: restored, limit: imports, unverified: imported };
     yield { what: `export from ${name}`, valkey: save.valkey, ringlet: exported, limit: exports };
   }
   if (!isFirst) return;

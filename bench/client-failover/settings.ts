@@ -25,6 +25,9 @@ export const IOREDIS = {
   },
 };
 
+/** The `connection` of BullMQ with one URL. Its workers accept no limit on the retries. */
+export const BULLMQ = { retryStrategy: () => RETRY_MS, maxRetriesPerRequest: null };
+
 export const NODE_REDIS = {
   plain: { socket: { reconnectStrategy: RETRY_MS } },
   sentinel: {
