@@ -17,7 +17,7 @@ import type { Raft } from "../../raft/raft.ts";
 import { GroupError } from "../error.ts";
 import type { Packet } from "../links/packets.ts";
 import { nodeOf } from "./member-id.ts";
-import { haveMajority, nextVoters, racksOf } from "./voters.ts";
+import { haveMajority, isGoing, nextVoters, racksOf } from "./voters.ts";
 import type { GroupMembership, WhoNow } from "./who.ts";
 
 /**
@@ -132,6 +132,7 @@ export class Operator {
     const { configuration } = raft;
     const id = idOf(configuration, node);
     if (id === undefined) return;
+    if (action === "lead" && this.#isLeaving(id)) return;
     if (action === "lead" && configuration.voters.includes(id)) {
       // Writes wait during a transfer, so it is not repeated for a voter that does not answer.
       if (this.#asked !== earlier || present.includes(id)) raft.transfer(id);
@@ -178,6 +179,7 @@ export class Operator {
   ): Membership | string | undefined {
     const id = idOf(configuration, node);
     if (id === undefined) return undefined;
+    if (action === "lead" && this.#isLeaving(id)) return `${node} is leaving the cluster`;
     const votes = configuration.voters.includes(id);
     if (action !== "remove") return votes ? undefined : withVoter(id, configuration, present);
     if (votes) return withoutVoter(id, configuration, present, this.#parts.who());
@@ -186,6 +188,12 @@ export class Operator {
     return learners.length === configuration.learners.length
       ? undefined
       : { voters: configuration.voters, learners };
+  }
+
+  /** Returns true if a node would give the leadership away as soon as it got it. */
+  #isLeaving(id: NodeId): boolean {
+    const who = this.#parts.who();
+    return who.followsMembers && isGoing(id, who);
   }
 }
 

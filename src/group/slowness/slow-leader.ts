@@ -25,11 +25,17 @@ export interface SlowLeaderParts {
  * transfer is therefore repeated for this many round trips. Writes wait meanwhile.
  */
 const TRANSFER_ROUND_TRIPS = 3;
+/**
+ * A slow node leads for at least this long, in ms. A member that has requested its leadership must
+ * see the result, because it repeats the request until then.
+ */
+const MIN_LEADERSHIP_MS = 1000;
 
 export class SlowLeader {
   readonly #parts: SlowLeaderParts;
   readonly #delays: VoterDelays;
   #attempt: { readonly term: Term; readonly to: NodeId; readonly until: number } | undefined;
+  #leadership: { readonly term: Term; readonly since: number } | undefined;
 
   constructor(parts: SlowLeaderParts, delays: VoterDelays) {
     this.#parts = parts;
@@ -39,11 +45,13 @@ export class SlowLeader {
   /** Returns the voter to which this leader should transfer leadership now, if any. */
   successor(raft: Raft, present: readonly Present[]): NodeId | undefined {
     const { name, runtime, log, who } = this.#parts;
+    const now = runtime.monotonic();
+    if (this.#leadership?.term !== raft.term) this.#leadership = { term: raft.term, since: now };
+    if (now - this.#leadership.since < MIN_LEADERSHIP_MS) return undefined;
     const delays = this.#delays;
     const self = nodeOf(raft.id);
     const ownMs = delays.delayOf(self);
     if (ownMs === undefined || !delays.isSlow(self)) return undefined;
-    const now = runtime.monotonic();
     if (this.#attempt?.term === raft.term && now < this.#attempt.until + STABLE_MS) {
       return now < this.#attempt.until ? this.#attempt.to : undefined;
     }

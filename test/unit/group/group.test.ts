@@ -309,6 +309,19 @@ describe("an operator", () => {
     expect(await done(group, add(three, 3))).toBe(3);
   });
 
+  it("cannot transfer leadership to a member that is leaving, and causes no election", async () => {
+    const group = await begin({ spares: 0 });
+    const { term } = group.leader!.group!.status!;
+    const leaving = group.nodes.find((node) => node !== group.leader)!;
+    group.setMembers(group.nodes, { going: [leaving] });
+    await group.world.advance(1000);
+    await expect(done(group, leaving.group!.manage("lead", leaving.name))).rejects.toMatchObject({
+      code: "GROUP_STANDSTILL",
+      message: `${leaving.name} is leaving the cluster; nothing was changed`,
+    });
+    expect(group.leader!.group!.status!.term).toBe(term);
+  });
+
   it("gets GROUP_OUTCOME_UNKNOWN if a requested change does not take effect", async () => {
     const group = await begin();
     const absent = group.nodes.find((node) => node !== group.leader)!;

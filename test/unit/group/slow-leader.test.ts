@@ -51,6 +51,20 @@ describe("leadership moves", () => {
     expect(group.leader!.name).not.toBe(leader.name);
   });
 
+  it("once to a slow voter if an operator requests it, and once back", async () => {
+    const group = await begin();
+    const term = termOf(group);
+    const slow = group.nodes.find((node) => node !== group.leader)!;
+    group.delayOf = around(slow, 15);
+    await group.world.advance(3000);
+    expect(slow.group!.own.isSlow).toBe(true);
+    await lead(group, slow);
+    expect(group.leader?.name).toBe(slow.name);
+    await group.world.advance(5000);
+    expect(group.leader!.name).not.toBe(slow.name);
+    expect(termOf(group)).toBe(term + 2);
+  });
+
   it("at most twice if the load makes every leader slow", async () => {
     const group = await begin();
     const term = termOf(group);
