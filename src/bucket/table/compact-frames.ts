@@ -3,6 +3,7 @@
  * whole value. The changes of a large collection build on each other, and so remain.
  */
 
+import { fnv1a } from "../../base/fnv1a.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
 import { u32At } from "../../base/little-endian.ts";
 import { DATABASE_MASK, FRAME, FRAME_BYTES, FRAME_FLAG, frameLength } from "../../link/frame.ts";
@@ -76,8 +77,7 @@ const databaseOf = (frames: Uint8Array, at: number): number =>
 /** FNV-1a, with the upper bits mixed into the lower bits, which select the slot. */
 function hashOfKey(frames: Uint8Array, at: number): number {
   const end = at + FRAME_BYTES.key + u32At(frames, at + FRAME_AT.keyLength);
-  let hash = databaseOf(frames, at);
-  for (let i = at + FRAME_BYTES.key; i < end; i++) hash = Math.imul(hash ^ frames[i]!, 0x01000193);
+  let hash = fnv1a(frames, at + FRAME_BYTES.key, end, databaseOf(frames, at));
   hash = Math.imul(hash ^ (hash >>> 16), 0x9e3779b1);
   return hash ^ (hash >>> 15);
 }

@@ -2,6 +2,7 @@
 // iteration. A sorted set is not ordered by hash, so each call examines all members and returns
 // those in the next hash range. In a large sorted set, each range therefore holds many members.
 
+import { fnv1a } from "../../base/fnv1a.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Call } from "../../store/command.ts";
 import type { Member, OpenElements, Views } from "../../store/elements.ts";
@@ -87,8 +88,7 @@ function* membersBetween(
  * bits.
  */
 function hashOf(bytes: Uint8Array, from: number, to: number): number {
-  let hash = 0x811c9dc5;
-  for (let at = from; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193);
+  let hash = fnv1a(bytes, from, to);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;

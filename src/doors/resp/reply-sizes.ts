@@ -1,6 +1,7 @@
 // Foresees which requests have a large reply, so that the budget delays only those. It looks up the
 // size of a value that a command returns whole, and remembers the last reply to any other read.
 
+import { fnv1a } from "../../base/fnv1a.ts";
 import { keywordOf, latin1 } from "../../base/latin1.ts";
 import { joined } from "../../codec/concat.ts";
 import { isCostly, readsWholeValue, valueBytes } from "../../engine/command-costs.ts";
@@ -100,7 +101,8 @@ export class ReplySizes {
    */
   ofRelayed(input: Uint8Array): Forecast | undefined {
     if (input.length > MAX_RELAYED_BYTES) return undefined;
-    const request = hashOf(input);
+    // V8 stores 30 bits without an allocation.
+    const request = fnv1a(input) >>> 2;
     const last = this.#remembered.get(request);
     return { bytes: last ?? 0, request, isProbe: last === undefined };
   }
@@ -185,13 +187,6 @@ export class ReplySizes {
 }
 
 const known = (bytes: number): Forecast => ({ bytes, request: undefined, isProbe: false });
-
-/** Returns 30 bits of the FNV-1a hash, which V8 stores without an allocation. */
-function hashOf(bytes: Uint8Array): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let at = 0; at < bytes.length; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193);
-  return hash >>> 2;
-}
 
 /** The arguments after the key with which a command on a range returns everything. */
 const WHOLE_RANGE = /^(?:0 -1|- \+|\+ -|-inf \+?inf|\+?inf -inf)(?: withscores)?$/;

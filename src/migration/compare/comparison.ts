@@ -1,6 +1,7 @@
 // Compares two servers by content. For each database, it reads every key that A lists on both sides,
 // and then the keys that only B lists.
 
+import { fnv1a } from "../../base/fnv1a.ts";
 import { performance } from "../../runtime/node/real-time.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
@@ -174,9 +175,4 @@ class Comparison {
   };
 }
 
-/** FNV-1a */
-function hashOf(key: Uint8Array): number {
-  let hash = 0x811c9dc5;
-  for (const byte of key) hash = Math.imul(hash ^ byte, 0x01000193);
-  return hash >>> 8;
-}
+const hashOf = (key: Uint8Array): number => fnv1a(key) >>> 8;

@@ -1,5 +1,7 @@
 /** Divides the data of strict databases into slices, and computes the digest of a slice. */
+
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { fnv1a } from "../../base/fnv1a.ts";
 import type { Scripts } from "../../scripts/scripts.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
@@ -51,10 +53,7 @@ function digestOfDefinitions({ scripts, indexCatalog }: EmbeddedStore): bigint {
   const libraries = (scripts as Scripts | undefined)?.libraries.codes ?? [];
   let sum = 0;
   for (const code of [...libraries, ...(indexCatalog?.snapshot() ?? [])]) {
-    // FNV-1a
-    let hash = 0x811c9dc5;
-    for (let at = 0; at < code.length; at++) hash = Math.imul(hash ^ code[at]!, 0x01000193);
-    sum += hash >>> 0;
+    sum += fnv1a(code) >>> 0;
   }
   return BigInt(sum);
 }
