@@ -207,7 +207,7 @@ export class RespConnection
 
   /** Counts the part of an HTTP reply that is not encoded yet. A negative size ends that. */
   countUnencodedReply(bytes: number): void {
-    this.#door.largeReplies.expect(bytes);
+    this.#admission.countUnencoded(bytes, this.#restBytes);
   }
 
   defersCommand(args: Arguments): boolean {

@@ -32,6 +32,9 @@ export class ReplyAdmission {
   #bytesBefore = 0;
   #probe: RequestKey | undefined;
   #startedAt = 0;
+  /** The bytes that wait to be encoded, without and with the remainder of their reply. */
+  #queuedBytes = 0;
+  #unencodedBytes = 0;
 
   constructor(door: AdmissionOwner, session: ClientState) {
     this.#door = door;
@@ -120,6 +123,17 @@ export class ReplyAdmission {
     if (bytes >= LARGE_REPLY_BYTES) this.#door.largeReplies.produced(bytes);
     if (request !== undefined && bytes > 0) this.#door.replySizes.learn(request, bytes);
     this.#end();
+  }
+
+  /**
+   * Records a change of the bytes that wait to be encoded for HTTP. The remainder of their reply
+   * counts with them, or many replies would be in memory in both forms at once.
+   */
+  countUnencoded(changeBytes: number, restBytes: number): void {
+    this.#queuedBytes += changeBytes;
+    const bytes = this.#queuedBytes === 0 ? 0 : this.#queuedBytes + restBytes;
+    this.#door.largeReplies.expect(bytes - this.#unencodedBytes);
+    this.#unencodedBytes = bytes;
   }
 
   /** Ends a reservation that is too old. `now` is in ms since the epoch. */

@@ -52,7 +52,11 @@ export class CallLinks {
   #lastId = 0;
   #isLeaving = false;
 
-  constructor(links: ChannelLinks, runtime: Pick<Runtime, "endOfTurn" | "after">, serve: Serve) {
+  constructor(
+    links: ChannelLinks,
+    runtime: Pick<Runtime, "endOfTurn" | "after" | "buffers">,
+    serve: Serve,
+  ) {
     this.self = links.self;
     this.#runtime = runtime;
     this.#serve = serve;

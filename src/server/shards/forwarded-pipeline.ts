@@ -77,6 +77,8 @@ export class ForwardedPipeline implements RestOfReply {
   async next(): LaterReply {
     const { length } = this.#requests.ends;
     const pieces: Uint8Array[] = [];
+    /** The answers whose last bytes are among the pieces. */
+    const finished: Uint8Array[] = [];
     for (let bytes = 0; this.#next < length && bytes < PART_BYTES && !this.#isAbandoned; ) {
       const source = this.#sources[this.#next]!;
       if (source instanceof Uint8Array) {
@@ -86,6 +88,7 @@ export class ForwardedPipeline implements RestOfReply {
       else if (source.at < source.answer.bytes.length) {
         pieces.push(this.#take(source, source.answer.bytes));
         bytes += pieces.at(-1)!.length;
+        if (source.at === source.answer.bytes.length) finished.push(source.answer.bytes);
       } else if (source.answer.kind === "part") {
         source.exchange.askForMore();
         source.answer = undefined;
@@ -94,6 +97,7 @@ export class ForwardedPipeline implements RestOfReply {
     }
     const write: LateWrite = (reply) => {
       for (const piece of pieces) reply.raw(piece);
+      for (const answer of finished) this.#router.buffers?.finish(answer);
     };
     return this.#next === length || this.#isAbandoned
       ? write

@@ -17,8 +17,10 @@ export type ChannelLinks = Pick<
   "self" | "up" | "send" | "flush" | "onPacket" | "onLink"
 >;
 
+type ChannelRuntime = Pick<Runtime, "endOfTurn" | "buffers">;
+
 export interface PacketListener {
-  /** The listener may retain the packet. */
+  /** The listener may retain the packet. A long one is passed on: see BufferPool.passOn(). */
   received(from: string, packet: Uint8Array): void;
   /** Reports that a link has opened or closed. All packets in flight on it are lost. */
   linkChanged(member: string, isUp: boolean): void;
@@ -29,6 +31,8 @@ interface Piece {
   /** The head of a packet in its first piece, and otherwise empty. */
   readonly head: Uint8Array;
   readonly data: Uint8Array;
+  /** Set in the last piece of a long body, whose buffer may return to the pool after it. */
+  readonly finishes?: Uint8Array | undefined;
 }
 
 interface Peer {
@@ -69,13 +73,13 @@ const lengthOf = ({ head, data }: Piece): number => 1 + head.length + data.lengt
 
 export class PacketChannel {
   readonly #links: ChannelLinks;
-  readonly #runtime: Pick<Runtime, "endOfTurn">;
+  readonly #runtime: ChannelRuntime;
   readonly #listener: PacketListener;
   readonly #peers = new Map<string, Peer>();
   readonly #slab = new Slab();
   #isFlushDue = false;
 
-  constructor(links: ChannelLinks, runtime: Pick<Runtime, "endOfTurn">, listener: PacketListener) {
+  constructor(links: ChannelLinks, runtime: ChannelRuntime, listener: PacketListener) {
     this.#links = links;
     this.#runtime = runtime;
     this.#listener = listener;
@@ -89,6 +93,7 @@ export class PacketChannel {
   /**
    * Sends a packet that consists of a short `head` and a `body`. The caller may reuse both. With
    * `mayBePassed`, later packets need not wait for it if it is long, and the body must not change.
+   * Its buffer then returns to the pool after the last piece, if it was passed on.
    */
   send(to: string, head: Uint8Array, body: Uint8Array, mayBePassed = false): void {
     const peer = this.#peerOf(to);
@@ -97,13 +102,18 @@ export class PacketChannel {
     for (let at = 0; at === 0 || at < body.length; at += PIECE_BYTES) {
       const isLast = at + PIECE_BYTES >= body.length;
       const data = at === 0 && isLast ? body : body.subarray(at, at + PIECE_BYTES);
-      const piece = { kind: isLast ? LAST : PARTIAL, head: at === 0 ? head : EMPTY, data };
+      const piece = {
+        kind: isLast ? LAST : PARTIAL,
+        head: at === 0 ? head : EMPTY,
+        data,
+        finishes: isLong && isLast ? body : undefined,
+      };
       if (peer.queued.length === 0 && peer.unacknowledgedBytes < WINDOW_BYTES) {
         peer.unacknowledgedBytes += lengthOf(piece);
         this.#write(peer, piece);
       } else {
         const kept = isLong ? data : new Uint8Array(data);
-        queue.push({ kind: piece.kind, head: new Uint8Array(piece.head), data: kept });
+        queue.push({ ...piece, head: new Uint8Array(piece.head), data: kept });
       }
     }
     if (queue !== peer.queued) peer.long.push(queue);
@@ -124,6 +134,7 @@ export class PacketChannel {
       frame.clear();
     }
     frame.u32(length).u8(piece.kind).raw(piece.head).raw(piece.data);
+    if (piece.finishes !== undefined) this.#runtime.buffers?.finish(piece.finishes);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#runtime.endOfTurn(this.#flush);
@@ -170,13 +181,25 @@ export class PacketChannel {
     for (; peer.receivedBytes >= ACK_BYTES; peer.receivedBytes -= ACK_BYTES) {
       this.#write(peer, ACK_PIECE);
     }
-    let packet = this.#slab.copy(piece.subarray(1));
-    if (piece[0] === PARTIAL || peer.partial.length !== 0) {
-      peer.partial.push(packet);
-      if (piece[0] === PARTIAL) return;
-      packet = concat(peer.partial.splice(0));
+    const data = piece.subarray(1);
+    if (piece[0] === PARTIAL) peer.partial.push(this.#runtime.buffers?.copy(data) ?? data.slice());
+    else if (peer.partial.length === 0) this.#listener.received(from, this.#slab.copy(data));
+    else this.#listener.received(from, this.#assemble(peer.partial.splice(0), data));
+  }
+
+  /** Joins the pieces of a packet, and returns the buffers of the earlier ones to the pool. */
+  #assemble(earlier: readonly Uint8Array[], last: Uint8Array): Uint8Array {
+    const pool = this.#runtime.buffers;
+    if (pool === undefined) return concat([...earlier, last]);
+    const packet = pool.take(earlier.reduce((sum, { length }) => sum + length, last.length));
+    let at = 0;
+    for (const piece of earlier) {
+      packet.set(piece, at);
+      at += piece.length;
+      pool.give(piece);
     }
-    this.#listener.received(from, packet);
+    packet.set(last, at);
+    return pool.passOn(packet.subarray(0, at + last.length));
   }
 
   #peerOf(member: string): Peer {

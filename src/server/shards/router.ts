@@ -14,7 +14,7 @@ import { Exchange } from "./exchange.ts";
 export interface RouterParts {
   readonly map: Pick<ShardMap, "all" | "own" | "shardOf" | "leaderOf">;
   readonly links: Pick<CallLinks, "self" | "isServing" | "open">;
-  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly runtime: Pick<Runtime, "after" | "monotonic" | "buffers">;
   /** Returns the time for which a call is sent again, in ms. */
   readonly timeoutMs: () => number;
 }
@@ -42,6 +42,11 @@ export class Router {
   constructor(parts: RouterParts) {
     this.map = parts.map;
     this.#parts = parts;
+  }
+
+  /** The pool to which the buffers of long answers return. */
+  get buffers(): Runtime["buffers"] {
+    return this.#parts.runtime.buffers;
   }
 
   /** The shard that runs what any shard can. */

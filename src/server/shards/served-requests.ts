@@ -34,10 +34,10 @@ export class ServedRequests implements SessionClient {
   #awaited: Promise<Delivery> | undefined;
   #deliver: ((delivery: Delivery) => void) | undefined;
 
-  readonly #runtime: Pick<Runtime, "after">;
+  readonly #runtime: Pick<Runtime, "after" | "buffers">;
   readonly #slab: Slab;
 
-  constructor(runtime: Pick<Runtime, "after">, slab: Slab) {
+  constructor(runtime: Pick<Runtime, "after" | "buffers">, slab: Slab) {
     this.#runtime = runtime;
     this.#slab = slab;
   }
@@ -81,7 +81,8 @@ export class ServedRequests implements SessionClient {
   }
 
   send(bytes: Uint8Array): void {
-    this.#add(this.#slab.copy(bytes));
+    const pool = bytes.length > PART_BYTES ? this.#runtime.buffers : undefined;
+    this.#add(pool?.passOn(pool.copy(bytes)) ?? this.#slab.copy(bytes));
   }
 
   awaitAnswer(): void {

@@ -2,6 +2,7 @@
 // unread pushes take.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import type { RespConnection } from "../../../../src/doors/resp/connection.ts";
 import { webDoor } from "../../../../src/doors/web/listen.ts";
 import { codec } from "../../codec/codec-under-test.ts";
 import { settle, type TestClient, TestNode } from "../../server/node-under-test.ts";
@@ -322,6 +323,25 @@ it("a burst of large HTTP responses is spread over turns, and is sent without a 
   expect(turns).toBeGreaterThan(20);
   const { value } = await responses[0]!.body!.getReader().read();
   expect(value!.length).toBeLessThan(MIB);
+});
+
+it("large replies wait while most of a reply in parts has yet to be encoded for HTTP", async () => {
+  const node = new BudgetNode({ inFlightBudgetBytes: 64 * MIB });
+  node.other.run("SETRANGE", "large", MIB, "x");
+  const client = node.connect();
+  const id = Number(client.run("CLIENT", "ID"));
+  client.isReading = false;
+  const encoded = node.served.dispatcher.clients.get(id) as RespConnection;
+  encoded.awaitAnswer();
+  encoded.answer(new Uint8Array(8 * MIB));
+  await settle();
+  encoded.countUnencodedReply(KIB);
+  const next = node.unread("GET", "large");
+  await settle();
+  expect(next.bufferedBytes).toBe(0);
+  encoded.countUnencodedReply(-KIB);
+  await settle();
+  expect(next.bufferedBytes).toBeGreaterThan(MIB);
 });
 
 it("a message that the write to a subscriber causes is delivered intact", async () => {
