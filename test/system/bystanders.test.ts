@@ -5,11 +5,13 @@
 import { once } from "node:events";
 import { connect as connectSocket, type Socket } from "node:net";
 import { Redis } from "ioredis";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
+import { TurnBudget } from "../../src/base/turn-budget.ts";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
+import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
 import { clientOf } from "./backend-client.ts";
-import { places } from "./cluster-harness.ts";
+import { freePorts, places } from "./cluster-harness.ts";
 import { serveInProcess } from "./in-process.ts";
 import { useMode } from "./modes.ts";
 import { proxyFlags, RestartableServer } from "./restartable-server.ts";
@@ -98,6 +100,51 @@ it("slow readers of a large value in another shard delay no small command", asyn
   const client = new Redis({ host: HOST, port: cluster.members[0]!.port });
   onTestFinished(() => client.disconnect());
   await expectSlowReaders(client, 60, 8 * BUDGET_BYTES + 5 * LARGE_BYTES);
+});
+
+it("long HTTP replies from another shard arrive intact", async () => {
+  const webPorts = await freePorts(2);
+  const cluster = await startSharded({
+    places: places(1, 2),
+    flagsOf: (index) => ["--web-listen", `${HOST}:${webPorts[index]}`],
+    processes: [],
+  });
+  const client = new Redis({ host: HOST, port: cluster.members[0]!.port });
+  onTestFinished(() => client.disconnect());
+  const value = "0123456789abcdef-".repeat(MIB / 16);
+  await client.set(LARGE, value);
+  const expected = Buffer.from(JSON.stringify({ result: value }));
+  const url = `http://${HOST}:${webPorts[0]}/get/${encodeURIComponent(LARGE)}`;
+  // Later replies reuse the buffers of earlier ones, which are overwritten when they are returned.
+  const results = await times(8, async () =>
+    expected.equals(Buffer.from(await (await fetch(url)).arrayBuffer())),
+  );
+  expect(results).not.toContain(false);
+});
+
+it("a standby and its owner relay long replies in turns", async () => {
+  const [ownerPort, standbyPort] = await freePorts(2);
+  const shared = { secret: "a secret of the test cluster", replicas: 1, bootstrap: false };
+  const discover = [`${HOST}:${ownerPort}`];
+  const start = async (options: object) => {
+    const instance = await joinCluster({ ...shared, discover, ...options });
+    onTestFinished(() => instance.close({ timeoutMs: 0 }).catch(() => {}));
+    await instance.ready();
+    return instance;
+  };
+  const owner = await start({ dynListen: discover[0], bootstrap: { claim: () => true } });
+  const standby = await start({ dynListen: `${HOST}:${standbyPort}`, listen: `${HOST}:0` });
+  const valueBytes = 4 * MIB;
+  await owner.execute(["SETRANGE", LARGE, valueBytes - 1, "x"]);
+  const spend = vi.spyOn(TurnBudget.prototype, "spend");
+  const client = new Redis(standby.address!);
+  onTestFinished(() => client.disconnect());
+  expect((await client.getBuffer(LARGE))!.length).toBe(valueBytes);
+  const spent = new Map<unknown, number>();
+  for (const [index, budget] of spend.mock.contexts.entries())
+    spent.set(budget, (spent.get(budget) ?? 0) + spend.mock.calls[index]![0]);
+  // The owner counts what it sends, and the standby what it reads.
+  expect([...spent.values()].filter((bytes) => bytes > valueBytes / 2)).toHaveLength(2);
 });
 
 it("in proxy mode, slow readers of a large value wait before their commands reach the backend", async (context) => {

@@ -34,7 +34,6 @@ export class HostedClient implements ByteStream {
   readonly #served: ServedNode;
   readonly #channel: Channel;
   readonly #mayBegin: Promise<void> | undefined;
-  readonly #sending: TurnBudget;
   #handler: StreamHandler | undefined;
   #connection: RespConnection | undefined;
   #phase: "opening" | "serving" | "halted" | "has-all-input" | "moved" = "opening";
@@ -48,10 +47,12 @@ export class HostedClient implements ByteStream {
   #wait: { args: readonly Uint8Array[] | undefined; endsAt: number | undefined } | undefined;
 
   constructor(served: ServedNode, stream: ByteStream, { mayBegin, sending, closed }: Hosting) {
-    this.#sending = sending;
     this.#served = served;
     this.#mayBegin = mayBegin;
     this.isForwarded = stream instanceof SessionStream;
+    // A subscriber that had to wait for its turn would fall behind the publishers.
+    if (stream instanceof SessionStream)
+      stream.sending = () => (this.#getsPushes ? undefined : sending);
     this.#channel = new Channel(stream, {
       received: (type, body) => this.#received(type, body),
       drained: () => this.#handler?.drained(),
@@ -71,6 +72,10 @@ export class HostedClient implements ByteStream {
 
   get isSubscribed(): boolean {
     return this.#connection?.session.subscriber?.isActive === true;
+  }
+
+  get #getsPushes(): boolean {
+    return this.isSubscribed || this.#connection?.isPushedTo === true;
   }
 
   /** Returns the connection to its relay. Unless `isRequired`, only when the client cannot notice. */
@@ -262,10 +267,6 @@ export class HostedClient implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
-    const { stream } = this.#channel;
-    // A subscriber that had to wait for its turn would fall behind the publishers.
-    const getsPushes = this.isSubscribed || this.#connection?.isPushedTo === true;
-    if (stream instanceof SessionStream) stream.sending = getsPushes ? undefined : this.#sending;
     this.#channel.sendData(bytes);
   }
 

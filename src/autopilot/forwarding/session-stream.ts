@@ -15,8 +15,8 @@ export class SessionStream implements ByteStream, SessionHandler {
   readonly localAddress = "";
   /** Called once: with true before the first input, or with false if the peer closes without any. */
   onAnswer: ((hasAnswered: boolean) => void) | undefined;
-  /** If set, limits how much long output all streams together send per turn of the event loop. */
-  sending: TurnBudget | undefined;
+  /** Returns the limit for the long output of all streams per turn of the event loop, if any. */
+  sending: (() => TurnBudget | undefined) | undefined;
   /** If set, limits how much long input all streams together read per turn of the event loop. */
   reading: TurnBudget | undefined;
   readonly #session: LinkSession;
@@ -60,12 +60,13 @@ export class SessionStream implements ByteStream, SessionHandler {
 
   #flush(): void {
     const session = this.#session;
+    const budget = this.sending?.();
     while (this.#queue.length !== 0 && session.bufferedBytes <= MAX_UNSENT_BYTES) {
-      if (this.#mustAwaitTurn()) break;
+      if (budget !== undefined && this.#mustAwaitTurn(budget)) break;
       const part = this.#queue.shift()!;
       this.#queuedBytes -= part.length;
       this.#sentBytes += part.length;
-      this.sending?.spend(part.length);
+      budget?.spend(part.length);
       sendMessage(session, part);
     }
     if (this.#isEnding && this.#queuedBytes === 0) this.destroy();
@@ -83,12 +84,12 @@ export class SessionStream implements ByteStream, SessionHandler {
   }
 
   /** Returns true if the output must wait for a turn. A stream may always send MAX_UNSENT_BYTES. */
-  #mustAwaitTurn(): boolean {
-    if (this.sending === undefined || this.#sentBytes < MAX_UNSENT_BYTES) return false;
+  #mustAwaitTurn(budget: TurnBudget): boolean {
+    if (this.#sentBytes < MAX_UNSENT_BYTES) return false;
     if (this.#awaitsSendingTurn) return true;
-    if (this.sending.isAvailable) return false;
+    if (budget.isAvailable) return false;
     this.#awaitsSendingTurn = true;
-    this.sending.wait(() => {
+    budget.wait(() => {
       this.#awaitsSendingTurn = false;
       this.#sentBytes = 0;
       if (this.#session.isOpen) this.#sendMore();

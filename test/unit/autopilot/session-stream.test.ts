@@ -20,7 +20,8 @@ function instance() {
       resume: () => (seen.isPaused = false),
     };
     const stream = new SessionStream(session as never);
-    stream[direction] = budget;
+    if (direction === "sending") stream.sending = () => budget;
+    else stream.reading = budget;
     stream.start({
       received() {},
       ended() {},
