@@ -11,11 +11,12 @@ import { TurnBudget } from "../../src/base/turn-budget.ts";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
 import { clientOf } from "./backend-client.ts";
+import { startInProcess } from "./cluster/in-process.ts";
 import { freePorts, places } from "./cluster-harness.ts";
 import { serveInProcess } from "./in-process.ts";
 import { useMode } from "./modes.ts";
 import { proxyFlags, RestartableServer } from "./restartable-server.ts";
-import { HIGH, startSharded } from "./shards/sharded-cluster.ts";
+import { HIGH, LOW, startSharded } from "./shards/sharded-cluster.ts";
 import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
@@ -100,6 +101,30 @@ it("slow readers of a large value in another shard delay no small command", asyn
   const client = new Redis({ host: HOST, port: cluster.members[0]!.port });
   onTestFinished(() => client.disconnect());
   await expectSlowReaders(client, 60, 8 * BUDGET_BYTES + 5 * LARGE_BYTES);
+});
+
+it("a burst of reads of a large value on another member does not precede a small read", async () => {
+  const cluster = await startInProcess({
+    places: places(1, 2),
+    flags: ["--hash", "slot"],
+    processes: [],
+  });
+  await cluster.ready();
+  // The second member stores both keys.
+  const [port, key] = [cluster.members[0]!.port, `${LOW}small`];
+  const large = `${LOW}large`;
+  const client = new Redis({ host: HOST, port });
+  onTestFinished(() => client.disconnect());
+  await client.setrange(large, LARGE_BYTES - 1, "x");
+  await client.set(key, "1");
+  const sockets = await times(20, () => stall(port, "PING\r\n"));
+  for (const socket of sockets) {
+    socket.resume().write(`*2\r\n$3\r\nGET\r\n$${large.length}\r\n${large}\r\n`);
+  }
+  expect(await client.get(key)).toBe("1");
+  const answered = () => sockets.filter(({ bytesRead }) => bytesRead > "+PONG\r\n".length).length;
+  expect(answered()).toBeLessThanOrEqual(4);
+  await until(() => answered() === sockets.length);
 });
 
 it("long HTTP replies from another shard arrive intact", async () => {

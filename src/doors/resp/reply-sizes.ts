@@ -12,6 +12,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import { runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
+import { InputRepeats } from "./input-repeats.ts";
 import { splitParts } from "./pending-input.ts";
 import { RequestWalker } from "./request-walker.ts";
 
@@ -34,16 +35,17 @@ const MAX_WORDS = 32;
 /** The limits for the remembered requests. */
 const MAX_REMEMBERED = 1024;
 const MAX_REQUEST_BYTES = 1024;
-const MAX_RELAYED_BYTES = 256;
+const MAX_HASHED_BYTES = 256;
 /**
  * A cluster member answers later, so many reads can start before the first reply counts. It examines
  * one in this many chunks even if nothing is unread, which notices a large value early enough.
- * Shards sample more often, because reads of a large value are forwarded freely until one is sampled.
- * The owner of the value copies it for each of those reads, and serves no other client meanwhile.
  */
-const SAMPLE_STRIDE = { ring: 4, shards: 2 } as const;
-/** Further equal probes wait for the reply to one of these. */
-const MAX_PROBES = 4;
+const SAMPLE_STRIDE = 4;
+/**
+ * Further equal probes wait for the reply to one of these. If the value is large, small replies
+ * from the same member arrive only after the replies to all of them.
+ */
+const MAX_PROBES = 2;
 
 export class ReplySizes {
   readonly #node: Dispatcher;
@@ -53,6 +55,8 @@ export class ReplySizes {
   readonly #probes = new Map<RequestKey, number>();
   #repeatedProbes = 0;
   #chunks = 0;
+  /** Created at the first input of a cluster member. */
+  #repeats: InputRepeats | undefined;
 
   constructor(
     node: Dispatcher,
@@ -70,10 +74,7 @@ export class ReplySizes {
   ): Forecast | undefined {
     const node = this.#node;
     const output = this.#output;
-    if (output.replyBytes === 0 && this.#repeatedProbes === 0) {
-      const stride = node.forwarding === undefined ? SAMPLE_STRIDE.ring : SAMPLE_STRIDE.shards;
-      if (node.ring === undefined || ++this.#chunks % stride !== 0) return undefined;
-    }
+    if (this.#isCalm && (node.ring === undefined || !this.#samples(parts, total))) return undefined;
     if (!session.authenticated || node.backend !== undefined) return undefined;
     const input = joined(total <= MAX_INPUT_BYTES ? parts : splitParts(parts, MAX_INPUT_BYTES)[0]);
     const requests = new RequestWalker(input);
@@ -95,12 +96,24 @@ export class ReplySizes {
     return forecast;
   }
 
+  /** True if no client is behind, and no equal probes are running. */
+  get #isCalm(): boolean {
+    return this.#output.replyBytes === 0 && this.#repeatedProbes === 0;
+  }
+
+  /** The first repetitions of an input are always sampled, because they may start a burst. */
+  #samples(parts: readonly Uint8Array[], total: number): boolean {
+    this.#repeats ??= new InputRepeats();
+    const repeats = total > MAX_HASHED_BYTES ? 0 : this.#repeats.add(joined(parts));
+    return ++this.#chunks % SAMPLE_STRIDE === 0 || (repeats !== 0 && repeats <= MAX_PROBES);
+  }
+
   /**
    * Like forecast(), for input that a proxy passes on. Parsing it would cost a third of the proxy's
    * throughput, so all short input counts as a probe until its reply is known.
    */
   ofRelayed(input: Uint8Array): Forecast | undefined {
-    if (input.length > MAX_RELAYED_BYTES) return undefined;
+    if (input.length > MAX_HASHED_BYTES) return undefined;
     // V8 stores 30 bits without an allocation.
     const request = fnv1a(input) >>> 2;
     const last = this.#remembered.get(request);
@@ -182,7 +195,8 @@ export class ReplySizes {
 
   /** Forgets the replies when no client is behind, because the values change. */
   tick(): void {
-    if (this.#output.replyBytes === 0 && this.#repeatedProbes === 0) this.#remembered.clear();
+    if (this.#isCalm) this.#remembered.clear();
+    this.#repeats?.clear();
   }
 }
 
