@@ -2,8 +2,9 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { Worker } from "node:worker_threads";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { listenTcp } from "../../src/runtime/node/net/tcp.ts";
+import { processBuffers } from "../../src/runtime/node/process-buffers.ts";
 import type { ByteStream } from "../../src/transport/stream.ts";
 import { until } from "./until.ts";
 
@@ -104,6 +105,21 @@ test("a client that disconnects with pending output is closed once, and others a
   other.socket.destroy();
   await until(() => other.client.closed.length === 1);
   expect(one.client.closed.length).toBe(1);
+});
+
+test("the pending output of a destroyed stream returns to the pool when the socket has closed", async () => {
+  const { socket, client } = await dial();
+  socket.pause().on("error", () => {});
+  while (client.stream.bufferedBytes < 4_000_000) client.stream.write(new Uint8Array(200_000));
+  const returned = { early: 0, late: 0 };
+  vi.spyOn(processBuffers(), "give").mockImplementation(({ length }) => {
+    returned[client.closed.length === 0 ? "early" : "late"] += length;
+  });
+  client.stream.destroy();
+  await until(() => client.closed.length === 1);
+  socket.destroy();
+  expect(returned.early).toBe(0);
+  expect(returned.late).toBeGreaterThan(3_000_000);
 });
 
 test("replies to the pipelines of one event loop turn are complete and in order, whatever follows them", async () => {

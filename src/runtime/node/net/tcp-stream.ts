@@ -34,6 +34,8 @@ export class SharedBuffers {
   /** Set only for client connections, whose replies are batched. */
   readonly replies: GatheredReplies | undefined;
   readonly #pool = processBuffers();
+  /** The borrowed buffers of the sockets that are closing. */
+  readonly #unsent = new WeakMap<Socket, Uint8Array[]>();
 
   constructor(areOfClients = false) {
     if (areOfClients) this.replies = new GatheredReplies();
@@ -52,9 +54,20 @@ export class SharedBuffers {
       const copy = this.#pool.copy(bytes.subarray(at, at + PART_BYTES));
       socket.write(copy, (error) => {
         // The write of a destroyed socket is reported as done while the OS may still read from it.
-        if (!error && !socket.destroyed) this.#pool.give(copy);
+        if (error || socket.destroyed) this.#giveWhenClosed(socket, copy);
+        else this.#pool.give(copy);
       });
     }
+  }
+
+  /** Otherwise the output of disconnected clients would stay in memory until a garbage collection. */
+  #giveWhenClosed(socket: Socket, buffer: Uint8Array): void {
+    const buffers = this.#unsent.get(socket) ?? [];
+    if (buffers.push(buffer) > 1) return;
+    this.#unsent.set(socket, buffers);
+    socket.once("close", () => {
+      for (const each of buffers) this.#pool.give(each);
+    });
   }
 }
 
