@@ -2,20 +2,23 @@
 // the defaults they spend up to a quarter of their time in the optimizing compiler.
 import { breadth } from "./breadth.ts";
 
+const IS_NODE_20 = process.versions.node.startsWith("20.");
+
 /**
  * Makes V8 optimize a function only after it has run this many bytes of bytecode. Later versions of
  * Node.js do not have the flag.
  */
-const optimizeAfter = (bytes: number) =>
-  process.versions.node.startsWith("20.") ? [`--interrupt-budget=${bytes}`] : [];
+const optimizeAfter = (bytes: number) => (IS_NODE_20 ? [`--interrupt-budget=${bytes}`] : []);
 
 /** Without this flag of Node.js 24, the memory of each new kernel causes a full garbage collection. */
 const FEWER_COLLECTIONS = process.versions.node.startsWith("24.")
   ? ["--external-memory-accounted-in-global-limit"]
   : [];
 
-// The tests use all cores, so the garbage collector's threads would only add work.
-const COMMON = ["--single-threaded-gc", "--no-turbo-inlining", "--no-flush-bytecode"];
+/** The tests use all cores, so the garbage collector's threads would only add work. */
+const NO_COLLECTOR_THREADS = "--single-threaded-gc";
+
+const COMMON = [NO_COLLECTOR_THREADS, "--no-turbo-inlining", "--no-flush-bytecode"];
 
 /** The flags of Vitest's workers. */
 export const WORKER_FLAGS = [
@@ -31,5 +34,12 @@ export const WORKER_FLAGS = [
 /**
  * The flags of processes that tests start with process.execPath. They keep the default heap sizes,
  * because tests measure their memory. Breadth runs use no flags, as users do.
+ *
+ * With a flag for the compiler, V8 rejects the compiled code that Node.js ships for its own modules,
+ * which slows down every start. That is worth it only on Node.js 20, which has no cheaper tier below
+ * the optimizing compiler.
  */
-export const CHILD_FLAGS = breadth([...COMMON, ...optimizeAfter(1_000_000)], []);
+export const CHILD_FLAGS = breadth(
+  IS_NODE_20 ? [...COMMON, ...optimizeAfter(1_000_000)] : [NO_COLLECTOR_THREADS],
+  [],
+);
