@@ -12,6 +12,7 @@ import {
   slotAsksOne,
   slotAt,
   slotKind,
+  slotReplicas,
   slotState,
   STATE_OPEN,
   STATE_RETRY,
@@ -19,8 +20,8 @@ import {
 import { slotFail, slotFailClient, slotRetry } from "./slots";
 
 /**
- * Fails all expired slots, and passes reads whose only replica is slow to the host. Returns the
- * number of slots affected.
+ * Fails all expired slots, and passes reads that wait for one slow replica of several to the host.
+ * Returns the number of slots affected.
  */
 export function expireSlots(): u32 {
   const timeout = requestTimeoutMs << 6;
@@ -46,6 +47,8 @@ export function expireSlots(): u32 {
     }
     soonest = min(soonest, timeout - age);
     if (state != STATE_OPEN || !slotAsksOne(slot)) continue;
+    // Asking the only replica again would add to its load.
+    if (slotReplicas(slot) == 1) continue;
     if (age < patience) {
       soonest = min(soonest, patience - age);
       continue;

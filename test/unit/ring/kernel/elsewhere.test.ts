@@ -102,6 +102,28 @@ describe("a node that is not a replica of a key", () => {
     expect(client.replies()).toEqual(["v", "PONG"]);
   });
 
+  test("does not send a read again to a slow replica that is the only one", () => {
+    const ring = new WiredKernels({ nodes: 2, sets: [[0]], requestTimeoutMs: 1600 });
+    const outsider = ring.node(1);
+    alone(ring.node(0), "set", "k", "v");
+    ring.stopped.add(0);
+    const client = outsider.client(ONE).call("get", "k");
+    outsider.endTurn();
+    ring.pass(1599);
+    expect(outsider.expire()).toBe(0);
+    ring.stopped.clear();
+    ring.settle();
+    expect(client.replies()).toEqual(["v"]);
+    ring.stopped.add(0);
+    client.call("get", "k");
+    outsider.endTurn();
+    ring.pass(1600);
+    expect(outsider.expire()).toBe(1);
+    outsider.endTurn();
+    expect(client.replies()).toEqual([noQuorum(1, 1, 0, false, true)]);
+    expect(outsider.retries).toEqual([]);
+  });
+
   test("lets the host retry a read if the replica is slow", () => {
     const ring = new WiredKernels({ nodes: 4, sets: [[0, 1, 2]], requestTimeoutMs: 1600 });
     const d = ring.node(3);
