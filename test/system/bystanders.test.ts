@@ -123,7 +123,7 @@ it("a burst of reads of a large value on another member does not precede a small
   }
   expect(await client.get(key)).toBe("1");
   const answered = () => sockets.filter(({ bytesRead }) => bytesRead > "+PONG\r\n".length).length;
-  expect(answered()).toBeLessThanOrEqual(4);
+  expect(answered()).toBeLessThanOrEqual(2);
   await until(() => answered() === sockets.length);
 });
 

@@ -31,8 +31,8 @@ export class LargeReplies {
   get mustWait(): boolean {
     const { output, limits } = this.#parts;
     if (output.delaysReplies || this.#turnBytes > MAX_TURN_BYTES) return true;
-    const bytes = this.#expectedBytes;
-    return bytes !== 0 && bytes > limits.inFlightBudgetBytes * ASSURED_SHARE;
+    const mostBytes = Math.min(MAX_TURN_BYTES, limits.inFlightBudgetBytes * ASSURED_SHARE);
+    return this.#expectedBytes > mostBytes;
   }
 
   /** Counts a reply that will arrive later. A negative size ends that. */

@@ -79,7 +79,10 @@ export class ReplyAdmission {
 
   #defersForecast(forecast: Forecast | undefined, replyBytes: number): boolean {
     if (forecast === undefined) return false;
-    if (forecast.isProbe) this.#awaitedProbe = forecast.request;
+    if (forecast.isProbe) {
+      this.#awaitedProbe = forecast.request;
+      this.#door.replySizes.noteProbe(forecast.request!);
+    }
     if (this.defers(forecast.bytes) || this.mustWait) return true;
     this.#awaitedProbe = undefined;
     this.#forecast = forecast;

@@ -12,7 +12,6 @@ import type { Arguments } from "../../store/arguments.ts";
 import { runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
-import { InputRepeats } from "./input-repeats.ts";
 import { splitParts } from "./pending-input.ts";
 import { RequestWalker } from "./request-walker.ts";
 
@@ -35,28 +34,28 @@ const MAX_WORDS = 32;
 /** The limits for the remembered requests. */
 const MAX_REMEMBERED = 1024;
 const MAX_REQUEST_BYTES = 1024;
-const MAX_HASHED_BYTES = 256;
+const MAX_RELAYED_BYTES = 256;
 /**
  * A cluster member answers later, so many reads can start before the first reply counts. It examines
  * one in this many chunks even if nothing is unread, which notices a large value early enough.
+ * A member that forwards reads examines every chunk, because the small replies from another member
+ * would wait for every large reply that it has missed.
  */
 const SAMPLE_STRIDE = 4;
-/**
- * Further equal probes wait for the reply to one of these. If the value is large, small replies
- * from the same member arrive only after the replies to all of them.
- */
-const MAX_PROBES = 2;
+/** Further equal probes wait for the reply to one of these. In a proxy, writes are probes too. */
+const MAX_PROBES = { member: 1, proxy: 4 } as const;
 
 export class ReplySizes {
   readonly #node: Dispatcher;
   readonly #output: { readonly replyBytes: number; readonly delaysReplies: boolean };
   readonly #remembered = new Map<RequestKey, number>();
-  /** The number of unanswered probes, by request, and how many of those requests are repeated. */
+  /** The number of unanswered probes, by request. */
   readonly #probes = new Map<RequestKey, number>();
-  #repeatedProbes = 0;
+  /** The requests of these probes that a further client has sent meanwhile. */
+  readonly #repeated = new Set<RequestKey>();
   #chunks = 0;
-  /** Created at the first input of a cluster member. */
-  #repeats: InputRepeats | undefined;
+  /** Whether the ring's latest replica sets include one without this member. */
+  #placement: { readonly sets: object; readonly forwards: boolean } | undefined;
 
   constructor(
     node: Dispatcher,
@@ -74,7 +73,7 @@ export class ReplySizes {
   ): Forecast | undefined {
     const node = this.#node;
     const output = this.#output;
-    if (this.#isCalm && (node.ring === undefined || !this.#samples(parts, total))) return undefined;
+    if (this.#isCalm && !this.#samples()) return undefined;
     if (!session.authenticated || node.backend !== undefined) return undefined;
     const input = joined(total <= MAX_INPUT_BYTES ? parts : splitParts(parts, MAX_INPUT_BYTES)[0]);
     const requests = new RequestWalker(input);
@@ -96,16 +95,22 @@ export class ReplySizes {
     return forecast;
   }
 
-  /** True if no client is behind, and no equal probes are running. */
+  /** True if no client is behind, and no probe is repeated. */
   get #isCalm(): boolean {
-    return this.#output.replyBytes === 0 && this.#repeatedProbes === 0;
+    return this.#output.replyBytes === 0 && this.#repeated.size === 0;
   }
 
-  /** The first repetitions of an input are always sampled, because they may start a burst. */
-  #samples(parts: readonly Uint8Array[], total: number): boolean {
-    this.#repeats ??= new InputRepeats();
-    const repeats = total > MAX_HASHED_BYTES ? 0 : this.#repeats.add(joined(parts));
-    return ++this.#chunks % SAMPLE_STRIDE === 0 || (repeats !== 0 && repeats <= MAX_PROBES);
+  /** Returns true if the next chunk is examined although no client is behind. */
+  #samples(): boolean {
+    const ring = this.#node.ring?.ring;
+    if (ring === undefined) return false;
+    const { sets } = ring;
+    if (this.#placement?.sets !== sets) {
+      const forwards = sets.some(({ local }) => !local.includes(ring.topology.self));
+      this.#placement = { sets, forwards };
+    }
+    const forwards = this.#placement.forwards || this.#node.forwarding !== undefined;
+    return forwards || ++this.#chunks % SAMPLE_STRIDE === 0;
   }
 
   /**
@@ -113,7 +118,7 @@ export class ReplySizes {
    * throughput, so all short input counts as a probe until its reply is known.
    */
   ofRelayed(input: Uint8Array): Forecast | undefined {
-    if (input.length > MAX_HASHED_BYTES) return undefined;
+    if (input.length > MAX_RELAYED_BYTES) return undefined;
     // V8 stores 30 bits without an allocation.
     const request = fnv1a(input) >>> 2;
     const last = this.#remembered.get(request);
@@ -167,7 +172,7 @@ export class ReplySizes {
   learn(request: RequestKey, bytes: number): void {
     const remembered = this.#remembered;
     // A frequent request stays known, because its clients would otherwise wait for probes again.
-    const isFrequent = remembered.delete(request) || (this.#probes.get(request) ?? 0) >= 2;
+    const isFrequent = remembered.delete(request) || this.#repeated.has(request);
     if (bytes < LARGE_REPLY_BYTES && !isFrequent) return;
     if (remembered.size === MAX_REMEMBERED) remembered.delete(remembered.keys().next().value!);
     remembered.set(request, bytes);
@@ -175,28 +180,33 @@ export class ReplySizes {
 
   /** Returns true if a probe must wait until an equal one has been answered. */
   hasEnoughProbes(request: RequestKey): boolean {
-    return (this.#probes.get(request) ?? 0) >= MAX_PROBES && !this.#remembered.has(request);
+    const most = MAX_PROBES[this.#node.backend === undefined ? "member" : "proxy"];
+    return (this.#probes.get(request) ?? 0) >= most && !this.#remembered.has(request);
+  }
+
+  /** Records that a probe has arrived, whether it runs or waits. */
+  noteProbe(request: RequestKey): void {
+    if (this.#probes.has(request)) this.#repeated.add(request);
   }
 
   beginProbe(request: RequestKey): void {
-    const count = (this.#probes.get(request) ?? 0) + 1;
-    this.#probes.set(request, count);
-    if (count === 2) this.#repeatedProbes++;
+    this.#probes.set(request, (this.#probes.get(request) ?? 0) + 1);
   }
 
   /** Returns true if other probes may be waiting. */
   endProbe(request: RequestKey): boolean {
     const count = this.#probes.get(request)!;
-    if (count === 1) this.#probes.delete(request);
-    else this.#probes.set(request, count - 1);
-    if (count === 2) this.#repeatedProbes--;
-    return count >= MAX_PROBES;
+    if (count > 1) {
+      this.#probes.set(request, count - 1);
+      return true;
+    }
+    this.#probes.delete(request);
+    return this.#repeated.delete(request);
   }
 
   /** Forgets the replies when no client is behind, because the values change. */
   tick(): void {
     if (this.#isCalm) this.#remembered.clear();
-    this.#repeats?.clear();
   }
 }
 
