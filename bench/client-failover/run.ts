@@ -34,6 +34,8 @@ const START_MS = 20_000;
 const RECOVERY_MS = 12_000;
 /** How long the clients write undisturbed before and after the event, in ms. */
 const CALM_MS = 1000;
+/** The least age of the idle connections. A shutdown waits for one that was used in the last 2 s. */
+const IDLE_AGE_MS = 2500;
 const LOOK_MS = 50;
 const KEYS_PER_READ = 200;
 
@@ -51,6 +53,7 @@ export async function measure(
         .flatMap(({ server, sentinelPort }) => [server.port, sentinelPort ?? []].flat())
         .map(openIdle),
     );
+    const aged = sleep(IDLE_AGE_MS);
     const writers = clients.map(
       (client) =>
         new WriterProcess(processes, client, {
@@ -68,7 +71,7 @@ export async function measure(
       await untilWorking(writers, START_MS);
       const broken = writers.find(({ isWorking }) => !isWorking);
       if (broken) throw new Error(`${broken.client.label} cannot write: ${broken.lastError}`);
-      await sleep(CALM_MS);
+      await Promise.all([sleep(CALM_MS), aged]);
 
       const began = Date.now();
       const running = await cause(event, members, mode);
