@@ -41,10 +41,12 @@ export function resultsPage(
 
 function goalList(goals: readonly Goal[]): string {
   const missed = goals.filter(({ met }) => !met);
+  const line = ({ met, what, value, limit }: Goal) =>
+    `- ${met ? "Met" : "Missed"}: ${what}: ${value}, goal ${limit}`;
   return [
     `${goals.length - missed.length} of ${goals.length} met.`,
     "",
-    ...missed.map(({ what, value, limit }) => `- Missed: ${what}: ${value}, goal ${limit}`),
+    ...[...missed, ...goals.filter(({ met }) => met)].map(line),
   ]
     .join("\n")
     .trimEnd();
