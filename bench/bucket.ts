@@ -26,9 +26,14 @@ const SET_LOADS = [
   { clients: 1, count: 20_000 },
   { clients: 50, count: 60_000 },
 ];
-/** A snapshot is due when a change is a day old, so a home with this clock takes one at its start. */
+/**
+ * A snapshot is due when a change is a day old, so a home with this clock takes one at its start.
+ * Formatted dates keep the real time, because MinIO rejects a request that is signed with another.
+ */
 const A_DAY_LATER = `--import=data:text/javascript,${encodeURIComponent(
-  "const { now } = Date; Date.now = () => now() + 86_400_000;",
+  `const [{ now }, { toISOString }, dayMs] = [Date, Date.prototype, 86_400_000];
+  Date.now = () => now() + dayMs;
+  Date.prototype.toISOString = function () { return toISOString.call(new Date(this - dayMs)); };`,
 )}`;
 
 type Row = readonly [goal: Goal, detail: string];
