@@ -11,6 +11,8 @@ export interface BucketStore {
   urlOf(prefix: string): string;
   /** The environment variables that a node needs. */
   readonly variables: Readonly<Record<string, string>>;
+  /** JavaScript that sets the clock ahead by which a node dates the objects in this store. */
+  readonly advanceOneDay: string;
   stop(): Promise<void>;
 }
 
@@ -20,6 +22,7 @@ const CREDENTIALS = { accessKeyId: "ringlet-bench", secretAccessKey: "ringlet-be
 export const directoryStore = (folder: string): BucketStore => ({
   urlOf: (prefix) => pathToFileURL(join(folder, prefix)).href,
   variables: {},
+  advanceOneDay: "const { now } = Date; Date.now = () => now() + 86_400_000;",
   stop: async () => {},
 });
 
@@ -52,6 +55,9 @@ export async function startMinio(processes: Processes, folder: string): Promise<
   return {
     urlOf: (prefix) => `s3://bench/${prefix}?endpoint=${endpoint}`,
     variables: { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey },
+    // A node follows the Date headers of the store, and must sign its requests with the real time.
+    advanceOneDay:
+      "const { parse } = Date; Date.parse = (text) => parse(text) + (/GMT$/.test(text) ? 86_400_000 : 0);",
     stop: () => processes.end(child),
   };
 }

@@ -26,15 +26,6 @@ const SET_LOADS = [
   { clients: 1, count: 20_000 },
   { clients: 50, count: 60_000 },
 ];
-/**
- * A snapshot is due when a change is a day old, so a home with this clock takes one at its start.
- * Formatted dates keep the real time, because MinIO rejects a request that is signed with another.
- */
-const A_DAY_LATER = `--import=data:text/javascript,${encodeURIComponent(
-  `const [{ now }, { toISOString }, dayMs] = [Date, Date.prototype, 86_400_000];
-  Date.now = () => now() + dayMs;
-  Date.prototype.toISOString = function () { return toISOString.call(new Date(this - dayMs)); };`,
-)}`;
 
 type Row = readonly [goal: Goal, detail: string];
 
@@ -131,7 +122,9 @@ async function sizeRows(
   ]);
   const valkey = await timed(startValkey);
   await valkey.server.stop();
-  const { server, seconds } = await timed(() => startHome(processes, store, prefix, A_DAY_LATER));
+  // A snapshot is due when a change is a day old, so this home takes one at its start.
+  const aDayLater = `--import=data:text/javascript,${encodeURIComponent(store.advanceOneDay)}`;
+  const { server, seconds } = await timed(() => startHome(processes, store, prefix, aDayLater));
   try {
     const began = performance.now();
     const resident = residentBytes(server.pid);
