@@ -60,7 +60,7 @@ export class SharedBuffers {
     }
   }
 
-  /** Otherwise the output of disconnected clients would stay in memory until a garbage collection. */
+  /** Returns an unsent buffer to the pool, so that it need not wait for a garbage collection. */
   #giveWhenClosed(socket: Socket, buffer: Uint8Array): void {
     const buffers = this.#unsent.get(socket) ?? [];
     if (buffers.push(buffer) > 1) return;
