@@ -11,7 +11,7 @@ export interface BucketStore {
   urlOf(prefix: string): string;
   /** The environment variables that a node needs. */
   readonly variables: Readonly<Record<string, string>>;
-  /** JavaScript that sets the clock ahead by which a node dates the objects in this store. */
+  /** JavaScript that a node preloads, so that it dates its objects one day ahead. */
   readonly advanceOneDay: string;
   stop(): Promise<void>;
 }

@@ -38,8 +38,8 @@ const MAX_RELAYED_BYTES = 256;
 /**
  * A cluster member answers later, so many reads can start before the first reply counts. It examines
  * one in this many chunks even if nothing is unread, which notices a large value early enough.
- * A member that forwards reads examines every chunk, because the small replies from another member
- * would wait for every large reply that it has missed.
+ * A member that forwards reads examines every chunk. Replies from another member arrive in order, so
+ * each unnoticed read of a large value would delay the small replies after it.
  */
 const SAMPLE_STRIDE = 4;
 /** Further equal probes wait for the reply to one of these. In a proxy, writes are probes too. */
@@ -51,7 +51,7 @@ export class ReplySizes {
   readonly #remembered = new Map<RequestKey, number>();
   /** The number of unanswered probes, by request. */
   readonly #probes = new Map<RequestKey, number>();
-  /** The requests of these probes that a further client has sent meanwhile. */
+  /** The requests that arrived again while a probe for the same request was unanswered. */
   readonly #repeated = new Set<RequestKey>();
   #chunks = 0;
   /** Whether the ring's latest replica sets include one without this member. */
@@ -95,12 +95,12 @@ export class ReplySizes {
     return forecast;
   }
 
-  /** True if no client is behind, and no probe is repeated. */
+  /** True if no large replies are unread or expected, and no request in #repeated is unanswered. */
   get #isCalm(): boolean {
     return this.#output.replyBytes === 0 && this.#repeated.size === 0;
   }
 
-  /** Returns true if the next chunk is examined although no client is behind. */
+  /** Decides whether to examine the next chunk of input while #isCalm is true. */
   #samples(): boolean {
     const ring = this.#node.ring?.ring;
     if (ring === undefined) return false;

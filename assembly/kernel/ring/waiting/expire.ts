@@ -20,8 +20,8 @@ import {
 import { slotFail, slotFailClient, slotRetry } from "./slots";
 
 /**
- * Fails all expired slots, and passes reads that wait for one slow replica of several to the host.
- * Returns the number of slots affected.
+ * Fails all expired slots. If a read is waiting for a slow replica and the key has other replicas,
+ * passes the read to the host for a retry. Returns the number of slots affected.
  */
 export function expireSlots(): u32 {
   const timeout = requestTimeoutMs << 6;
