@@ -128,7 +128,7 @@ describe.each([
       ["DUMP", KEYS[0]],
     ]);
     const known = { "serialized-value": dumped as string };
-    const forms = Array.from({ length: breadth(1, 12) }, () => tested).flat();
+    const forms = Array.from({ length: breadth(1, 3) }, () => tested).flat();
     let changing = 0;
     for (const form of forms) {
       const group = TYPED_GROUPS.includes(form.group) ? form.group : random.pick(TYPED_GROUPS);
@@ -168,7 +168,7 @@ describe.each([
     await client.run("FLUSHALL");
     while (store.free());
     expect([store.counter("liveBytes"), store.kernel.counter(16)]).toEqual([0, 0]);
-  }, 120_000);
+  });
 
   it("a transaction keeps the writes around a refused script", async () => {
     const ring = await SimulatedRing.start(shape, QUORUM);

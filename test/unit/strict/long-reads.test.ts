@@ -112,4 +112,4 @@ it("long reads return the data as of their start, and change nothing", async () 
   }
   expect(one.state).toEqual(other.state);
   expect(long).toBeGreaterThan(5);
-}, 120_000);
+});

@@ -168,5 +168,5 @@ describe("indexes", () => {
 
   it("keeps the metadata and a counter bounded over 20 replacements", async () => {
     await expectBoundedAfter(20);
-  }, 120_000);
+  });
 });
