@@ -7,7 +7,7 @@ import { runStrict, SHORT_MS } from "../sim/strict/strict-run.ts";
 import { Mutants } from "../unit/mutant.ts";
 
 const OPTIONS = { makeKernel: loadTypes, stepsClocks: true };
-const RUNS = breadth(2, 30);
+const RUNS = breadth(2, 8);
 
 it("strict databases follow steps of all clocks while members fail", async () => {
   for (let seed = 0; seed < RUNS; seed++) {

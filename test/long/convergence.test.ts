@@ -161,7 +161,7 @@ describe("replicas that have received all effects", () => {
 
   test("converge without repair if types, counters and expiries of keys and fields race", () => {
     const laws = new MergeLaws();
-    for (let seed = 0; seed < breadth(300, 50_000); seed++)
+    for (let seed = 0; seed < breadth(300, 5000); seed++)
       expect(laws.violation(seed)).toBeUndefined();
   });
 

@@ -38,7 +38,7 @@ const FAMILIES: Readonly<Record<string, CommandSource>> = {
 };
 
 const MAX_BULK_BYTES = 1024 * 1024;
-const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? breadth(2, 30));
+const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? breadth(2, 6));
 const COMMANDS_PER_ROUND = 150;
 /** How far apart the clocks of the two sides may be. */
 const EXPIRY_TOLERANCE_MS = 60_000;

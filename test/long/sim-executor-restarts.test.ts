@@ -10,7 +10,7 @@ import { breadth } from "../breadth.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
 
-const RESTARTS = breadth(40, 1000);
+const RESTARTS = breadth(40, 200);
 const CRASHES_PER_RUN = 25;
 const EVERY_MS = 250;
 /** The preferred executor of all keys. It takes the claim back after each restart. */

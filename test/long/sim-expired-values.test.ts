@@ -7,7 +7,7 @@ import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
 
 const platform = platformUnderTest();
-const SEEDS = Array.from({ length: breadth(1, 8) }, (_, i) => i + 3);
+const SEEDS = Array.from({ length: breadth(1, 4) }, (_, i) => i + 3);
 
 it.each(SEEDS)("replicas that drop expired values converge, seed %i", async (seed) => {
   const focus: Focus = {

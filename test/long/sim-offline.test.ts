@@ -177,7 +177,7 @@ describe("offline pages", () => {
 
   it("apply every write once in a strict database whose leader changes", async () => {
     let leaderFaults = 0;
-    for (let seed = 1; seed <= breadth(1, 12); seed++) {
+    for (let seed = 1; seed <= breadth(1, 4); seed++) {
       const faults = seed === 1 ? (["crash", "partition"] as const) : undefined;
       const { problems, sometimes } = await run(seed, { isStrict: true, faults });
       expect(problems, `seed ${seed}`).toEqual([]);

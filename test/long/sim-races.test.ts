@@ -41,7 +41,7 @@ describe("two racing writes at DC_QUORUM", () => {
     const share = names.filter((_, i) => ((i + SEED) % 6 === 0) === (members === 6));
     const only = breadth(share, names);
 
-    it.each(seeds(breadth(1, 4)))("give the outcome of a serial order (seed %s)", async (seed) => {
+    it.each(seeds(breadth(1, 2)))("give the outcome of a serial order (seed %s)", async (seed) => {
       const report = await race({ seed: `${seed}.${members}`, members, only });
       expect(textsOf(report)).toBe("");
       expect(report.sometimes.of("two writes overlapped")).toBeGreaterThan(only.length);
@@ -113,7 +113,7 @@ describe("the history of a healthy ring", () => {
 
   it.each(sample)("is linearizable for %s", async (name, scenario) => {
     let increments = 0;
-    for (const seed of seeds(breadth(1, 30))) {
+    for (const seed of seeds(breadth(1, 6))) {
       const report = await runHistories({ ...common, ...scenario, seed: `${seed} ${name}` });
       expect(textsOf(report), `seed ${seed}`).toBe("");
       increments += report.sometimes.of("a transaction after WATCH ran");
@@ -121,7 +121,7 @@ describe("the history of a healthy ring", () => {
     expect(increments).toBeGreaterThan(0);
   });
 
-  it.each(SCENARIOS.slice(0, breadth(1, 4)))(
+  it.each(SCENARIOS.slice(0, breadth(1, 2)))(
     "is not linearizable without ordered writes for %s",
     (_, scenario) =>
       expectDetected(

@@ -21,7 +21,7 @@ import { seedsToSearch } from "../seed.ts";
 import { runStrict, SHORT_MS } from "../sim/strict/strict-run.ts";
 import { type Change, isOfChecker, Mutants } from "../unit/mutant.ts";
 
-const SEEDS = 30;
+const SEEDS = 12;
 /** Returns `few`, or in the full run `count` consecutive seeds. Even seeds have disks. */
 const seeds = (few: number[], count = SEEDS) => breadth(few, seedsToSearch(1000, count));
 

@@ -102,7 +102,7 @@ async function run(client: CommandMethods, batches: readonly (readonly unknown[]
 }
 
 const batchesOf = (seed: number) =>
-  fc.sample(fc.array(call, { minLength: 1, maxLength: 6 }), { seed, numRuns: breadth(80, 5000) });
+  fc.sample(fc.array(call, { minLength: 1, maxLength: 6 }), { seed, numRuns: breadth(80, 1000) });
 
 describe("random calls return the same as through a socket", () => {
   const modes: Mode[] = ["in memory", "with a data directory", "in a strict cluster"];

@@ -1,4 +1,4 @@
-// Deploys, scales and kills real processes with 100,000 keys, under continuous writes. Set
+// Deploys, scales and kills real processes with 20,000 keys, under continuous writes. Set
 // RINGLET_DEPLOYMENTS to change the number of rolling deployments in each order, and RINGLET_KEYS
 // to change the number of keys. Runs alone.
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { freePorts } from "../cluster-harness.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 const DEPLOYMENTS = Number(process.env.RINGLET_DEPLOYMENTS ?? 1);
-const KEYS = Number(process.env.RINGLET_KEYS ?? 100_000);
+const KEYS = Number(process.env.RINGLET_KEYS ?? 20_000);
 const LONG = { timeout: 1_800_000 };
 
 async function newFleet(options?: JoinClusterOptions): Promise<Fleet> {

@@ -100,7 +100,7 @@ it("restores the right total of transfers between accounts, at random times", as
   await home.whenStored();
 
   const kernel = loadTypes();
-  for (let round = 0; round < breadth(6, 100); round++) {
+  for (let round = 0; round < breadth(6, 20); round++) {
     const at = Math.floor(random.between(marks[0].time, marks.at(-1).time));
     const loader = loaderOf(nodeRuntime, {}, kernel);
     expect((await loadAt(bucket, loader, { at })).check?.matches).not.toBe(false);

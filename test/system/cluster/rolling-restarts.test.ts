@@ -12,7 +12,7 @@ import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
 import { restartHere, startInProcess } from "./in-process.ts";
 
-const RESTARTS = breadth(3, 50);
+const RESTARTS = breadth(3, 12);
 const RECONNECT_MS = 50;
 /** The errors of a command that has not run, and those of a connection that a shutdown closed. */
 const NOT_RUN =

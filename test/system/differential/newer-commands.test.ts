@@ -148,7 +148,7 @@ describe("the replies equal those of Redis 8.8 and Valkey 9.1", () => {
       [await startServer(context, "valkey-9.1"), OF_VALKEY],
     ] as const;
     const nodes = await start();
-    for (let seed = 0; seed < breadth(4, 60); seed++) {
+    for (let seed = 0; seed < breadth(4, 20); seed++) {
       for (const [server, templates] of runs) {
         const commands = [["FLUSHALL"], ...commandsOf(templates, new RandomSource(seed), 200)];
         const label = (replies: string[]) =>

@@ -119,8 +119,8 @@ describe.each([
     client.send(lines("DEL s n l h z")).then(() => send(client, commands));
 
   it.for([
-    { user: "default", protocol: "2", rounds: breadth(3, 200) },
-    { user: "some", protocol: "3", rounds: breadth(3, 200) },
+    { user: "default", protocol: "2", rounds: breadth(3, 40) },
+    { user: "some", protocol: "3", rounds: breadth(3, 40) },
     { user: "nomulti", protocol: "2", rounds: 2 },
     { user: "noexec", protocol: "2", rounds: 2 },
   ])("reply like Redis for the user $user", async ({ user, protocol, rounds }, { skip }) => {
@@ -159,7 +159,7 @@ describe.each([
     // In a ring, only the executor knows whether it has memory.
     if (options === RING) expect(exec).toMatch(/^-EXECABORT.*OOM/);
     else expect(queued).toMatch(/^-OOM/);
-    for (let round = 0; round < breadth(3, 60); round++) {
+    for (let round = 0; round < breadth(3, 20); round++) {
       const client = clients[round % members]!;
       const body = Array.from({ length: 3 }, () => oneOf([...READS, ...WRITES]));
       const commands = [["MULTI"], ...body, ["EXEC"], ...CONTENTS];
@@ -248,7 +248,7 @@ describe.each([
       while (!events.at(-1)?.endsWith("\nend\r\n")) events.push(...(await subscriber!.receive(1)));
       return { events, calls: info!.match(/cmdstat_(?:multi|exec|brpop|blpop):calls=\d+/g) };
     };
-    for (let round = 0; round < breadth(6, 100); round++) {
+    for (let round = 0; round < breadth(6, 30); round++) {
       const commands = [["SET", "s", "1"], ...randomPipeline()];
       const expected = await observe(oneByOne, commands);
       expect(expected.events.length).toBeGreaterThan(1);

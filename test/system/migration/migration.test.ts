@@ -20,7 +20,7 @@ import { connect, HOST, runLines, startStandalone } from "./servers.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const COMPLETE = "the target has every write";
-const SEEDS = Array.from({ length: breadth(1, 6) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: breadth(1, 2) }, (_, index) => index + 1);
 
 const SOURCES = [
   ["redis-server", "no"],

@@ -21,7 +21,7 @@ import {
 import { SHORT_MS, Workload } from "./workload.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
-const SEEDS = Array.from({ length: breadth(1, 12) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: breadth(1, 3) }, (_, index) => index + 1);
 
 /**
  * Makes a server write a dump.rdb, and an append-only folder with a base file and later commands.

@@ -1,6 +1,6 @@
 /**
  * Fuzzes the codec against the reference parsers. RINGLET_FUZZ_INPUTS sets the inputs per parser
- * (default 20,000, and 1,000,000 in full CI), and RINGLET_FUZZ_SEED selects them.
+ * (default 20,000, and 100,000 in full CI), and RINGLET_FUZZ_SEED selects them.
  */
 import { afterAll, expect, it } from "vitest";
 import { type FuzzResult, fuzzReport, runFuzz } from "../../fuzz/run-fuzz.ts";

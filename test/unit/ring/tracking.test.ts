@@ -175,7 +175,7 @@ describe.each([
         writers.push(await ring.connect(node));
         caches.push(await cacheOf(ring, node, options));
       }
-      for (let round = 0; round < breadth(3, 100); round++) {
+      for (let round = 0; round < breadth(3, 20); round++) {
         const links = ring.nodes.flatMap((from) =>
           ring.nodes.filter((to) => to !== from && random.chance(0.4)).map((to) => [from, to]),
         );

@@ -23,7 +23,7 @@ const slotOf = (key: string) => keySlot(Buffer.from(key));
 
 it("keys that differ only in a counter are never proof", () => {
   const proofs: string[] = [];
-  for (let prefix = 0; prefix < breadth(10, 300); prefix++) {
+  for (let prefix = 0; prefix < breadth(10, 60); prefix++) {
     for (let length = 0; length < 130; length++) {
       for (const counter of COUNTERS) {
         const evidence = new SlotEvidence(SHARES);

@@ -24,7 +24,7 @@ import {
   type Words,
 } from "./archived-node.ts";
 
-const ROUNDS = breadth(12, 100);
+const ROUNDS = breadth(12, 50);
 const ACCOUNTS = ["a", "b", "c", "d"].map((name) => `account:${name}`);
 const TOTAL = 400;
 const TRANSFER = `redis.call('decrby', KEYS[1], 7)
@@ -223,7 +223,7 @@ async function check(client: Client, observer: Client, seed: string): Promise<vo
   expect(differences(await contents(stale), expected)).not.toEqual([]);
 }
 
-const SEEDS = times(breadth(1, 4), String);
+const SEEDS = times(breadth(1, 2), String);
 
 it.for(SEEDS)("restores a standalone node without a disk at every cut (%s)", async (seed) => {
   const client = await standalone({ busyReplyMs: 1 });

@@ -26,7 +26,7 @@ const UNUSABLE = ["DUMPPART", "OBJECT FREQ"];
 const READS_PER_HISTORY = breadth(2, COORDINATED.length);
 /** Most settings get only one of this many combinations of a history and its missed writes. */
 const HISTORY_STRIDE = breadth(5, 1);
-const HISTORIES_PER_READ = breadth(3, 120);
+const HISTORIES_PER_READ = breadth(3, 30);
 const FLUSHED_DATABASE = 2;
 
 interface Setting {

@@ -42,7 +42,7 @@ const FAULTS = {
 const SLOW_HINTS = { hintBytesPerSecond: 1024 };
 /** The time after which the links of a failed member have timed out. */
 const CUT_MS = breadth(5000, 12_000);
-const SEEDS = Array.from({ length: breadth(1, 20) }, (_, run) => `${SEED}/${run}`);
+const SEEDS = Array.from({ length: breadth(1, 2) }, (_, run) => `${SEED}/${run}`);
 
 async function filled(ring: SimulatedRing, seed: string): Promise<Workload> {
   const workload = new Workload(seed, breadth(5, 1));

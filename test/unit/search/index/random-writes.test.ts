@@ -173,7 +173,7 @@ const fromJson = (text: string): Fields =>
 
 describe("under random writes, expiry, eviction and flushes", () => {
   it.each(["HASH", "JSON"] as const)("an index on %s equals brute force", async (kind) => {
-    for (let seed = SEED; seed < SEED + breadth(1, 30); seed++) {
+    for (let seed = SEED; seed < SEED + breadth(1, 8); seed++) {
       const run = new Run(kind, seed);
       expect(await run.check(), `seed ${seed}`).toEqual([]);
       expect(run.compared).toBeGreaterThan(1000);

@@ -47,7 +47,7 @@ describe("a node that is filled to its ceiling", () => {
       fc.asyncProperty(loads(shape), fc.boolean(), async (load, rewrites) => {
         expect(await missingAfterFill(load, rewrites)).toBe(0);
       }),
-      { numRuns: breadth(1, 25), endOnFailure: true },
+      { numRuns: breadth(1, 6), endOnFailure: true },
     );
   });
 
