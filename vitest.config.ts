@@ -86,14 +86,14 @@ const unitProject = (name: string, include: string[], exclude: string[]) => ({
 /**
  * Returns two projects for tests that start processes. Failure detection and elections depend on
  * time, so the files that kill or pause processes run after all others, and because they mostly wait,
- * two at a time, or one with the large counts. The others share the cores, and their clusters get a
- * longer election timeout (see startCluster()).
+ * two at a time. The others share the cores, and their clusters get a longer election timeout (see
+ * startCluster()).
  */
 function projectsOf(
   name: string,
   include: string[],
   serialFiles: string[],
-  { isolate = false, env = {}, exclude = [BREADTH], serialWorkers = breadth(2, 1) } = {},
+  { isolate = false, env = {}, exclude = [BREADTH] } = {},
 ) {
   const common = { ...COMMON, isolate, globalSetup: GLOBAL_SETUP };
   const shared = {
@@ -107,9 +107,9 @@ function projectsOf(
     include: serialFiles,
     exclude,
     env,
-    maxWorkers: serialWorkers,
+    maxWorkers: 2,
     // The projects of a group must have the same number of workers.
-    sequence: { groupOrder: serialWorkers },
+    sequence: { groupOrder: 1 },
   };
   return [{ test: { ...common, ...shared } }, { test: { ...common, ...serial } }];
 }
@@ -153,7 +153,6 @@ export default defineConfig({
         env: { RINGLET_BREADTH: "true" },
         exclude: [MOVES],
         isolate: true,
-        serialWorkers: 1,
       }),
       projectsOf("breadth-moves", [MOVES], [], {
         env: { RINGLET_BREADTH: "true" },

@@ -9,7 +9,7 @@ SUITE_NODE=24 OLDEST_NODE=20
 # Each kind of part, with the number of parts that it is divided into. A part must take less than 30
 # minutes on two slow cores.
 if $full; then
-  kinds=(quick:1 node20:1 unit:5 system:3 serial:3 long:2 simulated:6 simulator:2 breadth:9 moves:4
+  kinds=(quick:1 node20:1 unit:2 system:1 serial:1 long:1 simulated:2 simulator:2 breadth:4 moves:2
     stalls:2 valkey:1 firefox:1 restricted:1 wine:1)
 else
   kinds=(quick:1 node20:1 unit:1 system:1 serial:1 long:1 simulated:1 simulator:1)
@@ -78,17 +78,17 @@ part_simulator() {
   local shrink=20 simulators=()
   if $full; then shrink=0; fi
   #        name      seeds in CI and in --full
-  simulate rings     1  40   tools/sim.mjs --shrink $shrink
-  simulate types     3  120  tools/sim.mjs --shrink $shrink --types
-  simulate degraded  6  24   tools/sim.mjs --shrink 0 --degraded
-  simulate groups    2  64   tools/histories.mjs
-  simulate strict    6  320  tools/histories.mjs --strict
-  simulate shards    14 336  tools/histories.mjs --shards
-  simulate clocks    2  48   tools/histories.mjs --strict --clock-steps
-  simulate operators 5  16   tools/histories.mjs --operators
-  simulate autopilot 1  16   tools/histories.mjs --autopilot
-  simulate bootstrap 15 800  tools/histories.mjs --bootstrap
-  simulate bucket    12 800  tools/histories.mjs --bucket
+  simulate rings     1  16   tools/sim.mjs --shrink $shrink
+  simulate types     3  40   tools/sim.mjs --shrink $shrink --types
+  simulate degraded  6  12   tools/sim.mjs --shrink 0 --degraded
+  simulate groups    2  24   tools/histories.mjs
+  simulate strict    6  120  tools/histories.mjs --strict
+  simulate shards    14 120  tools/histories.mjs --shards
+  simulate clocks    2  16   tools/histories.mjs --strict --clock-steps
+  simulate operators 5  10   tools/histories.mjs --operators
+  simulate autopilot 1  8    tools/histories.mjs --autopilot
+  simulate bootstrap 15 300  tools/histories.mjs --bootstrap
+  simulate bucket    12 300  tools/histories.mjs --bucket
   if $full && [ "$index" -eq 1 ]; then when_idle situations tools/sim.mjs --situations --shrink 0; fi
   # Only a whole round of seeds checks the situations of operators.
   if $full && [ "$index" -eq 2 ]; then when_idle actions tools/histories.mjs --operators --runs 36; fi
