@@ -34,7 +34,8 @@ export async function serveBefore(
   return await serveInProcess({ flags: await proxyFlags(server, dataStore, lines) });
 }
 
-async function serveHere(options: ServeInProcessOptions = {}): Promise<ServedNode> {
+/** Like serveInProcess(), also in breadth runs. Use it if the test inspects its own process. */
+export async function serveHere(options: ServeInProcessOptions = {}): Promise<ServedNode> {
   const { flags = [], env = {}, keep = false } = options;
   const listens = flags.includes("--listen") || env.RINGLET_LISTEN !== undefined;
   const listen = listens ? [] : ["--listen", "127.0.0.1:0"];

@@ -8,7 +8,7 @@ import { processBuffers } from "../../src/runtime/node/process-buffers.ts";
 import { testDirectory } from "./certificates.ts";
 import { startInProcess } from "./cluster/in-process.ts";
 import { places } from "./cluster-harness.ts";
-import { serveInProcess } from "./in-process.ts";
+import { serveHere } from "./in-process.ts";
 import { until } from "./until.ts";
 
 /** The sizes lie on both sides of the limits at which values take another path. */
@@ -94,14 +94,14 @@ async function writeBesideSlowReaders(nodes: readonly { port: number }[]): Promi
 
 it("a standalone node returns large values to fast and slow clients, and after a restart", async () => {
   const flags = ["--data", testDirectory()];
-  const node = await serveInProcess({ flags });
+  const node = await serveHere({ flags });
   await writeBesideSlowReaders([node, node]);
   await until(
     () => processBuffers().freeBytes === 0,
     () => "the idle node still has its buffers",
   );
   await node.stop();
-  await readAll(new Client(await serveInProcess({ flags })), 2);
+  await readAll(new Client(await serveHere({ flags })), 2);
 });
 
 it.each([
