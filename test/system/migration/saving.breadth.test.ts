@@ -68,13 +68,12 @@ it("a full disk leaves the previous file, and shows in INFO, the log and status"
 
 it("a kill during a save leaves the previous file, and SHUTDOWN SAVE replaces it", async () => {
   const dir = temporaryFolder();
-  const start = () => startNode({ flags: ["--dir", dir] });
-  const killed = await start();
+  const start = (...nodeFlags: string[]) => startNode({ flags: ["--dir", dir], nodeFlags });
+  const killed = await start("--import", new URL("stalled-save.mjs", import.meta.url).href);
   const first = connect(killed.port);
   await runLines(first, "SET a 1", "SAVE", "SET b 1");
   const before = readFileSync(join(dir, "dump.rdb"));
-  // The pause stops the save after it has created its file.
-  await first.client.multi().bgsave().client("PAUSE", 600_000).exec();
+  await first.client.bgsave();
   await until(() => existsSync(join(dir, "dump.rdb.part")));
   await killed.stop("SIGKILL");
   expect(readFileSync(join(dir, "dump.rdb"))).toEqual(before);
