@@ -43,7 +43,7 @@ part_node20() {
   on_node $OLDEST_NODE suite quick npm test -- "${quick_files[@]}"
   on_node $OLDEST_NODE suite members "${vitest[@]}" "${members_tests[@]}"
   on_node $OLDEST_NODE start package suite package "${vitest[@]}" --project long-package
-  RINGLET_TEST_FIRST_SHARE=4 on_node $OLDEST_NODE suite versions env -u NODE_EXTRA_CA_CERTS \
+  on_node $OLDEST_NODE suite versions env -u NODE_EXTRA_CA_CERTS \
     "${vitest[@]}" --maxWorkers=2 "${version_files[@]}"
   finish package
 }
@@ -51,7 +51,7 @@ part_node20() {
 # Unit tests only compute, so they run beside the serial tests, which mostly wait. The priority is
 # low enough for the servers to get a core at once, and too high for a unit test to time out.
 part_unit() {
-  RINGLET_TEST_FIRST_SHARE=8 suite unit nice -n 5 "${vitest[@]}" --project unit \
+  suite unit nice -n 5 "${vitest[@]}" --project unit \
     --shard="$index/$count" --maxWorkers="$(nproc)"
 }
 

@@ -1,12 +1,10 @@
 // Starts clusters of `ringlet serve` processes, and kills, pauses and restarts their members. Every
 // process is stopped when its test finishes.
-import { randomInt } from "node:crypto";
-import { once } from "node:events";
-import { createServer } from "node:net";
 import type { RingDescription } from "../../src/ring/report/view.ts";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import type { Argument } from "../unit/store/harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
+import { freePorts } from "./free-ports.ts";
 import {
   type Ending,
   type NodeOptions,
@@ -15,6 +13,8 @@ import {
   startNode,
 } from "./harness.ts";
 import { until } from "./until.ts";
+
+export { freePorts };
 
 const HOST = "127.0.0.1";
 /**
@@ -320,40 +320,3 @@ async function digestOf(members: readonly ClusterMember[]): Promise<string> {
   const rows = [...sums].sort(([a], [b]) => a - b);
   return rows.map(([database, sum]) => `${database}:${sum.toString(16)}`).join();
 }
-
-/**
- * Returns free ports below the ephemeral range, so that a restarted member finds its ports still
- * free. No port is returned twice, either in this test file or in one that runs in parallel.
- */
-export async function freePorts(count: number): Promise<number[]> {
-  const held: ReturnType<typeof createServer>[] = [];
-  const ports: number[] = [];
-  while (ports.length < count) {
-    // Not seeded: two checkouts that run the same file at once must try different ports.
-    const port = FIRST_PORT + SHARES * randomInt(PORTS_OF_SHARE) + SHARE;
-    if (given.has(port)) continue;
-    const server = createServer();
-    const listens = new Promise<boolean>((resolve) => {
-      server.once("error", () => resolve(false));
-      server.listen(port, HOST, () => resolve(true));
-    });
-    if (!(await listens)) continue;
-    given.add(port);
-    held.push(server);
-    ports.push(port);
-  }
-  for (const server of held) {
-    server.close();
-    await once(server, "close");
-  }
-  return ports;
-}
-
-const FIRST_PORT = 12_000;
-/** The port range is split into shares, one for each test file that runs in parallel. */
-const SHARES = 16;
-const PORTS_OF_SHARE = 1250;
-/** Two runs of vitest at the same time need different shares. */
-const FIRST_SHARE = Number(process.env.RINGLET_TEST_FIRST_SHARE ?? 0);
-const SHARE = (FIRST_SHARE + Number(process.env.VITEST_POOL_ID ?? 0)) % SHARES;
-const given = new Set<number>();
