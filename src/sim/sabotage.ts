@@ -286,7 +286,8 @@ export const SABOTAGES = {
   "next owners not written to": {
     kernel: writeToPresentOwners,
     checker: "replicas",
-    focus: CHANGING,
+    // In later formats, a new owner verifies its copy and fetches the keys that it has missed.
+    focus: { ...CHANGING, ringFormat: RING_FORMAT.bloomFilters },
   },
   /**
    * While a range moves, acknowledges a write once a quorum of the future owners has it, although
