@@ -8,6 +8,7 @@ import { runInProcess } from "../run-in-process.ts";
 import { startInProcess } from "./in-process.ts";
 
 const VALUE = "x".repeat(100_000);
+const HEALTHY = 'ringlet_cluster_health{status="healthy"} 1';
 
 /** `flags` select the mode. Returns what `ringlet status` said while the member was full. */
 export async function fillAndDelete(flags: readonly string[]) {
@@ -25,6 +26,8 @@ export async function fillAndDelete(flags: readonly string[]) {
   const status = async () =>
     (await runInProcess(["status", "--stats", first.statsUrl])).stdout.replace(/\s+/g, " ");
   const metrics = () => first.page("/metrics");
+  // New members are ready before they can vote on membership changes.
+  await expect.poll(metrics).toContain(HEALTHY);
   for (let key = 0; key < 230; key++) {
     expect(await first.send(["SET", key, VALUE])).toEqual(["+OK\r\n"]);
   }
@@ -42,7 +45,7 @@ export async function fillAndDelete(flags: readonly string[]) {
   expect(stdout, stderr).toContain("exported 230 keys");
 
   await first.send(["FLUSHALL"]);
-  await expect.poll(metrics).toContain('ringlet_cluster_health{status="healthy"} 1');
+  await expect.poll(metrics).toContain(HEALTHY);
 
   rmSync(join(folder, "2"), { recursive: true });
   await expect
