@@ -1,6 +1,7 @@
 // Tests that workers which run at the same time draw their ports from different shares.
 import { expect, it } from "vitest";
 import { freePorts } from "./free-ports.ts";
+import { PageShell } from "./page-shell.ts";
 
 it("two workers with the same pool ID are never given the same port", async () => {
   // The query loads a second instance of the module, as another worker would.
@@ -8,4 +9,12 @@ it("two workers with the same pool ID are never given the same port", async () =
   const own = new Set(await freePorts(100));
   const theirs: number[] = await other.freePorts(100);
   expect(theirs.filter((port) => own.has(port))).toEqual([]);
+});
+
+it("gives two shells different ports, although neither has started a server", async () => {
+  const ports: number[] = [];
+  for (const shell of [new PageShell(), new PageShell()]) {
+    for (let onPage = 7000; onPage < 7300; onPage += 10) ports.push(await shell.port(onPage));
+  }
+  expect(new Set(ports).size).toBe(ports.length);
 });

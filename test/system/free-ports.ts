@@ -8,6 +8,8 @@ const FIRST_PORT = 12_000;
 /** The port range is split into shares, one for each process that runs tests. */
 const SHARES = 16;
 const PORTS_OF_SHARE = 1250;
+/** A listener on this port plus 500 claims the ports 5000 to 5009, and so on. */
+const CLAIMS_OF_TEN_PORTS = 4000;
 let ownShare: Promise<number> | undefined;
 const given = new Set<number>();
 
@@ -50,6 +52,37 @@ async function claimShare(): Promise<number> {
   }
   // With more workers than shares, two of them draw from the same ports.
   return randomInt(SHARES);
+}
+
+export interface TenPorts {
+  /** The ports are these three digits, followed by any digit. */
+  readonly digits: number;
+  release(): void;
+}
+
+/**
+ * Claims ten consecutive ports, in a range that freePorts() does not use. The claim is a listener on
+ * another port, because the ten ports stay unused until the test's servers have started.
+ */
+export async function claimTenPorts(): Promise<TenPorts> {
+  for (;;) {
+    const digits = randomInt(500, 630);
+    const claim = await listenIfFree(CLAIMS_OF_TEN_PORTS + digits);
+    if (claim === undefined) continue;
+    const ports = Array.from({ length: 10 }, (_, i) => digits * 10 + i);
+    if ((await Promise.all(ports.map(isFree))).every(Boolean)) {
+      claim.unref();
+      return { digits, release: () => void claim.close() };
+    }
+    claim.close();
+  }
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listenIfFree(port);
+  if (server === undefined) return false;
+  await once(server.close(), "close");
+  return true;
 }
 
 function listenIfFree(port: number): Promise<Server | undefined> {

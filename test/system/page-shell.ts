@@ -2,11 +2,12 @@
 // different ports, so that tests can run in parallel.
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { onTestFinished } from "vitest";
+import { claimTenPorts, type TenPorts } from "./free-ports.ts";
 import { until } from "./until.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -41,7 +42,9 @@ export function blocksOf(page: string, heading: string): Block[] {
 export class PageShell {
   readonly folder = mkdtempSync(join(tmpdir(), "ringlet-page-"));
   /** Maps the leading digits of the ports on the page to their replacements. */
-  readonly #ports = new Map<string, string>();
+  readonly #ports = new Map<string, TenPorts>();
+  /** Each function returns the output of a call of start(). */
+  readonly #outputs: (() => string)[] = [];
   readonly #environment: Record<string, string>;
 
   /** `redisCli` is the path of redis-cli. Without it, a page that runs redis-cli fails. */
@@ -69,7 +72,10 @@ export class PageShell {
       ...(Object.fromEntries(inherited) as Record<string, string>),
       PATH: `${programs}:${process.env.PATH}`,
     };
-    onTestFinished(() => rmSync(this.folder, { recursive: true, force: true }));
+    onTestFinished(() => {
+      for (const ports of this.#ports.values()) ports.release();
+      rmSync(this.folder, { recursive: true, force: true });
+    });
   }
 
   /** Sets an environment variable for all later commands. */
@@ -89,7 +95,9 @@ export class PageShell {
   async start(text: string): Promise<() => string> {
     const shell = this.#spawn(`${await this.#withOtherPorts(text)}\nwait\n`);
     onTestFinished(() => endGroup(shell));
-    return outputOf(shell);
+    const output = outputOf(shell);
+    this.#outputs.push(output);
+    return output;
   }
 
   /** Runs commands and returns their output. Rejects if the last one fails. */
@@ -130,7 +138,7 @@ export class PageShell {
     const port = await this.port(onPage);
     await until(
       () => isAnswered(port),
-      () => `nothing listens on ${port}`,
+      () => `nothing listens on ${port}. Output:\n${this.#outputs.map((of) => of()).join("")}`,
     );
   }
 
@@ -147,9 +155,9 @@ export class PageShell {
     const PORT = /(?<=:|-p |127\.0\.0\.1 )(\d{3,4})(\d|\$n)(?!\d)/g;
     for (const [, digits] of text.matchAll(PORT)) {
       if (this.#ports.has(digits!)) continue;
-      this.#ports.set(digits!, await freeTen([...this.#ports.values()]));
+      this.#ports.set(digits!, await claimTenPorts());
     }
-    return text.replace(PORT, (_, digits, last) => `${this.#ports.get(digits)}${last}`);
+    return text.replace(PORT, (_, digits, last) => `${this.#ports.get(digits)!.digits}${last}`);
   }
 }
 
@@ -171,16 +179,6 @@ function endGroup({ pid }: ChildProcess): void {
   }
 }
 
-/** Returns the leading digits of ten free ports, in a range that no other test uses. */
-async function freeTen(taken: readonly string[]): Promise<string> {
-  for (;;) {
-    const digits = 500 + Math.floor(Math.random() * 130);
-    if (taken.includes(String(digits))) continue;
-    const ports = Array.from({ length: 10 }, (_, i) => digits * 10 + i);
-    if ((await Promise.all(ports.map(isFree))).every(Boolean)) return String(digits);
-  }
-}
-
 /**
  * Probes by connecting, because a test listener could take the port from the program that is about
  * to listen.
@@ -193,13 +191,5 @@ function isAnswered(port: number): Promise<boolean> {
       socket.destroy();
       resolve(true);
     });
-  });
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.on("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
   });
 }
