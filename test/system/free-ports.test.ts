@@ -1,4 +1,4 @@
-// Tests that workers which run at the same time draw their ports from different shares.
+// Tests that workers which run at the same time are given different ports.
 import { expect, it } from "vitest";
 import { freePorts } from "./free-ports.ts";
 import { PageShell } from "./page-shell.ts";
