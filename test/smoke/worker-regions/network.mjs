@@ -21,6 +21,19 @@ export const state = {
 /** The depth of the newest event in each object. Cloudflare limits it, and workerd does not. */
 export const depths = {};
 
+export const DEPTH_HEADER = "test-call-depth";
+
+/**
+ * Adds the depth to the arguments of a call between objects. The receiver records it on arrival,
+ * because a call that the receiver makes before then is not nested in this one.
+ */
+function withDepth(method, args, depth) {
+  if (method !== "fetch") return [...args, depth];
+  const request = new Request(...args);
+  request.headers.set(DEPTH_HEADER, `${depth}`);
+  return [request];
+}
+
 const isCut = (from, to) => from !== to && (state.cut.includes(from) || state.cut.includes(to));
 
 async function travel(from, to) {
@@ -44,9 +57,9 @@ export const seenFrom = (from, namespace, isObject) => ({
       const depth = isObject ? depths[from] + 1 : 2;
       state.depth = Math.max(state.depth, depth);
       await travel(from, to);
-      depths[to] = depth;
+      if (!isObject) depths[to] = depth;
       state.reached[to] = (state.reached[to] ?? 0) + 1;
-      const result = await stub[method](...args);
+      const result = await stub[method](...(isObject ? withDepth(method, args, depth) : args));
       const isClient = method === "fetch" && args[0].url?.endsWith("/client");
       if (result instanceof Response && result.webSocket && !isClient) {
         await scheduler.wait(state.delayMs);

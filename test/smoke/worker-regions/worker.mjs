@@ -3,7 +3,7 @@ import { env as variables } from "cloudflare:workers";
 import { search } from "ringlet/search";
 import { nodeObject, regionalObject } from "ringlet/workers";
 import { advanceClock, freezeClock } from "./clock.mjs";
-import { countRows, depths, seenFrom, state } from "./network.mjs";
+import { countRows, DEPTH_HEADER, depths, seenFrom, state } from "./network.mjs";
 
 Object.assign(state, JSON.parse(variables.STATE));
 if (state.freezesClock) freezeClock();
@@ -46,6 +46,17 @@ export class Store extends (state.isStandalone ? Single : Regional) {
     state.alarms++;
     depths[this.ctx.id.name] = 1;
     return super.alarm();
+  }
+
+  fetch(request) {
+    const depth = request.headers.get(DEPTH_HEADER);
+    if (depth !== null) depths[this.ctx.id.name] = Number(depth);
+    return super.fetch(request);
+  }
+
+  ringletRegion(call, depth) {
+    if (depth !== undefined) depths[this.ctx.id.name] = depth;
+    return super.ringletRegion(call);
   }
 
   alarmTime() {
