@@ -1,9 +1,9 @@
 // Runs the examples as a user would in a clone. They are the same programs that the docs show.
 import { execFile } from "node:child_process";
-import { createServer } from "node:net";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
+import { claimTenPorts } from "./free-ports.ts";
 
 const run = promisify(execFile);
 const EXAMPLES = fileURLToPath(new URL("../../examples/", import.meta.url));
@@ -36,7 +36,7 @@ it("examples/search.mjs finds products by text and by vector, and aggregates the
 });
 
 it("examples/cluster.mjs reads at a quorum with one node down, and fails with two down", async () => {
-  const lines = await runExample("cluster", String(await threePorts()));
+  const lines = await runExample("cluster", String(await firstPort()));
   const events = lines.filter((line) => line.includes(" is "));
   const results = lines.filter((line) => !line.includes(" is "));
   expect(results.slice(0, 3)).toEqual(["hello", "2", "still here"]);
@@ -85,7 +85,7 @@ it.each([
 });
 
 it("examples/job-scheduler.mjs completes all jobs although the leader is stopped halfway", async () => {
-  const lines = await runExample("job-scheduler", String(await threePorts()));
+  const lines = await runExample("job-scheduler", String(await firstPort()));
   const stopped = lines.find((line) => line.endsWith(" is stopped"))!.split(" ")[0]!;
   const leaders = lines.filter((line) => line.endsWith(" leads"));
   expect(leaders[0]).toBe(`${stopped} leads`);
@@ -93,22 +93,9 @@ it("examples/job-scheduler.mjs completes all jobs although the leader is stopped
   expect(lines.at(-1)).toBe("all 30 jobs are done");
 });
 
-/**
- * The first of three ports in a row that nobody listens on, below those that operating systems hand
- * out by themselves.
- */
-async function threePorts(): Promise<number> {
-  for (;;) {
-    const first = 10_000 + Math.floor(Math.random() * 2000);
-    const free = await Promise.all([first, first + 1, first + 2].map(isFree));
-    if (free.every(Boolean)) return first;
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.on("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
+/** Claims consecutive ports until the test finishes, and returns the first. */
+async function firstPort(): Promise<number> {
+  const { digits, release } = await claimTenPorts();
+  onTestFinished(release);
+  return digits * 10;
 }
