@@ -59,7 +59,10 @@ export function itemEnd(reply: Uint8Array, start: number): number {
   return end < 0 ? reply.length : end;
 }
 
-/** Returns the offset after the `count` replies at `start`, or -1 if they are incomplete. */
+/**
+ * Returns the offset after the `count` replies at `start`, or -1 if they are incomplete or have an
+ * invalid size. The offset of a reply's end is always greater than `start`.
+ */
 export function repliesEnd(bytes: Uint8Array, start: number, count: number): number {
   const { length } = bytes;
   let at = start;
@@ -75,6 +78,8 @@ export function repliesEnd(bytes: Uint8Array, start: number, count: number): num
     if (type === DOLLAR || type === VERBATIM) at += size + 2;
     else if (type === STAR || type === SET) missing += size;
     else if (type === MAP) missing += 2 * size;
+    else continue;
+    if (size < 0) return -1;
   }
   return at <= length ? at : -1;
 }
