@@ -28,6 +28,7 @@ const BUILD_SCRIPTS = {
   fb668d00: "tools/build.mjs",
   "9d506c69": "tools/build.mjs",
   "31ed7bd0": "tools/build.mjs",
+  "23ea5052": "tools/build.mjs",
 };
 
 for (const commit of process.argv.slice(2)) {
