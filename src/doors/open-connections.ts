@@ -3,6 +3,7 @@
 
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Logger } from "../base/logger.ts";
+import type { PauseDetector } from "../base/pause-detector.ts";
 import type { OwnRole } from "../server/own-connections.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream } from "../transport/stream.ts";
@@ -44,10 +45,10 @@ export class OpenConnections<Connection extends OpenConnection> {
   readonly output: UnreadOutput<Connection>;
   #whenEmpty: (() => void) | undefined;
 
-  constructor(limits: ConnectionLimits, log: Logger, pool?: BufferPool) {
+  constructor(limits: ConnectionLimits, log: Logger, pauses: PauseDetector, pool?: BufferPool) {
     this.#limits = limits;
     this.#budget = new FlightBudget(this.#all, limits, log);
-    this.output = new UnreadOutput(limits, this, pool);
+    this.output = new UnreadOutput(limits, this, pauses, pool);
   }
 
   get all(): ReadonlySet<Connection> {

@@ -2,6 +2,7 @@
 // stopped reading while a limit is exceeded.
 
 import type { BufferPool } from "../base/buffer-pool.ts";
+import type { PauseDetector } from "../base/pause-detector.ts";
 import { ASSURED_SHARE, type BudgetLimits, lightBytes } from "./flight-budget.ts";
 import { SharedBlocks } from "./shared-blocks.ts";
 
@@ -38,6 +39,8 @@ interface Account {
   /** The time for which the client has read nothing, and its longest earlier pause, in ms. */
   stalledMs: number;
   longestPauseMs: number;
+  /** When the account was opened, in ms since the epoch. */
+  readonly openedAt: number;
 }
 
 /** The shortest pause after which a client counts as stalled before `stalledRequestMs`, in ms. */
@@ -57,20 +60,22 @@ export class UnreadOutput<Connection extends Reader> {
   replyBytes = 0;
   readonly #limits: BudgetLimits & { readonly outputLimitBytes: number };
   readonly #use: BudgetUse;
+  readonly #pauses: PauseDetector;
   /** The clients that have, or recently had, a large amount of output. */
   readonly #accounts = new Map<Connection, Account>();
   #ownBytes = 0;
-  #tickedAt = 0;
   /** The total after the last search for stalled clients. */
   #searchedBytes = 0;
 
   constructor(
     limits: BudgetLimits & { readonly outputLimitBytes: number },
     use: BudgetUse,
+    pauses: PauseDetector,
     pool: BufferPool | undefined,
   ) {
     this.#limits = limits;
     this.#use = use;
+    this.#pauses = pauses;
     this.blocks = new SharedBlocks(pool);
   }
 
@@ -99,8 +104,13 @@ export class UnreadOutput<Connection extends Reader> {
   /** Counts the output of a client that has a large amount of it. */
   note(connection: Connection, now: number): void {
     if (!this.#accounts.has(connection)) {
-      if (this.isEmpty) this.#tickedAt = now;
-      this.#accounts.set(connection, { bytes: 0, replyBytes: 0, stalledMs: 0, longestPauseMs: 0 });
+      this.#accounts.set(connection, {
+        bytes: 0,
+        replyBytes: 0,
+        stalledMs: 0,
+        longestPauseMs: 0,
+        openedAt: now,
+      });
       connection.noteTaken(now);
     }
     this.recount(connection);
@@ -137,12 +147,12 @@ export class UnreadOutput<Connection extends Reader> {
 
   /** Checks which clients are reading, and enforces the limits. `now` is in ms since the epoch. */
   tick(now: number): void {
-    const elapsedMs = Math.max(0, Math.min(now - this.#tickedAt, MAX_TICK_MS));
-    this.#tickedAt = now;
+    const runningMs = this.#pauses.runningMs(MAX_TICK_MS);
     const expired = new Map<Connection, number>();
     for (const [connection, account] of this.#accounts) {
       const { takenAt } = connection;
       const bytes = connection.noteTaken(now);
+      const elapsedMs = Math.min(runningMs, Math.abs(now - account.openedAt));
       if (bytes !== 0 && connection.takenAt === takenAt) account.stalledMs += elapsedMs;
       else endPause(account);
       this.recount(connection);

@@ -9,6 +9,7 @@
  * A member that stays silent for long enough is declared dead. Each node decides this
  * independently, and any traffic from a member counts as proof that it is alive.
  */
+import { PauseDetector, type PauseWatch } from "../base/pause-detector.ts";
 import type { Draw } from "./draw.ts";
 import { type Fanout, fanoutOf } from "./fanout.ts";
 import { LocalHealth } from "./local-health.ts";
@@ -35,6 +36,8 @@ export interface Finding {
 export interface FailureDetectorOptions {
   readonly self: string;
   readonly draw: Draw;
+  /** The node's detector. Without a node, only the gaps between calls show the pauses. */
+  readonly pauses?: PauseDetector | undefined;
   /** Returns the interval at which each watcher pings a member, in ms. Called on every use. */
   readonly periodMs: () => number;
   readonly fanout: () => Fanout;
@@ -122,6 +125,7 @@ interface Order {
 export class FailureDetector {
   readonly health = new LocalHealth();
   readonly #options: FailureDetectorOptions;
+  readonly #pauses: PauseWatch;
   readonly #watched = new Map<string, Watched>();
   readonly #probes = new Map<number, Probe>();
   readonly #suspects = new Set<Watched>();
@@ -130,12 +134,12 @@ export class FailureDetector {
   #number = UNSOLICITED_ACK;
   #turn = 0;
   #probeAt: number;
-  #calledAt: number;
   #tickedAt: number;
 
   constructor(options: FailureDetectorOptions, now: number) {
     this.#options = options;
-    this.#calledAt = now;
+    this.#pauses = (options.pauses ?? new PauseDetector()).watch(PAUSE_MS);
+    this.#pauses.noteRunning(now);
     this.#tickedAt = now;
     this.#probeAt = now + options.draw.below(options.periodMs());
   }
@@ -219,9 +223,9 @@ export class FailureDetector {
    * members are not blamed for the pause.
    */
   wake(now: number): void {
-    const pausedMs = now - this.#calledAt;
-    this.#calledAt = now;
-    if (pausedMs < PAUSE_MS) return;
+    const pausedMs = this.#pauses.take(now);
+    this.#pauses.noteRunning(now);
+    if (pausedMs === 0) return;
     this.health.worse();
     for (const probe of this.#probes.values()) probe.sentAt += pausedMs;
     for (const watched of this.#watched.values()) {

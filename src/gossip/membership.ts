@@ -2,7 +2,9 @@
  * Combines the member table, the record gossip and the failure detector. Membership does no I/O:
  * the caller feeds it messages, time and link events, and take() returns the messages to send.
  */
+
 import { RingletError } from "../base/errors.ts";
+import type { PauseDetector } from "../base/pause-detector.ts";
 import { Draw } from "./draw.ts";
 import { FailureDetector, type Finding, type Health } from "./failure-detector.ts";
 import type { Fanout } from "./fanout.ts";
@@ -24,6 +26,8 @@ export interface Outgoing {
 
 export interface MembershipOptions {
   readonly table: MemberTable;
+  /** The node's detector. See FailureDetectorOptions. */
+  readonly pauses?: PauseDetector | undefined;
   /** The random seed that determines which peers this node contacts. */
   readonly seed: number;
   /**
@@ -80,6 +84,7 @@ export class Membership {
     this.detector = new FailureDetector(
       {
         self: table.self.id,
+        pauses: options.pauses,
         draw,
         fanout,
         send,

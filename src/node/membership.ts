@@ -2,8 +2,10 @@
  * Makes a node a member of a ring, and creates the services that run over the links between
  * members.
  */
+
 import { isAnywhere } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
+import type { PauseDetector } from "../base/pause-detector.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 import type { Settings } from "../base/settings/settings.ts";
@@ -76,6 +78,7 @@ export interface JoiningNode {
   readonly persistence: Persistence | undefined;
   readonly keeper: Keeper | undefined;
   readonly traps: TrapGuard;
+  readonly pauses: PauseDetector;
   /** The backend that stores the keys in proxy mode. */
   readonly server: KeyServer | undefined;
   readonly keptBy: RingParts["keptBy"];
@@ -158,11 +161,12 @@ export class Membership {
    * Creates the ring. Links get the unguarded wall clock, because they compare it with the clocks
    * of other nodes.
    */
-  join({ store, persistence, keeper, traps, server, keptBy }: JoiningNode): Ring {
+  join({ store, persistence, keeper, traps, pauses, server, keptBy }: JoiningNode): Ring {
     const { options, crypto, codec, transport, capabilities, dynomite } = this.#parts;
     const ring = new Ring({
       ...this.#node,
       clock: this.#clock,
+      pauses,
       placement: this.#placement,
       store,
       persistence,

@@ -3,6 +3,7 @@
 
 import type { Backend } from "../backend/backend.ts";
 import type { Logger } from "../base/logger.ts";
+import { PauseDetector } from "../base/pause-detector.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import { Settings } from "../base/settings/settings.ts";
@@ -115,6 +116,8 @@ export class RingletNode {
   readonly share: MemoryShare | undefined;
   /** Stops the node when one of its kernels traps. */
   readonly traps: TrapGuard;
+  /** Detects the pauses of this process, for all parts that measure the silence of others. */
+  readonly pauses = new PauseDetector();
   readonly #member: Membership | undefined;
   readonly #timer: TickTimer;
   /** Undefined if the node never sleeps, because it watches other members or a backend. */
@@ -161,6 +164,7 @@ export class RingletNode {
       persistence,
       keeper,
       traps,
+      pauses: this.pauses,
       server: redis ?? memcached,
       keptBy: STORAGE_KINDS[backend?.options.kind ?? "embedded"],
     });
@@ -187,6 +191,7 @@ export class RingletNode {
     this.#idleWork = maySleep ? new IdleWork(store, () => this.wake()) : undefined;
     this.#timer = new TickTimer({
       runtime: contained,
+      pauses: this.pauses,
       tick: () => this.tick(),
       idleMs: maySleep ? () => this.#idleMs() : undefined,
     });
@@ -279,6 +284,7 @@ export class RingletNode {
 
   /** Runs one round of periodic maintenance. The node does this by itself; see TickTimer. */
   tick(): void {
+    this.pauses.tick(this.runtime.monotonic());
     const expiring = this.settings.get("activeExpiry");
     if (this.#idleWork !== undefined) this.#idleWork.tick(this.runtime.now(), expiring);
     else {

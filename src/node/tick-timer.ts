@@ -2,6 +2,7 @@
  * Decides when a node runs its periodic maintenance: every TICK_MS while there is work, and
  * otherwise only at the next deadline.
  */
+import type { PauseDetector } from "../base/pause-detector.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 
 /** The interval of periodic maintenance (expiry, compaction, limits), in ms. */
@@ -14,6 +15,8 @@ export type IdleMs = () => number;
 
 export interface TickTimerParts {
   readonly runtime: Runtime;
+  /** Is notified when the regular rounds stop and start, because a sleep is not a pause. */
+  readonly pauses: PauseDetector;
   readonly tick: () => void;
   /** Called after each round. If undefined, the node never sleeps. */
   readonly idleMs: IdleMs | undefined;
@@ -44,6 +47,7 @@ export class TickTimer {
   wake(): boolean {
     if (this.#wakeAt === undefined || this.#isClosed) return false;
     this.#repeat();
+    this.#parts.pauses.start(this.#parts.runtime.monotonic());
     return true;
   }
 
@@ -71,6 +75,7 @@ export class TickTimer {
     }
     this.#timer?.cancel();
     this.sleeps++;
+    this.#parts.pauses.stop();
     this.#wakeAt = runtime.now() + delayMs;
     this.#timer = runtime.after(delayMs, () => {
       this.#timer = undefined;

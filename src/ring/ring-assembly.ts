@@ -96,13 +96,14 @@ export type RingAssembly = ReturnType<typeof assembleRing>;
  * `ring` only to read its topology and epoch, and to register request handlers.
  */
 export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: AssemblyParts) {
-  const { runtime, store, settings, placement, log, dynomite } = parts;
+  const { runtime, pauses, store, settings, placement, log, dynomite } = parts;
   const { topology } = placement;
   const peers = new Peers(topology, ring.startedAt);
-  const responsiveness = new Responsiveness({ runtime, settings, peers });
+  const responsiveness = new Responsiveness({ runtime, pauses, settings, peers });
   const slowMembers: SlowMembers = new SlowMembers({
     ring,
     runtime,
+    pauses,
     log,
     peers,
     responsiveness,
@@ -362,6 +363,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     ring,
     peers,
     runtime,
+    pauses,
     clock: parts.clock,
     settings,
     log,

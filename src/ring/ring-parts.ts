@@ -2,6 +2,7 @@
 
 import type { ServerTrouble } from "../backend/server-health.ts";
 import type { Logger } from "../base/logger.ts";
+import type { PauseDetector } from "../base/pause-detector.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RingCodec } from "../codec/ring-codec.ts";
@@ -28,6 +29,7 @@ export interface RingParts {
   readonly runtime: Runtime;
   /** The clock for stamps and expiry times. */
   readonly clock: GuardedClock;
+  readonly pauses: PauseDetector;
   /** A store that keeps tombstones. */
   readonly store: EmbeddedStore;
   readonly settings: Settings;

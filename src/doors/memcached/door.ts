@@ -80,7 +80,7 @@ export class MemcachedDoor implements MemcachedOwner {
       const ofPeers = new PeerItems({ node, clients: ring, codec, commandsOn });
       node.ring.onPeerItem = (request, isForwarded) => ofPeers.run(request, isForwarded);
     }
-    this.#open = new OpenConnections(limits, log);
+    this.#open = new OpenConnections(limits, log, node.pauses);
     const mayIdle = ({ waiting }: MemcachedConnection) => waiting;
     node.onTick(
       () => this.#open.tick(store.now, mayIdle),

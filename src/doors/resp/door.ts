@@ -114,7 +114,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       this.driver = (parts.dispatcher.forwarding ?? strict).inFrontOf(driver);
     });
     ring?.replies.onRelease(this);
-    this.#open = new OpenConnections(parts.limits, this.log, parts.node.runtime.buffers);
+    const { pauses, runtime } = parts.node;
+    this.#open = new OpenConnections(parts.limits, this.log, pauses, runtime.buffers);
     this.replySizes = new ReplySizes(parts.dispatcher, this.#open.output);
     this.largeReplies = new LargeReplies({
       runtime: parts.node.runtime,

@@ -2,8 +2,10 @@
  * Detects that the writes of a node's clients take seconds or time out, and logs the cause. The
  * limits are absolute, so they also hold when all members are equally slow.
  */
+
 import { type Bottleneck, causesAmong, type WriteFindings } from "../../base/bottlenecks.ts";
 import { formatHostPort } from "../../base/host-port.ts";
+import { PauseDetector } from "../../base/pause-detector.ts";
 import { TICK_MS } from "../../node/tick-timer.ts";
 import { remediesFor } from "../../ring/report/slow-writes.ts";
 import { SYNC_MS } from "../../store/disk/persisted-table.ts";
@@ -34,18 +36,15 @@ export function watchWrites(served: WatchedNode): void {
   // A standalone node without strict databases stops ticking while it is idle. If it has a disk, the
   // watch uses the sync timer, which keeps running. Otherwise it ignores the idle periods.
   const hasTicks = node.ring !== undefined || dispatcher.strict !== undefined;
-  const { persisted } = node;
-  const health = new WriteHealth(served, hasTicks || !persisted ? TICK_MS : SYNC_MS);
-  if (hasTicks) node.onTick(() => health.tick());
-  else if (persisted) persisted.onTick = () => health.tick();
-  else {
-    node.onWake(() => health.ignoreSleep());
-    const tick = () => {
-      health.ignoreSleep();
+  const synced = hasTicks ? undefined : node.persisted;
+  const pauses = synced ? new PauseDetector() : node.pauses;
+  const health = new WriteHealth(served, synced ? SYNC_MS : TICK_MS, pauses);
+  if (synced) {
+    synced.onTick = () => {
+      pauses.tick(node.runtime.monotonic());
       health.tick();
     };
-    node.onTick(tick, () => Number.POSITIVE_INFINITY);
-  }
+  } else node.onTick(() => health.tick(), hasTicks ? undefined : () => Number.POSITIVE_INFINITY);
   dispatcher.state.writeFindings = () => health.findings;
   addWriteMetrics(metrics, health);
 }
@@ -53,12 +52,12 @@ export function watchWrites(served: WatchedNode): void {
 export class WriteHealth {
   readonly #served: WatchedNode;
   readonly #tickMs: number;
+  readonly #pauses: PauseDetector;
   readonly #bottlenecks: BottleneckWatch;
   readonly #writes = new LastingDelay(FOUND_AFTER_MS, RECOVERY_MS);
   readonly #waits = { disk: new QueueWaits(), strict: new QueueWaits(), ring: new RingWaits() };
-  #tickedAt: number | undefined;
+  #hasTicked = false;
   #sampledAt = 0;
-  #sleeps = 0;
   /** The lateness of the ticks since the last sample, in ms. */
   #lateMs = 0;
   #timedOutAt = Number.NEGATIVE_INFINITY;
@@ -67,9 +66,11 @@ export class WriteHealth {
   /** The causes that the log has named since writes became slow. Undefined while they are not. */
   #logged: Set<Bottleneck> | undefined;
 
-  constructor(served: WatchedNode, tickMs: number) {
+  /** `pauses` must follow the timer that calls tick() every `tickMs`. */
+  constructor(served: WatchedNode, tickMs: number, pauses = served.node.pauses) {
     this.#served = served;
     this.#tickMs = tickMs;
+    this.#pauses = pauses;
     this.#bottlenecks = new BottleneckWatch(served.node, served.dispatcher.facts);
   }
 
@@ -93,21 +94,13 @@ export class WriteHealth {
     return causesAmong([{ name: "this node", ...this.findings }, ...others]);
   }
 
-  /** Keeps the time without ticks from counting as a stall, if the node has slept. */
-  ignoreSleep(): void {
-    const { runtime, sleeps } = this.#served.node;
-    if (sleeps === this.#sleeps) return;
-    this.#sleeps = sleeps;
-    this.#tickedAt &&= runtime.monotonic();
-  }
-
   tick(): void {
     const { runtime, persisted, ring } = this.#served.node;
     const { strict, statistics } = this.#served.dispatcher;
     const now = runtime.monotonic();
-    if (this.#tickedAt === undefined) this.#sampledAt = now;
-    const lateMs = now - (this.#tickedAt ?? now) - this.#tickMs;
-    this.#tickedAt = now;
+    if (!this.#hasTicked) this.#sampledAt = now;
+    const lateMs = this.#hasTicked ? this.#pauses.gapMs - this.#tickMs : 0;
+    this.#hasTicked = true;
     // The ticks of a standalone node follow the fake timers of an application's tests.
     if (lateMs > USUAL_LATENESS_MS && runtime.application?.fakeNow() === undefined)
       this.#lateMs += lateMs;

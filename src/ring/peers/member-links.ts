@@ -2,8 +2,10 @@
  * Runs the membership protocol (gossip and failure detection) over the ring's peer links. Connects
  * Membership to the peer sessions, the ring's members and their addresses.
  */
+
 import { formatHostPort, type HostPort, isAnywhere } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { PauseDetector } from "../../base/pause-detector.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -31,6 +33,7 @@ export interface MemberLinksParts {
   readonly ring: Pick<RingPort, "topology" | "epoch" | "isFenced" | "refusal">;
   readonly peers: Peers;
   readonly runtime: Runtime;
+  readonly pauses: PauseDetector;
   /** Dates the records. Members reject records from the future, so it must not follow a jump. */
   readonly clock: Pick<GuardedClock, "realNow">;
   readonly settings: Settings;
@@ -139,6 +142,7 @@ export class MemberLinks {
     this.membership = new Membership(
       {
         table,
+        pauses: parts.pauses,
         seed: new DataView(random.buffer, random.byteOffset).getUint32(0),
         gossipMs: () => settings.get("memberGossipMs"),
         probeMs: () => settings.get("memberProbeMs"),

@@ -10,6 +10,7 @@
  *
  * A member that answers, but late, is the subject of slow-members.ts.
  */
+import type { PauseDetector } from "../../base/pause-detector.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { beatOf } from "../../link/beat.ts";
@@ -46,6 +47,7 @@ interface MemberState {
 
 export interface ResponsivenessParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly pauses: PauseDetector;
   readonly settings: Settings;
   readonly peers: Peers;
 }
@@ -55,10 +57,9 @@ export class Responsiveness implements MemberResponsiveness {
   readonly #parts: ResponsivenessParts;
   /** The members that have an open session, by link number. */
   readonly #states = new Map<number, MemberState>();
-  #tickedAt: number;
 
   constructor(parts: ResponsivenessParts) {
-    const { runtime, settings, peers } = parts;
+    const { settings, peers } = parts;
     const linkTimeoutMs = settings.get("linkTimeoutMs");
     const beat = beatOf({ linkTimeoutMs, pingIntervalMs: settings.get("pingIntervalMs") });
     this.limitMs = Math.max(
@@ -66,7 +67,6 @@ export class Responsiveness implements MemberResponsiveness {
       beat.ms * beat.perPing * MIN_PING_INTERVALS + MAX_TICK_MS,
     );
     this.#parts = parts;
-    this.#tickedAt = runtime.monotonic();
     peers.onChange(({ kind, member }) => {
       if (kind === "up") this.#states.set(member.index, newState());
       if (kind !== "down") return;
@@ -148,12 +148,10 @@ export class Responsiveness implements MemberResponsiveness {
     if (state.held.size > 0) callAll(state.held);
   }
 
-  /** Measures the silence of all members. Must be called about ten times per second. */
+  /** Measures the silence of all members. Must be called on each tick of the node. */
   tick(): void {
-    const { runtime, peers } = this.#parts;
-    const now = runtime.monotonic();
-    const passedMs = Math.min(now - this.#tickedAt, MAX_TICK_MS);
-    this.#tickedAt = now;
+    const { pauses, peers } = this.#parts;
+    const passedMs = pauses.runningMs(MAX_TICK_MS);
     for (const [link, state] of this.#states) {
       if (!state.wasHeard && !peers.of(link)?.session?.isPeerBusy) state.silentMs += passedMs;
       state.wasHeard = false;

@@ -4,7 +4,9 @@
  * STATUS frames. A member is slow while a majority of its datacenter votes so. All members count
  * the same votes, including the slow one, so they choose the same executors.
  */
+
 import type { Logger } from "../../base/logger.ts";
+import type { PauseDetector } from "../../base/pause-detector.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { lagLimitMs, Slowness } from "../../base/slowness.ts";
 import { executorOrder } from "../placement/executors.ts";
@@ -25,6 +27,7 @@ const PHASES_MS = 90;
 export interface SlowMembersParts {
   readonly ring: RingPort;
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly pauses: PauseDetector;
   readonly log: Logger;
   readonly peers: Peers;
   readonly responsiveness: Pick<Responsiveness, "takeWasLate">;
@@ -48,13 +51,11 @@ export class SlowMembers implements SlowMembersView {
   readonly #commonRoundTrip = new CommonRoundTrip();
   /** The members whose votes were last counted. A membership change replaces the list. */
   #voters: readonly Member[] | undefined;
-  #tickedAt: number;
   #phaseMs = 0;
   #pingTimer: Timer | undefined;
 
   constructor(parts: SlowMembersParts) {
     this.#parts = parts;
-    this.#tickedAt = parts.runtime.monotonic();
   }
 
   get commonRttMs(): number {
@@ -85,12 +86,11 @@ export class SlowMembers implements SlowMembersView {
     return true;
   }
 
-  /** Judges the members of this datacenter. Call it about ten times per second, unless `isIdle`. */
+  /** Judges the members of this datacenter. Call it on each tick of the node, unless `isIdle`. */
   tick(): void {
-    const { ring, runtime, peers, announce } = this.#parts;
+    const { ring, runtime, pauses, peers, announce } = this.#parts;
     const now = runtime.monotonic();
-    const passedMs = Math.min(now - this.#tickedAt, MAX_TICK_MS);
-    this.#tickedAt = now;
+    const passedMs = pauses.runningMs(MAX_TICK_MS);
     const { members, self } = ring.topology;
     const local = peers.all.filter(({ member }) => member.datacenter === self.datacenter);
     const needed = majority(local.length + 1) - 1;
