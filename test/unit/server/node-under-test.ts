@@ -2,6 +2,7 @@
  * An in-memory node with a manual clock, and clients whose bytes go through the real RESP listener.
  */
 
+import { BufferPool } from "../../../src/base/buffer-pool.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { Runtime, Timer } from "../../../src/base/runtime.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
@@ -22,6 +23,8 @@ export class TestRuntime implements Runtime {
   wakeUps = 0;
   /** How far the wall clock has jumped, in ms. Timers ignore it. */
   jumpMs = 0;
+  /** Overwrites returned buffers, so that a test fails if one is still in use. */
+  readonly buffers = new BufferPool({ maxFreeBytes: 16 << 20, afterIdle() {}, overwrites: true });
   #elapsed = 0;
   #timers: { at: number; every: number; task: () => void }[] = [];
 

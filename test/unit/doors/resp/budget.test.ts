@@ -1,9 +1,11 @@
 // Tests the budget for the buffers of all clients: who waits, who is disconnected, and how much memory
 // unread pushes take.
+
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import type { RespConnection } from "../../../../src/doors/resp/connection.ts";
 import { webDoor } from "../../../../src/doors/web/listen.ts";
+import { boundarySizes, unfriendlyBytes } from "../../../unfriendly-data.ts";
 import { codec } from "../../codec/codec-under-test.ts";
 import { settle, type TestClient, TestNode } from "../../server/node-under-test.ts";
 
@@ -11,6 +13,8 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const BUDGET_TEXT = `(in-flight-budget of all clients: ${2 * MIB})`;
 const GET_BY_SCRIPT = ["EVAL", "return redis.call('GET', KEYS[1])", 1, "large"];
+/** Returns a value or a message, with one character for each byte. */
+const data = (length: number, seed = 0) => unfriendlyBytes(seed, length).toString("latin1");
 const message = (channel: string, text: string) =>
   `*3\r\n$7\r\nmessage\r\n$${channel.length}\r\n${channel}\r\n$${text.length}\r\n${text}\r\n`;
 
@@ -48,7 +52,7 @@ class BudgetNode extends TestNode {
 
   /** Exceeds the budget with unread replies. Returns their clients. */
   fillWithReplies(): TestClient[] {
-    this.other.run("SET", "large", "x".repeat(800 * KIB));
+    this.other.run("SET", "large", data(800 * KIB));
     return [1, 2, 3].map(() => this.unread("GET", "large"));
   }
 }
@@ -69,7 +73,7 @@ describe("stalled subscribers", () => {
   ])("share one copy of %s, and receive them in order", async (_, count, size) => {
     const node = new BudgetNode({ inFlightBudgetBytes: 64 * MIB });
     const clients = times(8, () => node.stalled(["SUBSCRIBE", "x"]));
-    const texts = times(count, (index) => String(index).padEnd(size, "."));
+    const texts = times(count, (index) => data(size, index));
     for (const text of texts) await node.publish("x", text);
     expect(node.number("mem_clients_normal")).toBeLessThan(
       count * size * 1.1 + 8 * Math.min(size + 70 * KIB, 330 * KIB),
@@ -82,11 +86,27 @@ describe("stalled subscribers", () => {
     expect(node.number("mem_clients_normal")).toBe(0);
   });
 
+  it("get an intact message after a fast subscriber has released its block", async () => {
+    const node = new BudgetNode({ inFlightBudgetBytes: 64 * MIB });
+    const fast = node.connect();
+    fast.run("SUBSCRIBE", "x");
+    const stalled = node.stalled(["SUBSCRIBE", "x"]);
+    let expected = "";
+    for (const size of boundarySizes(KIB, 256 * KIB)) {
+      const text = data(size, size);
+      await node.publish("x", text);
+      expected += message("x", text);
+    }
+    expect(node.runtime.buffers.freeBytes).toBeGreaterThan(0);
+    expect(fast.take() === expected).toBe(true);
+    expect(readAll(stalled) === expected).toBe(true);
+  });
+
   it("share the messages of the channels that they have in common", async () => {
     const node = new BudgetNode({ inFlightBudgetBytes: 64 * MIB });
     const clients = times(8, (index) => node.stalled(["SUBSCRIBE", "x", "y", `own${index}`]));
     node.stalled(["SUBSCRIBE", "z"]);
-    const text = ".".repeat(20 * KIB);
+    const text = data(20 * KIB);
     for (let round = 0; round < 50; round++) {
       node.other.send(...["x", "z", "y"].map((channel) => ["PUBLISH", channel, text]));
       node.other.take();
@@ -102,9 +122,9 @@ describe("stalled subscribers", () => {
     const node = new BudgetNode({ inFlightBudgetBytes: 64 * MIB });
     const all = node.stalled(["SUBSCRIBE", "x", "rare"]);
     const few = node.stalled(["SUBSCRIBE", "rare"]);
-    await node.publish("rare", ".".repeat(70 * KIB));
+    await node.publish("rare", data(70 * KIB));
     for (let round = 0; round < 200; round++) {
-      await node.publish("x", ".".repeat(8 * KIB));
+      await node.publish("x", data(8 * KIB));
       await node.publish("rare", String(round));
     }
     all.hangUp();
@@ -115,14 +135,15 @@ describe("stalled subscribers", () => {
   it("share the output of MONITOR", () => {
     const node = new BudgetNode({ inFlightBudgetBytes: 64 * MIB });
     times(8, () => node.stalled(["MONITOR"]));
-    for (let round = 0; round < 20; round++) node.other.run("ECHO", "x".repeat(50 * KIB));
+    // MONITOR escapes most of these bytes, which triples their size.
+    for (let round = 0; round < 20; round++) node.other.run("ECHO", data(17 * KIB));
     expect(node.number("mem_clients_normal")).toBeLessThan(2.5 * MIB);
   });
 
   it("get their queued messages before QUIT closes the connection", async () => {
     const node = new BudgetNode();
     const client = node.stalled(["SUBSCRIBE", "x"]);
-    const text = ".".repeat(100 * KIB);
+    const text = data(100 * KIB);
     for (let round = 0; round < 5; round++) await node.publish("x", text);
     client.send(["QUIT"]);
     expect(client.closed).toBe(false);
@@ -135,7 +156,7 @@ describe("stalled subscribers", () => {
     const steady = node.stalled(["SUBSCRIBE", "steady"]);
     const exempt = node.stalled(["CLIENT", "NO-EVICT", "on"], ["SUBSCRIBE", "0"]);
     const clients = times(4, (index) => node.stalled(["SUBSCRIBE", String(index)]));
-    const text = ".".repeat(50 * KIB);
+    const text = data(50 * KIB);
     for (let round = 0; round < 12; round++) {
       for (const channel of ["steady", "steady", "steady", "0", "1", "2", "3"])
         await node.publish(channel, text);
@@ -155,7 +176,7 @@ describe("stalled subscribers", () => {
     const node = new BudgetNode({ subscriberLimitBytes: 4 * MIB });
     const client = node.stalled(["SUBSCRIBE", "x"]);
     for (let round = 0; round < 100 && !client.closed; round++) {
-      await node.publish("x", ".".repeat(100 * KIB));
+      await node.publish("x", data(100 * KIB));
       await node.runtime.advance(100);
       if (round % 7 === 6) client.takeAll();
     }
@@ -166,13 +187,13 @@ describe("stalled subscribers", () => {
 
   it("delay neither publishers nor replies while their messages exceed the budget", async () => {
     const node = new BudgetNode();
-    const value = "x".repeat(300 * KIB);
+    const value = data(300 * KIB);
     node.other.run("SET", "large", value);
     node.stalled(["CLIENT", "NO-EVICT", "on"], ["SUBSCRIBE", "x"]);
-    await node.publish("x", ".".repeat(3 * MIB));
+    await node.publish("x", data(3 * MIB));
     const publishers = times(60, () => node.connect()).slice(0, 2);
     for (const [index, one] of publishers.entries())
-      one.sendBytes(`*3\r\n$7\r\nPUBLISH\r\n$1\r\nx\r\n$99999\r\n${".".repeat(65_000 - index)}`);
+      one.sendBytes(`*3\r\n$7\r\nPUBLISH\r\n$1\r\nx\r\n$99999\r\n${data(65_000 - index)}`);
     await node.runtime.advance(300);
     expect(publishers.map(({ paused }) => paused)).toEqual([false, false]);
     expect(node.other.run("GET", "large") === value).toBe(true);
@@ -196,13 +217,13 @@ describe("while unread replies exceed the budget,", () => {
   it("small replies are sent, also those from a large value", async () => {
     const node = new BudgetNode();
     const { other } = node;
-    other.run("RPUSH", "list", ...times(30, (n) => `${n}`.padEnd(20 * KIB)));
+    other.run("RPUSH", "list", ...times(30, (n) => data(20 * KIB, n)));
     other.run("HSET", "hash", "f", "v");
     node.fillWithReplies();
     await node.runtime.advance(300);
     expect(other.run("HGETALL", "hash")).toEqual(["f", "v"]);
     expect(other.run("LRANGE", "list", 0, 1)).toHaveLength(2);
-    expect(other.run("GETRANGE", "large", 0, 2)).toBe("xxx");
+    expect(other.run("GETRANGE", "large", 0, 2)).toBe(data(800 * KIB).slice(0, 3));
     expect(other.run("EVAL", "return 1", 0)).toBe(1);
     other.send(["MULTI"], ["STRLEN", "large"], ["EXEC"]);
     expect(other.take()).toBe(`+OK\r\n+QUEUED\r\n*1\r\n:${800 * KIB}\r\n`);
@@ -229,7 +250,7 @@ describe("while unread replies exceed the budget,", () => {
     ],
   ])("a large reply to %s waits until there is memory", async (_, commands) => {
     const node = new BudgetNode();
-    node.other.run("RPUSH", "list", ...times(30, (n) => `${n}`.padEnd(20 * KIB)));
+    node.other.run("RPUSH", "list", ...times(30, (n) => data(20 * KIB, n)));
     const readers = node.fillWithReplies();
     node.other.send(...commands);
     await node.runtime.advance(300);
@@ -241,7 +262,7 @@ describe("while unread replies exceed the budget,", () => {
 
   it("a request waits if its last reply was large", () => {
     const node = new BudgetNode();
-    node.other.run("SET", "large", "x".repeat(800 * KIB));
+    node.other.run("SET", "large", data(800 * KIB));
     const clients = times(10, () => node.unread(...GET_BY_SCRIPT));
     expect(clients.filter(({ bufferedBytes }) => bufferedBytes !== 0)).toHaveLength(3);
     for (const client of clients) expect(readAll(client).length).toBeGreaterThan(799 * KIB);
@@ -249,7 +270,7 @@ describe("while unread replies exceed the budget,", () => {
 
   it("a client that does not read many small replies is paused", async () => {
     const node = new BudgetNode();
-    node.other.run("HSET", "hash", "f", "x".repeat(40 * KIB));
+    node.other.run("HSET", "hash", "f", data(40 * KIB));
     node.fillWithReplies();
     const client = node.stalled();
     for (let round = 0; round < 10; round++) client.send(["HGETALL", "hash"], ["DUMP", "hash"]);
@@ -261,7 +282,7 @@ describe("while unread replies exceed the budget,", () => {
     node.fillWithReplies();
     node.fillWithReplies();
     const client = node.stalled(["SUBSCRIBE", "x"]);
-    await node.publish("x", ".".repeat(200 * KIB));
+    await node.publish("x", data(200 * KIB));
     await node.runtime.advance(3000);
     expect(client.closed).toBe(false);
   });
@@ -278,7 +299,7 @@ describe("while unread replies exceed the budget,", () => {
 
   it("stalled readers are disconnected early if unforeseen replies exceed it by far", async () => {
     const node = new BudgetNode();
-    node.other.run("SET", "large", "x".repeat(800 * KIB));
+    node.other.run("SET", "large", data(800 * KIB));
     const clients = times(10, (index) => node.unread(...GET_BY_SCRIPT, index));
     await node.runtime.advance(1300);
     expect(clients.filter(({ closed }) => !closed)).toHaveLength(4);
