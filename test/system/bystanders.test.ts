@@ -2,6 +2,7 @@
  * Tests in each mode that clients that do not read delay no other client, and that the memory for
  * them stays near --in-flight-budget.
  */
+
 import { once } from "node:events";
 import { connect as connectSocket, type Socket } from "node:net";
 import { Redis } from "ioredis";
@@ -10,6 +11,7 @@ import { WebSocket } from "ws";
 import { TurnBudget } from "../../src/base/turn-budget.ts";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
+import { unfriendlyBytes, unfriendlyText } from "../unfriendly-data.ts";
 import { clientOf } from "./backend-client.ts";
 import { startInProcess } from "./cluster/in-process.ts";
 import { freePorts, places } from "./cluster-harness.ts";
@@ -27,7 +29,8 @@ const STALLED_MS = 600_000;
 const LARGE = `${HIGH}large`;
 /** The socket buffers of the OS take about half of it. */
 const LARGE_BYTES = 8 * MIB;
-const TEXT = "x".repeat(200_000);
+const LARGE_VALUE = unfriendlyBytes(LARGE, LARGE_BYTES);
+const MESSAGE = unfriendlyBytes("message", 200_000);
 
 async function open(port: number): Promise<Socket> {
   const socket = connectSocket(port, HOST).on("error", () => {});
@@ -63,7 +66,7 @@ async function expectSmallCommands(client: Redis): Promise<void> {
 
 /** Has many clients ask for the large value at once, and read it only after the other commands. */
 async function expectSlowReaders(client: Redis, readers: number, mostBytes: number): Promise<void> {
-  await client.setrange(LARGE, LARGE_BYTES - 1, "x");
+  await client.set(LARGE, LARGE_VALUE);
   const sockets = await times(readers, () => open(client.options.port!));
   for (const socket of sockets) socket.write(`*2\r\n$3\r\nGET\r\n$${LARGE.length}\r\n${LARGE}\r\n`);
   await until(async () => (await numberOf(client, "mem_clients_normal")) > BUDGET_BYTES);
@@ -115,7 +118,7 @@ it("a burst of reads of a large value on another member does not precede a small
   const large = `${LOW}large`;
   const client = new Redis({ host: HOST, port });
   onTestFinished(() => client.disconnect());
-  await client.setrange(large, LARGE_BYTES - 1, "x");
+  await client.set(large, LARGE_VALUE);
   await client.set(key, "1");
   const sockets = await times(20, () => stall(port, "PING\r\n"));
   for (const socket of sockets) {
@@ -136,7 +139,7 @@ it("long HTTP replies from another shard arrive intact", async () => {
   });
   const client = new Redis({ host: HOST, port: cluster.members[0]!.port });
   onTestFinished(() => client.disconnect());
-  const value = "0123456789abcdef-".repeat(MIB / 16);
+  const value = unfriendlyText(LARGE, MIB + 1);
   await client.set(LARGE, value);
   const expected = Buffer.from(JSON.stringify({ result: value }));
   const url = `http://${HOST}:${webPorts[0]}/get/${encodeURIComponent(LARGE)}`;
@@ -160,11 +163,12 @@ it("a standby and its owner relay long replies in turns", async () => {
   const owner = await start({ dynListen: discover[0], bootstrap: { claim: () => true } });
   const standby = await start({ dynListen: `${HOST}:${standbyPort}`, listen: `${HOST}:0` });
   const valueBytes = 4 * MIB;
-  await owner.execute(["SETRANGE", LARGE, valueBytes - 1, "x"]);
+  const value = LARGE_VALUE.subarray(0, valueBytes);
+  await owner.execute(["SET", LARGE, value]);
   const spend = vi.spyOn(TurnBudget.prototype, "spend");
   const client = new Redis(standby.address!);
   onTestFinished(() => client.disconnect());
-  expect((await client.getBuffer(LARGE))!.length).toBe(valueBytes);
+  expect((await client.getBuffer(LARGE))!.equals(value)).toBe(true);
   const spent = new Map<unknown, number>();
   for (const [index, budget] of spend.mock.contexts.entries())
     spent.set(budget, (spent.get(budget) ?? 0) + spend.mock.calls[index]![0]);
@@ -177,7 +181,7 @@ it("in proxy mode, slow readers of a large value wait before their commands reac
   const limits = ["--in-flight-budget", `${BUDGET_BYTES}`, "--stalled-request-ms", `${STALLED_MS}`];
   const flags = [...(await proxyFlags(server, 0, [])), ...limits];
   const client = clientOf(await serveInProcess({ flags }));
-  await client.setrange(LARGE, LARGE_BYTES - 1, "x");
+  await client.set(LARGE, LARGE_VALUE);
   const sockets = await times(40, () => open(client.options.port!));
   for (const socket of sockets) socket.write(`*2\r\n$3\r\nGET\r\n$${LARGE.length}\r\n${LARGE}\r\n`);
   const gets = async () =>
@@ -203,7 +207,7 @@ describe("at a standalone node,", () => {
       stalledRequestMs: STALLED_MS,
     });
     client = new Redis(node.address);
-    await client.set(LARGE, "x".repeat(LARGE_BYTES));
+    await client.set(LARGE, unfriendlyText(LARGE, LARGE_BYTES));
   });
   afterAll(() => {
     client.disconnect();
@@ -227,7 +231,7 @@ describe("at a standalone node,", () => {
       return socket;
     });
     // Six copies would exceed the budget.
-    for (let left = 50; left > 0; left--) await client.publish("news", TEXT);
+    for (let left = 50; left > 0; left--) await client.publish("news", MESSAGE);
     expect(await client.publish("news", "the last")).toBe(6);
     expect(await numberOf(client, "mem_clients_normal")).toBeLessThan(BUDGET_BYTES);
     await expectSmallCommands(client);
@@ -241,7 +245,7 @@ describe("at a standalone node,", () => {
       return seen;
     });
     await until(() => received.every(({ tail }) => tail.includes("the last")));
-    for (const { bytes } of received) expect(bytes).toBeGreaterThan(50 * TEXT.length);
+    for (const { bytes } of received) expect(bytes).toBeGreaterThan(50 * MESSAGE.length);
   });
 
   it("unread HTTP responses count against the budget, and are discarded at the timeout", async () => {

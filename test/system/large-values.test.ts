@@ -1,18 +1,28 @@
 // Reads large values back while other clients reuse the buffers that they have passed through. Under
 // test, the pool overwrites each buffer that it takes back, so a buffer returned too early shows.
+
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { processBuffers } from "../../src/runtime/node/process-buffers.ts";
+import { SEED } from "../seed.ts";
+import { unfriendlyBytes, unfriendlyKey, unfriendlySize } from "../unfriendly-data.ts";
 import { testDirectory } from "./certificates.ts";
 import { startInProcess } from "./cluster/in-process.ts";
 import { places } from "./cluster-harness.ts";
 import { serveHere } from "./in-process.ts";
 import { until } from "./until.ts";
 
-/** The sizes lie on both sides of the limits at which values take another path. */
-const SIZES = [20_000, 100_000, 300_000, 700_000, 1_500_000];
+/** The ranges of sizes. They lie on both sides of the limits at which values take another path. */
+const SIZES = [
+  [16_000, 33_000],
+  [60_000, 132_000],
+  [190_000, 270_000],
+  [500_000, 800_000],
+  [1_040_000, 1_500_000],
+] as const;
+const LONGEST_BYTES = SIZES.at(-1)![1];
 /** The number of reads of the longest value that exceed the buffers of a socket. */
 const UNREAD = 6;
 
@@ -21,12 +31,6 @@ const bulk = (word: Word) =>
   Buffer.concat([Buffer.from(`$${word.length}\r\n`), Buffer.from(word), Buffer.from("\r\n")]);
 const array = (...words: Word[]) =>
   Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...words.map(bulk)]);
-
-/** Returns a value that differs from those of other seeds at every offset. */
-function valueFrom(seed: number, length: number): Buffer {
-  const words = Uint32Array.from({ length: 1021 }, (_, at) => Math.imul(seed + 1, 0x9e3779b1) + at);
-  return Buffer.alloc(length, Buffer.from(words.buffer));
-}
 
 /** A client that reads nothing from its socket until it expects a reply. */
 class Client {
@@ -55,13 +59,19 @@ class Client {
 }
 
 const keysOf = (writer: number) =>
-  SIZES.map((size, at) => ({ key: `{${writer}}${at}`, value: valueFrom(writer * 10 + at, size) }));
+  SIZES.map(([min, max], at) => {
+    const key = unfriendlyKey(`{${writer}}${at}`);
+    return { key, value: unfriendlyBytes(key, unfriendlySize(SEED + key, min, max)) };
+  });
 
 async function write(client: Client, writer: number): Promise<void> {
   // The pipeline makes long commands start and end in the middle of a chunk.
   for (const { key, value } of keysOf(writer)) client.send("SET", key, value, "EX", "1000");
   await client.expect("+OK\r\n".repeat(SIZES.length));
-  const [first, second] = [valueFrom(writer + 100, 300_000), valueFrom(writer + 200, 1_100_000)];
+  const [first, second] = [
+    unfriendlyBytes(writer + 100, 300_000),
+    unfriendlyBytes(writer + 200, 1_100_000),
+  ];
   await client.send("HSET", `hash${writer}`, "a", first, "b", second).expect(":2\r\n");
   await client.send("HMGET", `hash${writer}`, "a", "b").expect(array(first, second));
   await client.send("HGET", `hash${writer}`, "b").expect(bulk(second));
@@ -77,7 +87,7 @@ async function readAll(client: Client, writers: number): Promise<void> {
 
 /** Has one client write at each node, while another client of each node does not read its replies. */
 async function writeBesideSlowReaders(nodes: readonly { port: number }[]): Promise<void> {
-  const value = valueFrom(1000, SIZES.at(-1)!);
+  const value = unfriendlyBytes(1000, LONGEST_BYTES);
   await new Client(nodes[0]!).send("SET", "unread", value).expect("+OK\r\n");
   const slow = nodes.map((node) => new Client(node));
   for (const client of slow) for (let i = 0; i < UNREAD; i++) client.send("GET", "unread");

@@ -1,4 +1,5 @@
 /** Pipelines whose commands are slow or have large replies, through sockets. */
+
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { createConnection } from "node:net";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
+import { unfriendlyText } from "../unfriendly-data.ts";
 import { encodeRequest } from "../unit/store/harness.ts";
 import { useMode } from "./modes.ts";
 import { startNodes } from "./strict/targets.ts";
@@ -15,7 +17,7 @@ import { until } from "./until.ts";
 type Command = [name: string, ...args: string[]];
 
 const MIB = 2 ** 20;
-const VALUE = "v".repeat(MIB);
+const VALUE = unfriendlyText("value", MIB);
 /** A command on this document takes several milliseconds. */
 const DOCUMENT = JSON.stringify({
   items: Array.from({ length: 20_000 }, (_, id) => ({ id, name: `item ${id}`, tags: ["a", "b"] })),

@@ -2,6 +2,7 @@
  * Tests that subscribers that do not read are disconnected at a limit, on every kind of connection,
  * while other subscribers keep receiving.
  */
+
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -9,11 +10,12 @@ import { expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
+import { unfriendlyBytes } from "../unfriendly-data.ts";
 import { freePorts } from "./cluster-harness.ts";
 import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
-const TEXT = "x".repeat(100_000);
+const MESSAGE = unfriendlyBytes("message", 100_000);
 
 async function start(options: CreateNodeOptions) {
   const listen = { listen: `${HOST}:0`, webListen: `${HOST}:0` };
@@ -58,7 +60,7 @@ async function letsGoOfSlowOnes(node: Node, sender: Node): Promise<void> {
   const webSocket = await openWebSocket(node.webAddress!.port);
   const publish = async () => {
     await nextTurn();
-    return sender.execute(["PUBLISH", "news", TEXT]);
+    return sender.execute(["PUBLISH", "news", MESSAGE]);
   };
   await until(async () => (await publish()) === 4);
   let sent = 0;
@@ -100,7 +102,7 @@ it("an in-process subscriber that does not read fails with SUBSCRIBER_SLOW", asy
   const node = await start({});
   const slow = node.subscribe("news");
   await slow.ready;
-  while ((await node.execute(["PUBLISH", "news", TEXT])) !== 0) await nextTurn();
+  while ((await node.execute(["PUBLISH", "news", MESSAGE])) !== 0) await nextTurn();
   const reading = (async () => {
     for await (const _ of slow);
   })();
