@@ -64,6 +64,11 @@ export const GATE_WATCHING: u32 = GATE.watching;
 /** The client's scripts go through the host. */
 export const GATE_HOST_SCRIPTS: u32 = GATE.hostScripts;
 
+/** Records for the host that a command of a client has failed for the lack of a quorum. */
+export function connectionRefused(connection: u32): void {
+  store<u8>(connection, load<u8>(connection, CONNECTION_GATE) | <u8>GATE.refused, CONNECTION_GATE);
+}
+
 /** The level of a connection that is not a ring client. */
 export const NO_LEVEL: u32 = 255;
 

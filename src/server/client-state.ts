@@ -254,6 +254,16 @@ export class ClientState implements Client {
     this.#store.memory.bytes[this.kernelConnection + CONNECTION_AT.gate]! |= GATE.executed;
   }
 
+  /** True if the kernel has failed a command of this client for the lack of a quorum. */
+  get isRefusedByKernel(): boolean {
+    const gate = this.#store.memory.bytes[this.kernelConnection + CONNECTION_AT.gate]!;
+    return (gate & GATE.refused) !== 0;
+  }
+
+  forgetKernelRefusal(): void {
+    this.#store.memory.bytes[this.kernelConnection + CONNECTION_AT.gate]! &= ~GATE.refused;
+  }
+
   /** Keeps commands on strict databases away from the node's kernel, which does not store them. */
   keepStrict(strict: StrictDatabases): void {
     this.#strict = strict;

@@ -10,6 +10,7 @@ import { type CommandRow, fitsArity } from "../engine/command-table.ts";
 import { isError, isNull } from "../engine/encoded-replies.ts";
 import type { ForwardedRun, LaterReply, Pipeline } from "../engine/kernel-driver.ts";
 import { lateBytes } from "../engine/kernel-driver.ts";
+import { markRefusal } from "../engine/refusals.ts";
 import { runCommand } from "../engine/run-command.ts";
 import type {
   EndedTransaction,
@@ -728,6 +729,7 @@ export class RingKeyspace extends LocalKeyspace {
     };
     const reply = this.commands.run({ name, args, client });
     if (reply === undefined) throw new Error(`'${name}' is not run for other nodes`);
+    markRefusal(session?.origin, await reply);
     return reply;
   }
 

@@ -9,6 +9,7 @@ import {
   type Pipeline,
   type RestOfReply,
 } from "../engine/kernel-driver.ts";
+import { markRefusal } from "../engine/refusals.ts";
 import type { EntryQueue } from "../ring/commands/batches/entry-queue.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
@@ -82,8 +83,9 @@ export class RingPipeline implements Pipeline {
   }
 
   /** Writes replies from that of the command `first` on. Only the last one may have a remainder. */
-  #partOf(first: number, writes: readonly LateWrite[]): LateWrite {
+  #partOf(first: number, writes: readonly LateWrite[], isRemainder = false): LateWrite {
     const last = first + writes.length - 1;
+    const { origin } = this.#session;
     this.#next = last + 1;
     // Otherwise all replies would stay in memory until the last one has been written.
     this.#replies.fill(WRITTEN, first, this.#next);
@@ -91,6 +93,7 @@ export class RingPipeline implements Pipeline {
       for (const [i, one] of writes.entries()) {
         const before = reply.length;
         one(reply);
+        if (!isRemainder && origin?.mayBeRefused) markRefusal(origin, reply.view(), before);
         const measurement = this.#measurements[first + i];
         measurement?.replied(reply.length - before);
         if (one.rest === undefined) measurement?.finish();
@@ -101,7 +104,8 @@ export class RingPipeline implements Pipeline {
     const rest: RestOfReply = {
       heldBytes: remainder?.heldBytes ?? 0,
       isPressed: remainder?.isPressed ?? false,
-      next: () => remainder?.next().then((part) => this.#partOf(last, [part])) ?? this.#nextPart(),
+      next: () =>
+        remainder?.next().then((part) => this.#partOf(last, [part], true)) ?? this.#nextPart(),
       abandon: () => remainder?.abandon(),
     };
     return Object.assign(write, { rest });

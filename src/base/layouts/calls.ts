@@ -78,6 +78,7 @@ export const GATE = {
   executed: 8,
   watching: 16,
   hostScripts: 32,
+  refused: 64,
 } as const;
 
 /**

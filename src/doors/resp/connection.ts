@@ -5,6 +5,7 @@ import { nextTurn } from "../../base/next-turn.ts";
 import { joined } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
+import { repliesEnd } from "../../engine/encoded-replies.ts";
 import type {
   FeedOutcome,
   ForwardedRun,
@@ -16,6 +17,7 @@ import type {
   RestOfReply,
 } from "../../engine/kernel-driver.ts";
 import { ComesAgain, lateBytes } from "../../engine/kernel-driver.ts";
+import { markRefusal } from "../../engine/refusals.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { RelayBudget } from "../../proxy/backend-stream.ts";
 import type { ClientState } from "../../server/client-state.ts";
@@ -61,6 +63,8 @@ export class RespConnection
   #awaitsScript = false;
   /** True if the running feed waits for a command of the host, and not for a fast path. */
   #waitsOnHost = false;
+  /** True if that command has not begun its reply, which may therefore be a refusal. */
+  #awaitsWholeReply = false;
   /** True while pushes wait for the end of any client's script, whose writes they could reveal. */
   #awaitsScriptWrites = false;
   /**
@@ -184,6 +188,18 @@ export class RespConnection
   get awaitsReply(): boolean {
     // In a ring, the remainder of a reply may belong to commands that have not been sent yet.
     return this.isWaiting || this.#rest !== undefined || this.#isGated();
+  }
+
+  /** True if a command has failed because this member lacks a majority. */
+  get isRefused(): boolean {
+    if (this.origin?.mayBeRefused !== true) return false;
+    return this.origin.isRefused || (!this.isClosed && this.session.isRefusedByKernel);
+  }
+
+  forgetRefusal(): void {
+    if (this.origin === undefined || this.isClosed) return;
+    this.origin.isRefused = false;
+    this.session.forgetKernelRefusal();
   }
 
   /** True if the connection will close once the received commands are answered. */
@@ -451,6 +467,8 @@ export class RespConnection
     if (mayRunScript && outcome instanceof Promise) this.#awaitsScript = true;
     this.#waitsOnHost = outcome !== undefined;
     if (isInTransaction) return outcome;
+    if (outcome !== undefined) this.#awaitsWholeReply = !hasBegunReply(reply, before);
+    else if (this.origin?.mayBeRefused) markRefusal(this.origin, reply.view(), before);
     if (this.#isMuted && reply.length > before) {
       // The dispatcher leaves only what the client must get, such as the reply to CLIENT REPLY ON.
       this.write(reply.view().subarray(before));
@@ -782,7 +800,7 @@ export class RespConnection
     const before = isPaced ? door.commandCount : 0;
     const startMs = total < BULK_BYTES ? undefined : door.dispatcher.runtime.monotonic();
     let outcome: FeedOutcome;
-    this.endsFeed = this.#waitsOnHost = false;
+    this.endsFeed = this.#waitsOnHost = this.#awaitsWholeReply = false;
     this.#meter.beforeFeed(parts, total, this.#isGated());
     try {
       outcome = this.#isHidden
@@ -994,6 +1012,9 @@ export class RespConnection
     const before = this.replyBytes;
     this.#door.writeLate(this, (reply) => {
       if (!this.#discardsReply) write(reply);
+      if (this.#awaitsWholeReply && this.origin?.mayBeRefused)
+        markRefusal(this.origin, reply.view());
+      this.#awaitsWholeReply = false;
       this.session.awaited?.replied(reply.length);
     });
     if (write.unrun !== undefined) this.#pending.begin(write.unrun());
@@ -1063,6 +1084,17 @@ const DEFERRED: Readonly<FeedOutcome> = {
 const RUNS_SCRIPT = /^(?:eval|exec|fcall)/;
 const hasScript = (input: ChunkRequests): boolean =>
   input.list().some((request) => RUNS_SCRIPT.test(input.nameOf(request)));
+/** Returns true if a command has written more after `start` than the invalidations that precede it. */
+function hasBegunReply(reply: RespWriter, start: number): boolean {
+  if (reply.length === start) return false;
+  const bytes = reply.view();
+  let at = start;
+  while (at >= 0 && bytes[at] === PUSH) at = repliesEnd(bytes, at, 1 + PUSH_ITEMS);
+  return at !== bytes.length;
+}
+const PUSH = 62;
+/** An invalidation has its name and its keys. */
+const PUSH_ITEMS = 2;
 /**
  * Every feed copies its input. So input above this size is fed again only a few times for the sake
  * of a fast path.

@@ -23,8 +23,8 @@ const MAX_HELD_BYTES = 64 * 1024 * 1024;
 export class ClientWatch implements StreamWatch {
   /** Returns true while this member's commands may be waiting for members that do not answer. */
   isTroubled = (): boolean => false;
-  /** Set while replies may be refusals. Returns true if a chunk of replies has one. */
-  findRefusal: ((replies: Uint8Array) => boolean) | undefined;
+  /** True while commands may be refused for the lack of a majority. */
+  mayRefuse = false;
   readonly #runtime: Pick<Runtime, "after" | "every" | "monotonic">;
   readonly #streams = new Set<WatchedStream>();
   readonly #checked = new Set<WatchedStream>();

@@ -3,10 +3,8 @@
  * closed connection, and a load balancer or a Sentinel then gives them another member. After an
  * error reply, they stay.
  */
-import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import { isError, itemEnd } from "../../engine/encoded-replies.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import type { RespConnection } from "../resp/connection.ts";
 import type { ClientWatch } from "./client-watch.ts";
@@ -42,10 +40,6 @@ const MAX_AGE_MS = 60_000;
 /** Spreads the reconnections of many clients over several ticks. */
 const MAX_CLOSED_PER_TICK = 200;
 
-const REFUSAL =
-  /^-(UNKNOWN |EXECABORT .*|ERR )?(CLUSTERDOWN |Dynomite: Failed to achieve Quorum|Peer: Peer Node )/;
-const MAX_REFUSAL_PREFIX_BYTES = 128;
-
 export class CutOffClients {
   readonly #parts: CutOffClientsParts;
   /** The start of the outage in ms of Runtime.monotonic(). Undefined while there is none. */
@@ -61,10 +55,9 @@ export class CutOffClients {
     const { runtime, watch, majorities, connections } = this.#parts;
     const { isCutOff } = majorities;
     const mayRefuse = isCutOff || majorities.isInDoubt;
-    if (!mayRefuse && watch.findRefusal !== undefined) {
-      for (const { origin } of connections) if (origin !== undefined) origin.isRefused = false;
-    }
-    watch.findRefusal = mayRefuse ? hasRefusal : undefined;
+    // The kernel also marks refusals between outages, and those do not count.
+    if (mayRefuse !== watch.mayRefuse) for (const one of connections) one.forgetRefusal();
+    watch.mayRefuse = mayRefuse;
     if (!isCutOff) {
       this.#since = undefined;
       this.#isLogged = false;
@@ -98,8 +91,8 @@ export class CutOffClients {
     if (connection.waiting || connection.awaitsReply)
       return session.isBlockedOnKeys && isAffected();
     if (session.subscriber?.isActive === true && isAffected()) return true;
-    if (origin.isRefused && this.#isOperator(connection)) origin.isRefused = false;
-    return origin.isRefused;
+    if (connection.isRefused && this.#isOperator(connection)) connection.forgetRefusal();
+    return connection.isRefused;
   }
 
   /** The fast paths do not record their commands, so the last command counts only if it is recent. */
@@ -116,14 +109,4 @@ export class CutOffClients {
       "This member cannot serve commands, and closes the connections of the affected clients so that they reconnect to another member.",
     );
   }
-}
-
-/** Returns true if one of the replies is an error for the lack of a majority. */
-export function hasRefusal(replies: Uint8Array): boolean {
-  for (let at = 0; at < replies.length; at = itemEnd(replies, at)) {
-    if (!isError(replies.subarray(at))) continue;
-    const length = Math.min(replies.length - at, MAX_REFUSAL_PREFIX_BYTES);
-    if (REFUSAL.test(latin1(replies, at, length))) return true;
-  }
-  return false;
 }

@@ -19,7 +19,7 @@ const MAX_CHECKED_BYTES = 16 * 1024 * 1024;
 
 /** The services that a stream needs from its ClientWatch. */
 export interface StreamWatch {
-  readonly findRefusal: ((replies: Uint8Array) => boolean) | undefined;
+  readonly mayRefuse: boolean;
   /** Calls noteStall() of all streams if the process has stalled. Returns Runtime.monotonic(). */
   look(): number;
   wasTroubledSince(time: number): boolean;
@@ -43,7 +43,6 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   reader: { readonly waiting: boolean; readonly pendingInputBytes?: number } | undefined;
   /** The time at which the connection was accepted, in ms of Runtime.monotonic(). */
   readonly acceptedAt: number;
-  /** True if the client has been sent an error because this member lacks a majority. */
   isRefused = false;
   readonly #watch: StreamWatch;
   #handler: StreamHandler | undefined;
@@ -63,6 +62,10 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     this.#watch = watch;
     this.acceptedAt = watch.look();
     this.#progressAt = this.acceptedAt;
+  }
+
+  get mayBeRefused(): boolean {
+    return this.#watch.mayRefuse;
   }
 
   get isGone(): boolean {
@@ -187,11 +190,6 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   override start(handler: StreamHandler): void {
     this.#handler = handler;
     this.inner.start(this);
-  }
-
-  override write(bytes: Uint8Array): void {
-    if (this.#watch.findRefusal?.(bytes) === true) this.isRefused = true;
-    this.inner.write(bytes);
   }
 
   override pause(): void {

@@ -47,7 +47,7 @@ export interface WebDoorParts {
   readonly accept: (stream: ByteStream) =>
     | {
         readonly session: { readonly isRestricted: boolean };
-        readonly origin?: { readonly isRefused: boolean } | undefined;
+        readonly isRefused?: boolean;
         countBufferedReplies?(): void;
         countUnencodedReply?(bytes: number): void;
       }
@@ -250,7 +250,7 @@ export class WebDoor {
       done.catch(() => {});
       const greeting = await known;
       answer = greeting?.type === "error" ? failure(greeting.text) : await done;
-      return accepted?.origin?.isRefused ? { ...answer, isRefused: true } : answer;
+      return accepted?.isRefused ? { ...answer, isRefused: true } : answer;
     } finally {
       end(answer?.body);
       // The listener above shares this scope, and would keep a second copy of the body in memory.

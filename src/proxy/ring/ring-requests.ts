@@ -10,6 +10,7 @@ import { concat } from "../../codec/concat.ts";
 import type { Release } from "../../engine/client.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { errorReply } from "../../engine/encoded-replies.ts";
+import { markRefusal } from "../../engine/refusals.ts";
 import type { CommandTable, KeyspaceCommand } from "../../ring/commands/local-commands.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import { setReplies } from "../../server/commands/client/reply.ts";
@@ -31,7 +32,7 @@ import { RingWait, type WaitingCommand, waitForReplicas, waitingCommand } from "
 export interface RingRequestParts {
   readonly backend: Pick<Backend, "codec" | "open">;
   readonly ring: RingKeyspace;
-  readonly session: SessionOptions & Pick<ClientState, "replies" | "setHostOnly">;
+  readonly session: SessionOptions & Pick<ClientState, "replies" | "setHostOnly" | "origin">;
   readonly commands: CommandTable;
   readonly state: Pick<ServingState, "refusal">;
   /** The CLIENT PAUSE state. */
@@ -300,7 +301,10 @@ export class RingRequests implements CommandRequests {
   #answerLater(keys: readonly string[], reply: Promise<Uint8Array>, isForAll = false): true {
     const slot = this.#replies.add();
     const failed = (error: unknown) => errorReply(`ERR internal error: ${String(error)}`);
-    const done = reply.catch(failed).then((bytes) => this.#replies.fulfil(slot, bytes));
+    const done = reply.catch(failed).then((bytes) => {
+      markRefusal(this.#parts.session.origin, bytes);
+      this.#replies.fulfil(slot, bytes);
+    });
     this.#order.begun(keys, done);
     if (isForAll) this.#order.begunForAll(done);
     return true;

@@ -3,9 +3,11 @@
  * one shard form a lane, which is one call. A shard answers a leading part of its lane, and has not
  * run the rest. That rest is routed again when the client is ready for its replies.
  */
+
 import { concat } from "../../codec/concat.ts";
 import { ReplyCounter } from "../../codec/reply-counter.ts";
 import type { LaterReply, LateWrite, RestOfReply } from "../../engine/kernel-driver.ts";
+import { markRefusal } from "../../engine/refusals.ts";
 import type { Shard } from "../../strict/shards/shard-map.ts";
 import type { Answer, Caller } from "./calls.ts";
 import { outcomeLost, replyLost, shardUnavailable } from "./errors.ts";
@@ -82,6 +84,7 @@ export class ForwardedPipeline implements RestOfReply {
     for (let bytes = 0; this.#next < length && bytes < PART_BYTES && !this.#isAbandoned; ) {
       const source = this.#sources[this.#next]!;
       if (source instanceof Uint8Array) {
+        markRefusal(this.#caller.origin, source);
         pieces.push(source);
         this.#next++;
       } else if (source.answer === undefined) source.answer = await source.exchange.next();
@@ -116,7 +119,11 @@ export class ForwardedPipeline implements RestOfReply {
     let run = 1;
     while (this.#sources[this.#next + run] === lane) run++;
     const chunk = bytes.length - at > PART_BYTES ? bytes.subarray(0, at + PART_BYTES) : bytes;
-    lane.at = counter.advance(chunk, at, before + run);
+    // The end of a reply that has begun in an earlier part may look like a refusal.
+    const first = counter.isWithinReply ? counter.advance(chunk, at, before + 1) : at;
+    lane.at = counter.advance(chunk, first, before + run);
+    const { origin } = this.#caller;
+    if (origin?.mayBeRefused) markRefusal(origin, bytes.subarray(first, lane.at));
     this.#next += counter.count - before;
     return lane.at - at === bytes.length ? bytes : bytes.subarray(at, lane.at);
   }

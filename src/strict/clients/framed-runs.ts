@@ -74,7 +74,7 @@ export class FramedRuns implements FramedRunTaker {
       fail: (error) =>
         deliver((to) => {
           if (isSlotsMoved(error) || error instanceof NeedsLog) return 0;
-          run.fail((count) => proposals.errorReplies(error, count), to);
+          run.fail((count) => proposals.failureFor(client, error, count), to);
           return run.units.length;
         }),
     });

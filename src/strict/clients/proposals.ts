@@ -11,6 +11,7 @@ import type { Settings } from "../../base/settings/settings.ts";
 import { concat } from "../../codec/concat.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
+import { markRefusal } from "../../engine/refusals.ts";
 import { ceilingError } from "../../store/capacity.ts";
 import { type EmbeddedStore, OOM_ERROR } from "../../store/embedded-store.ts";
 import { mayEvict } from "../../store/fullness.ts";
@@ -216,7 +217,7 @@ export class Proposals implements ProposalTaker {
     if (this.#isLocal(proposal)) return this.#send(client, this.#read(proposal, this.#sliceNow()));
     const { outageReason } = member;
     if (outageReason !== undefined) {
-      client.send(this.errorReplies(notRun(outageReason), count));
+      client.send(this.failureFor(client, notRun(outageReason), count));
       return true;
     }
     if (proposal.isRead && proposal.reads !== "logged") {
@@ -329,7 +330,7 @@ export class Proposals implements ProposalTaker {
     const requester = new ClientAsker(this, to, count, !proposal.isRead, share);
     const refusal = this.#parts.member.order(proposal, requester, this.#limits.requestTimeoutMs);
     if (refusal === undefined) client.awaitAnswer();
-    else client.send(this.errorReplies(refusal, count));
+    else client.send(this.failureFor(client, refusal, count));
     return refusal !== undefined;
   }
 
@@ -345,6 +346,13 @@ export class Proposals implements ProposalTaker {
     return replies;
   }
 
+  /** Like errorReplies(), for a client of the fast path. Marks the client if it is refused. */
+  failureFor(client: SessionClient, error: unknown, count: number): Uint8Array {
+    const replies = this.errorReplies(error, count);
+    markRefusal(client.session.origin, replies);
+    return replies;
+  }
+
   /**
    * Answers a client's pipeline that has failed. If it was not run because the slots have changed,
    * its commands are routed again.
@@ -352,7 +360,7 @@ export class Proposals implements ProposalTaker {
   #answerFailed(client: SessionClient, count: number, error: unknown, unrun?: Proposal): void {
     const { router } = this.#parts;
     if (!unrun || !router || !isSlotsMoved(error)) {
-      client.answer(this.errorReplies(error, count));
+      client.answer(this.failureFor(client, error, count));
       return;
     }
     if (router.isForwarded(client.session)) {
@@ -361,7 +369,10 @@ export class Proposals implements ProposalTaker {
       return;
     }
     const replies = router.divide(client.session, unrun).map((one) => this.perform(one));
-    void Promise.all(replies).then((all) => client.answer(concat(all)));
+    void Promise.all(replies).then((all) => {
+      for (const reply of all) markRefusal(client.session.origin, reply);
+      client.answer(concat(all));
+    });
   }
 
   /**

@@ -4,7 +4,7 @@
 // returns. The position of a reply in the stream is therefore known as soon as the reply is
 // written.
 
-import { CONNECTION_END, CONNECTION_ORDERED_BY_KEY, CONNECTION_READ_LEVEL, CONNECTION_REDIRECTED, CONNECTION_WRITE_LEVEL, CONNECTION_WRITTEN, connectionDatabase, connectionFlags } from "../../connection";
+import { CONNECTION_END, CONNECTION_ORDERED_BY_KEY, CONNECTION_READ_LEVEL, CONNECTION_REDIRECTED, CONNECTION_WRITE_LEVEL, CONNECTION_WRITTEN, connectionDatabase, connectionFlags, connectionRefused } from "../../connection";
 import { argument, argumentLength, DONE, HOST } from "../../commands/command";
 import { outNext, replyError, setOutput } from "../../reply";
 import { hasAllTypes } from "../../ring-format";
@@ -128,6 +128,7 @@ export function leaveToExecutor(): i32 {
 /** Replies that too few replicas are up. Nothing was written. */
 export function refuse(needed: u32, replicas: u32, answered: u32): i32 {
   incrementCounter(QUORUMS_REFUSED, 1);
+  connectionRefused(client);
   replyNoQuorum(needed, replicas, answered, false, false);
   return DONE;
 }

@@ -3,7 +3,7 @@
 // slot when the slot is decided.
 
 import { now } from "../../clock";
-import { CONNECTION_RESP3, connectionFlags } from "../../connection";
+import { CONNECTION_RESP3, connectionFlags, connectionRefused } from "../../connection";
 import { counterHasValue, counterLength, counterValue, isCounterFrame } from "../../counters/record";
 import { GET, MGET, PTTL, STRLEN, TTL } from "../../generated/commands";
 import { sameBytes } from "../../memory/bytes";
@@ -129,6 +129,7 @@ export function failReply(slot: u32, refusal: u32 = 0): void {
   const need = slotNeed(slot);
   const reply = begin(slot, SHORT_BYTES);
   if (reply == 0) return;
+  if (refusal == 0 && slotConnection(slot) != 0) connectionRefused(slotConnection(slot));
   if (refusal != 0) replyError(refusal == FAIL_NO_DISK ? DISK_FULL : noRoom());
   else replyNoQuorum(need + own, replicas, slotGot(slot) + own, slotHas(slot, SLOT_WRITE), true);
   end(slot, reply);

@@ -12,6 +12,7 @@ import { sleep } from "../../../base/sleep.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import { type ForwardedRun, type LaterReply, lateBytes } from "../../../engine/kernel-driver.ts";
 import type { Origin } from "../../../engine/origin.ts";
+import { markRefusal } from "../../../engine/refusals.ts";
 import type { WatchedKey, WatchedKeys } from "../../../engine/transaction.ts";
 import { view } from "../../../link/frame.ts";
 import { groupsOfSets } from "../../placement/executors.ts";
@@ -452,6 +453,7 @@ export class RunBatches implements EntrySender {
       const { ran, toHost, end } = runResultAt(data, at);
       const replies = result.subarray(at + RESULT_HEADER_BYTES, end);
       at = end;
+      if (run.entries === undefined) markRefusal(run.origin, replies);
       if (run.isWatched && ran !== 0) this.#uncountIfAborted(batch, run, replies);
       if (run.start + ran === run.end) run.answer(replies, undefined, toHost);
       else run.answer(replies, batch.bytes.bytes.slice(run.start + ran, run.end), toHost);
@@ -493,12 +495,13 @@ export class RunBatches implements EntrySender {
   #fail({ runs, bytes }: Batch, error: unknown, deadline: number): void {
     const { store, log } = this.#context;
     let reply: Uint8Array | undefined;
-    for (const { start, end, answer, fail } of runs) {
+    for (const { start, end, answer, fail, origin } of runs) {
       if (fail !== undefined) {
         fail(error);
         continue;
       }
       reply ??= errorReply(failureText(error, "a batch of commands", log));
+      markRefusal(origin, reply);
       const requests = bytes.bytes.subarray(start, end);
       const countedReply = () => {
         countFailure(this.#context, error, deadline);

@@ -12,6 +12,8 @@ import {
   type LateWrite,
   lateBytes,
 } from "../../../engine/kernel-driver.ts";
+import type { Origin } from "../../../engine/origin.ts";
+import { markRefusal } from "../../../engine/refusals.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { replyTooLong } from "../../../store/reply.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
@@ -52,6 +54,7 @@ const SPLIT_MGET = 2 ** 31;
 export class SplitRun {
   readonly parts: RunPart[] = [];
   readonly #commands: (Piece | SplitMget)[] = [];
+  readonly #origin: Origin | undefined;
   readonly #store: EmbeddedStore;
   readonly #runAlone: (request: Uint8Array) => Uint8Array | Promise<Uint8Array>;
   #next = 0;
@@ -60,10 +63,11 @@ export class SplitRun {
   constructor(
     store: EmbeddedStore,
     sets: readonly ReplicaSet[],
-    { requests, commands }: ForwardedRun,
+    { requests, commands, origin }: ForwardedRun,
     returned: Unanswered<Promise<Uint8Array>>,
   ) {
     this.#store = store;
+    this.#origin = origin;
     this.#runAlone = replying(returned);
     const start = requests.byteOffset;
     let list = runKernelOf(store).listRunGroups(start, start + requests.length) >>> 2;
@@ -125,6 +129,7 @@ export class SplitRun {
     const request = part.requests.bytes.subarray(part.nextRequest, part.nextRequest + length);
     part.nextRequest += length;
     const bytes = await this.#runAlone(request);
+    markRefusal(this.#origin, bytes);
     return { bytes, at: 0, end: bytes.length };
   }
 

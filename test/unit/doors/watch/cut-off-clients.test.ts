@@ -1,7 +1,6 @@
 /** Tests how often and when a member without a majority closes connections. */
 import { expect, it } from "vitest";
-import { fromLatin1 } from "../../../../src/base/latin1.ts";
-import { CutOffClients, hasRefusal } from "../../../../src/doors/watch/cut-off-clients.ts";
+import { CutOffClients } from "../../../../src/doors/watch/cut-off-clients.ts";
 
 function member() {
   const runtime = { now: 0, monotonic: () => runtime.now };
@@ -9,7 +8,7 @@ function member() {
   const clients = new CutOffClients({
     runtime,
     log: { warn() {} },
-    watch: {},
+    watch: { mayRefuse: true },
     majorities: { isCutOff: true, isInDoubt: true, affects: () => true },
     connections,
     isOperatorCommand: (name: string) => name === "failover",
@@ -17,7 +16,11 @@ function member() {
   } as never);
   const connect = (session = {}, more = {}) => {
     const connection = {
-      origin: { acceptedAt: runtime.now, isRefused: true },
+      origin: { acceptedAt: runtime.now },
+      isRefused: true,
+      forgetRefusal() {
+        connection.isRefused = false;
+      },
       session: { watched: new Set(), lastCommand: "get", lastCommandAt: 0, ...session },
       lastInputAt: 0,
       canReconnect: true,
@@ -67,15 +70,4 @@ it.each([
   runtime.now = 5000;
   tick();
   expect(connections.size).toBe(left);
-});
-
-it.each([
-  ["+OK\r\n-CLUSTERDOWN no majority\r\n", true],
-  ["-UNKNOWN CLUSTERDOWN no majority\r\n", true],
-  ["-EXECABORT Transaction discarded because of: CLUSTERDOWN no majority\r\n", true],
-  ["-ERR Peer: Peer Node is not connected (1 of 1)\r\n", true],
-  ["-WRONGTYPE Operation against a key\r\n", false],
-  ["$18\r\n\r\n-CLUSTERDOWN abc\r\n", false],
-])("%j has a refusal: %s", (replies, isRefusal) => {
-  expect(hasRefusal(fromLatin1(replies))).toBe(isRefusal);
 });
