@@ -49,7 +49,7 @@ async function expectContents(call: (command: string[]) => Promise<unknown>, pus
 
 const CASES = breadth<Release[]>(
   [PREVIOUS.release],
-  [PREVIOUS.release, "9d506c69", "fb668d00"],
+  [PREVIOUS.release, "31ed7bd0", "9d506c69", "fb668d00"],
 ).flatMap((release) => ["home", "backup"].map((role) => ({ release, role })));
 
 it.concurrent.for(CASES)(

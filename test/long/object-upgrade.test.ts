@@ -1,9 +1,16 @@
 // Durable Objects that earlier releases have stored, opened by this build under workerd.
 import { expect, it, onTestFinished } from "vitest";
 import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
+import { breadth } from "../breadth.ts";
 import { until } from "../system/until.ts";
 import { ProbedWorker } from "./package/probed.ts";
-import { FORMATS, PREVIOUS, REFUSES_DIRECTORY, RELEASES } from "./package/released.ts";
+import {
+  FORMATS,
+  PREVIOUS,
+  REFUSES_DIRECTORY,
+  RELEASES,
+  type Release,
+} from "./package/released.ts";
 import {
   EXPECTED,
   OPTIONS,
@@ -17,6 +24,8 @@ import {
 import { storeAs } from "./package/stored-fixtures.ts";
 
 const ADD = ["BF.ADD", "filter", "a"];
+/** The releases to which the objects are rolled back. */
+const ROLLBACKS = breadth<Release[]>([PREVIOUS.release], [PREVIOUS.release, "31ed7bd0"]);
 
 it.for(RELEASES)(
   "objects of %s open with all their data, and accept writes",
@@ -52,13 +61,14 @@ it.for(RELEASES)(
       expect(await useCell(worker, name)).toBe(7);
     }
 
-    if (release === PREVIOUS.release && PREVIOUS.ringFormat < LATEST_RING_FORMAT) {
+    if (ROLLBACKS.includes(release)) {
       const filtered = worker.object("filtered", OPTIONS);
       await filtered.run({ commands: [["JSON.SET", "json", "$", "1"], ADD] });
-      // The member has stored the new ring format, so it cannot be rolled back.
       await worker.start(context, release);
       const [reply] = await worker.object("member", OPTIONS).send([["GET", "new"]]);
-      expect(reply).toMatch(REFUSES_DIRECTORY);
+      // A member that has stored a newer ring format cannot be rolled back.
+      const hasSwitched = FORMATS[release].ringFormat < LATEST_RING_FORMAT;
+      expect(reply).toMatch(hasSwitched ? REFUSES_DIRECTORY : /^value$/);
       // A standalone object can be rolled back.
       expect(await worker.object("standalone", OPTIONS).send([["GET", "new"]])).toEqual(["value"]);
       expect(await filtered.send([["BF.EXISTS", "filter", "a"]])).toEqual(["true"]);

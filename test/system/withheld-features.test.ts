@@ -6,7 +6,7 @@ import { freePorts } from "./cluster-harness.ts";
 import { serveInProcess } from "./in-process.ts";
 import { until } from "./until.ts";
 
-const FEATURES = ["bf.add", "json.set", "ft.create", "digest"];
+const FEATURES = ["bf.add", "json.set", "ft.create", "digest", "mdigest"];
 
 async function announced(client: Redis) {
   const namesOf = (modules: unknown) => (modules as string[][]).map(([, name]) => name);
@@ -45,6 +45,7 @@ describe.each([
     const client = await startFirst(1, "--format-upgrade", "postpone", ...flags);
     await until(async () => (await client.del("ready").catch(() => undefined)) === 0);
     await expect(client.call("BF.ADD", "seen", "a")).rejects.toThrow(/ring format|log version/);
+    await expect(client.call("MDIGEST", "seen")).rejects.toThrow(/ring format|log version/);
     expect(await announced(client)).toEqual([]);
     await client.config("SET", "format-upgrade", "auto");
     await expect.poll(() => client.call("BF.ADD", "seen", "a")).toBe(1);

@@ -5,7 +5,14 @@ import { type ClusterMember, places, startCluster } from "../../system/cluster-h
 import { runRinglet } from "../../system/harness.ts";
 import { until } from "../../system/until.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { FORMATS, hasFilters, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
+import {
+  FORMATS,
+  hasDigests,
+  hasFilters,
+  REFUSES_DIRECTORY,
+  type Release,
+  releasedMain,
+} from "./released.ts";
 import { ask, askLocally, expectSeed, Load, seed } from "./upgrade-load.ts";
 import { CURRENT, startUpgradedRing } from "./upgraded-ring.ts";
 
@@ -99,6 +106,10 @@ export function testMixedRing(release: Release): void {
         ["MDIGEST", "missing"],
         ["EVAL", "return redis.call('MDIGEST', KEYS[1])", "1", "missing"],
       );
+      if (hasDigests(release)) {
+        expect([digests, scripted]).toEqual(["*1\r\n$-1\r\n", "*1\r\n$-1\r\n"]);
+        continue;
+      }
       expect(digests).toContain(member === last ? "unknown command" : "no MDIGEST command until");
       expect(scripted![0]).toBe("-");
     }
@@ -133,8 +144,12 @@ export function testMixedRing(release: Release): void {
     if (LATEST_RING_FORMAT > ringFormat) {
       await expect(ring.restart(last, released)).rejects.toThrow(REFUSES_DIRECTORY);
       await ring.restart(last, CURRENT);
-      expect(await load.lossesAt(last)).toEqual([]);
+    } else {
+      // Without a newer format, even a finished upgrade can be rolled back.
+      await ring.restart(last, released);
+      await expectData(last);
     }
+    expect(await load.lossesAt(last)).toEqual([]);
   });
 
   // The index of the older member decides which release executes commands and starts repairs.

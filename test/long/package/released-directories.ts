@@ -8,12 +8,14 @@ import { countMissing, fill, type Load } from "../../fill.ts";
 import { senderTo } from "../../system/full-node.ts";
 import { runRinglet, startNode } from "../../system/harness.ts";
 import { newDirectory } from "../../system/killed-under-load.ts";
-import { PREVIOUS, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
+import { hasRecordsFile, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 
 const LOADS: Load[] = [
   { shape: "string", valueBytes: 50_000, keys: 1, pipeline: 4 },
   { shape: "list", valueBytes: 2000, keys: 1, pipeline: 100 },
 ];
+
+const OPTIONS = { listen: false, log: SILENT, diskReserveBytes: 4096 } as const;
 
 const serveAt = (data: string) => ["serve", "--listen", "127.0.0.1:0", "--data", data];
 
@@ -27,12 +29,47 @@ function filesIn(data: string): Record<string, string> {
 
 /** Declares the tests of a standalone node that returns to a release. */
 export function testRollbackTo(release: Release): void {
-  const options = { listen: false, log: SILENT, diskReserveBytes: 4096 } as const;
+  if (hasRecordsFile(release)) testRecordsFileOf(release);
+  else testLmdbOf(release);
+}
 
+function testRecordsFileOf(release: Release): void {
+  it.for(["the release", "this version"])(
+    "both versions take turns on a standalone directory that %s has created",
+    async (creator, context) => {
+      const main = releasedMain(context, release);
+      const data = await newDirectory();
+      const users = ["default"];
+      const addUser = async (node: { port: number }) => {
+        const send = await senderTo(node);
+        const replies = await send([
+          ["ACL", "USERS"],
+          ["ACL", "SETUSER", `user${users.length}`],
+          ["INCR", "starts"],
+        ]);
+        expect(replies).toEqual([users.join(), "OK", `${users.length}`]);
+        users.push(`user${users.length}`);
+      };
+      for (let start = creator === "the release" ? 0 : 1; start < 4; start++) {
+        if (start % 2 === 0) {
+          const node = await startNode({ flags: ["--data", data], main });
+          await addUser(node);
+          await node.stop();
+        } else {
+          const node = await createNode({ ...OPTIONS, listen: "127.0.0.1:0", data });
+          await addUser(node.address).finally(() => node.close());
+        }
+      }
+      expect(readdirSync(data)).toContain("ringlet.records");
+    },
+  );
+}
+
+function testLmdbOf(release: Release): void {
   it("the release refuses a new standalone directory, also without its manifest", async (context) => {
     const main = releasedMain(context, release);
     const data = await newDirectory();
-    const node = await createNode({ ...options, data });
+    const node = await createNode({ ...OPTIONS, data });
     await node.set("key", "value");
     await node.close();
     const expectRefusal = async (message: RegExp) => {
@@ -52,11 +89,11 @@ export function testRollbackTo(release: Release): void {
     const main = releasedMain(context, release);
     const data = await newDirectory();
     await (await startNode({ flags: ["--data", data], main })).stop();
-    const node = await createNode({ ...options, data });
+    const node = await createNode({ ...OPTIONS, data });
     await node.set("key", "value");
     await node.close();
     expect(readdirSync(data)).not.toContain("ringlet.records");
-    if (release !== PREVIOUS.release) return;
+    if (release !== "31ed7bd0") return;
     const send = await senderTo(await startNode({ flags: ["--data", data], main }));
     expect(await send([["GET", "key"]])).toEqual(["value"]);
   });

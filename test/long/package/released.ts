@@ -22,18 +22,27 @@ export const FORMATS = {
   fb668d00: { ringFormat: 6, logVersion: 6 },
   "9d506c69": { ringFormat: 6, logVersion: 7 },
   "31ed7bd0": { ringFormat: 7, logVersion: 8 },
+  "23ea5052": { ringFormat: 8, logVersion: 9 },
 } as const;
 
 export type Release = keyof typeof FORMATS;
 
-/** The release before this build (0.7.0). Only breadth tests may run an older release. */
-export const PREVIOUS = { release: "31ed7bd0", ...FORMATS["31ed7bd0"] } as const;
+/** The release before this build (0.8.0). Only breadth tests may run an older release. */
+export const PREVIOUS = { release: "23ea5052", ...FORMATS["23ea5052"] } as const;
 
 export const RELEASES = Object.keys(FORMATS) as Release[];
 
 /** Returns true if a release has Bloom filters. */
 export const hasFilters = (release: Release): boolean =>
   FORMATS[release].ringFormat >= RING_FORMAT.bloomFilters;
+
+/** Returns true if a release has MDIGEST, and verifies exports and imports. */
+export const hasDigests = (release: Release): boolean =>
+  FORMATS[release].ringFormat >= RING_FORMAT.keyDigests;
+
+/** Returns true if a release gives a new standalone directory a records file instead of LMDB. */
+export const hasRecordsFile = (release: Release): boolean =>
+  RELEASES.indexOf(release) >= RELEASES.indexOf("23ea5052");
 
 /** Matches the error of a release that is started on a data directory with a newer format. */
 export const REFUSES_DIRECTORY = /(later release|has switched to ring format).*nothing was changed/;

@@ -2,7 +2,7 @@
 import { rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
+import { LATEST_LOG_VERSION, LOG_VERSION } from "../../../src/base/log-version.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
 import { type ClusterMember, places, startCluster } from "../../system/cluster-harness.ts";
@@ -15,6 +15,8 @@ import { CURRENT } from "./upgraded-ring.ts";
 const NOTE =
   "local n = redis.call('INCR', 'count') redis.call('HSET', 'notes', ARGV[1], n) return n";
 const SWITCHED = `use log version ${LATEST_LOG_VERSION}`;
+/** The reply of MDIGEST for a missing key. */
+const NO_DIGEST = "*1\r\n$-1\r\n";
 
 /** Runs scripts at the members that are up, and remembers what was acknowledged. */
 class Load {
@@ -48,8 +50,9 @@ class Load {
 }
 
 /**
- * Declares the test for one release. A cluster that `postpones` stays at log version 1 until after
- * the upgrade, so it switches even if the release supports the latest log version.
+ * Declares the test for one release. A cluster that `postpones` starts at log version 1, so it
+ * switches even if the release supports the latest log version. It then switches after the first
+ * member's upgrade, so that both releases also run the latest log version together.
  */
 export function testStrictUpgrade(release: Release, { postpones = false } = {}): void {
   const { ringFormat, logVersion } = FORMATS[release];
@@ -91,44 +94,53 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
     const load = new Load(members, loaded!.split("\r\n")[1]!);
     context.onTestFinished(() => load.stop());
     await load.goesOn();
+    const status = async () =>
+      (await runRinglet(["status", "--node", `127.0.0.1:${first.port}`])).stdout.replace(
+        /\s+/g,
+        " ",
+      );
+    const expectNoSwitch = async () => {
+      for (const member of members) expect(member.log).not.toContain(SWITCHED);
+      expect(await status()).toMatch(
+        postpones ? /waits for \S+ \(this\): postponed, \S+: postponed/ : /waits for \S+: older\./,
+      );
+    };
+    const endPostponement = async () => {
+      await load.goesOn();
+      await expectNoSwitch();
+      for (const member of members) await member.send(["CONFIG", "SET", "format-upgrade", "auto"]);
+    };
+    const isOlder = logVersion < LATEST_LOG_VERSION;
+    let usedVersion: number = postpones ? 1 : logVersion;
     for (const member of [first, second]) {
       await restart(member);
       await member.ready();
       for (const leader of [member, last]) {
         await lead(leader);
         const command = hasFilters(release) ? ["MDIGEST", "filter"] : ["BF.ADD", "filter", "a"];
-        const [refused, scripted, exists] = await member.send(
+        const [reply, scripted, exists] = await member.send(
           command,
           ["EVAL", "return redis.call(unpack(ARGV))", "0", ...command],
           ["EXISTS", "filter"],
         );
-        expect(refused).toContain("log version");
-        expect([scripted![0], exists]).toEqual(["-", ":0\r\n"]);
+        if (usedVersion >= LOG_VERSION.keyDigests) {
+          expect([reply, scripted]).toEqual([NO_DIGEST, NO_DIGEST]);
+        } else {
+          expect(reply).toContain("log version");
+          expect([scripted![0], exists]).toEqual(["-", ":0\r\n"]);
+        }
         await load.goesOn();
       }
+      if (isOlder || usedVersion === LATEST_LOG_VERSION) continue;
+      await endPostponement();
+      for (const member of members) await member.logs(SWITCHED);
+      usedVersion = LATEST_LOG_VERSION;
     }
-    const switches = postpones || logVersion < LATEST_LOG_VERSION;
-    const status = async () =>
-      (await runRinglet(["status", "--node", `127.0.0.1:${first.port}`])).stdout.replace(
-        /\s+/g,
-        " ",
-      );
-    if (switches) {
-      expect(first.log + second.log).not.toContain(SWITCHED);
-      expect(await status()).toMatch(
-        postpones ? /waits for \S+ \(this\): postponed, \S+: postponed/ : /waits for \S+: older\./,
-      );
-    }
+    if (isOlder) await expectNoSwitch();
     await restart(last);
-    if (postpones) {
-      await load.goesOn();
-      for (const member of members) {
-        expect(member.log).not.toContain(SWITCHED);
-        await member.send(["CONFIG", "SET", "format-upgrade", "auto"]);
-      }
-    }
-    if (switches) for (const member of members) await member.logs(SWITCHED);
-    expect(await first.send(["MDIGEST", "filter"])).toEqual(["*1\r\n$-1\r\n"]);
+    if (isOlder && postpones) await endPostponement();
+    if (isOlder) for (const member of members) await member.logs(SWITCHED);
+    expect(await first.send(["MDIGEST", "filter"])).toEqual([NO_DIGEST]);
     expect(await first.send(["BF.ADD", "filter", "a"])).toEqual([":1\r\n"]);
     await load.goesOn();
     await load.stop();
@@ -136,6 +148,13 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
     expect(await first.page("/metrics")).toContain(
       `ringlet_strict_log_version{group="0"} ${LATEST_LOG_VERSION}`,
     );
+
+    if (!isOlder && ringFormat === LATEST_RING_FORMAT) {
+      // Without a newer format, even a finished upgrade can be rolled back.
+      await restart(last, released);
+      await last.ready();
+      await lead(last);
+    }
 
     const ids = [...load.acknowledged.keys()];
     const expected = [...load.acknowledged.values()].map((n) => `$${n.length}\r\n${n}\r\n`);

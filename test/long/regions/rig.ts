@@ -145,8 +145,9 @@ export async function startRegions(
     /** Kills the object of one region. */
     reset: (region: string) => control("reset", region),
     /** Kills workerd, and starts this build on the same storage. */
-    async upgrade() {
+    async upgrade(change: Partial<Conditions> = {}) {
       await stop(worker);
+      Object.assign(conditions, change);
       launch = await workerStarter(context, options, env);
       worker = await start();
     },

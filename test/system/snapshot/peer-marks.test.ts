@@ -5,9 +5,9 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { receiveSnapshots } from "../../../src/runtime/node/snapshot/snapshots.ts";
 import { LargeValue } from "../../../src/snapshot/large-value.ts";
 import { FrozenParts } from "../../../src/store/replication/frozen-parts.ts";
-import { HOST } from "../migration/servers.ts";
+import { HOST, runSnapshot } from "../migration/servers.ts";
 import { until } from "../until.ts";
-import { ask, range, startNode } from "./import-rig.ts";
+import { ask, exported, PLAIN, range, startNode } from "./import-rig.ts";
 
 const ITEMS = range(90).map((i) => `${i}`.padEnd(10_000, "."));
 
@@ -69,4 +69,19 @@ it("a peer that does not answer the question, as release 0.7.0, gets no marks", 
   onTestFinished(() => receiver.close());
   await startSender(`${HOST}:${receiver.address.port}`);
   expect(new Set(versions)).toEqual(new Set([1]));
+});
+
+it("an import into such a receiver sends no marks, and is reported as not verified", async () => {
+  const versions: number[] = [];
+  const receiver = await receiveSnapshots(
+    { apply: async (snapshot) => void versions.push((await snapshot.bytes())[7]!) },
+    { listen: `${HOST}:0`, allowPlain: true },
+  );
+  onTestFinished(() => receiver.close());
+  const source = await startNode();
+  await ask(source, "RPUSH", "list", "a", "b");
+  const to = `${HOST}:${receiver.address.port}`;
+  const line = await runSnapshot("import", await exported(source), "--to", to, ...PLAIN);
+  expect(line).toContain("not verified: the target");
+  expect(versions).toEqual([1]);
 });

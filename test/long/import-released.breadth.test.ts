@@ -1,4 +1,4 @@
-// Tests native imports into nodes of the previous release, which cannot answer the newer questions.
+// Tests native imports into nodes of release 0.7.0, which cannot answer the newer questions.
 import { expect, it } from "vitest";
 import { freePorts, places, startCluster } from "../system/cluster-harness.ts";
 import { startNode as startProcess } from "../system/harness.ts";
