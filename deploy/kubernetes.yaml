@@ -211,6 +211,12 @@ data:
       timeout server 24d
       timeout client-fin 30s
       option tcpka
+      clitcpka-idle 300s
+      clitcpka-intvl 100s
+      clitcpka-cnt 3
+      srvtcpka-idle 300s
+      srvtcpka-intvl 100s
+      srvtcpka-cnt 3
       timeout connect 1s
       retries 3
       option redispatch 1
@@ -220,7 +226,7 @@ data:
       balance roundrobin
       option httpchk
       http-check send meth GET uri-lf %[nbsrv(ready),iif(/readyz,/healthz)]
-      http-check expect error-status L7OKC ! rstring ^draining
+      http-check expect error-status L7OKC ! rstring ^(draining|busy)
       http-check expect status 200
       timeout check 1s
       default-server inter 500ms fastinter 1s downinter 500ms fall 2 rise 1 on-marked-down shutdown-sessions

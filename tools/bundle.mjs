@@ -58,6 +58,9 @@ const APART = {
 /** The module that prints --help. It is bundled separately, with the descriptions of the settings. */
 const HELP = "cli/arguments/help";
 
+/** The entry point of the thread that answers health checks. It shares no chunk, to stay small. */
+const PROBE_THREAD = { "probe-thread": "cli/probes/thread" };
+
 /** The package that the CLI loads lazily, because most nodes read no YAML file. */
 const LATE = "yaml";
 
@@ -74,7 +77,7 @@ const WASM_PREFIX = "\0wasm:";
 export async function joinModules() {
   // The CLI shares the library's chunks, which omit the --help texts.
   const help = await joined({ help: HELP }, [], []);
-  const chunks = [...(await bundleLibrary()), ...help];
+  const chunks = [...(await bundleLibrary()), ...help, ...(await joined(PROBE_THREAD, [], []))];
   const codes = chunks.map((chunk) => chunk.code);
   const patterns = [...Object.values(OPTIONAL).map(importOf), BARE_IMPORT];
   for (const pattern of patterns) requireMatch(codes, pattern);
@@ -126,7 +129,7 @@ async function bundleLibrary() {
 
 /** The module that guardLateImports() applies, and the folders whose imports it guards. */
 const LATE_IMPORT = join(dist, "runtime/node/descriptors/late-import.js");
-const GUARDED = ["runtime/node", "migration", "doors", "server", "cli/serve"];
+const GUARDED = ["runtime/node", "migration", "doors", "server", "cli/serve", "cli/probes"];
 
 /** Passes each import() of a file or package through lateImport(), which explains the reason. */
 function guardLateImports() {

@@ -17,10 +17,14 @@ export const MEMBER_COMMAND = "supervised-member";
 
 /**
  * The descriptor of a pipe that closes when the supervisor exits. The member writes a byte to it
- * after each LIFE_CHECK_MS in which it has used the processor.
+ * after each LIFE_CHECK_MS in which it has used the processor. If the supervisor writes to it, the
+ * member measures its processor time for COMPUTING_CHECK_MS, and reports the result.
  */
 export const LIFELINE_FD = 4;
 export const LIFE_CHECK_MS = 5000;
+export const COMPUTING_CHECK_MS = 200;
+/** The bytes that a member writes to the pipe. */
+export const LIFELINE = { alive: ".", computing: "+", idle: "-" } as const;
 
 export interface MemberStart {
   /** The member's number on its machine. */

@@ -1,9 +1,11 @@
 // Starts the process of one member, and restarts it when it exits or hangs.
 
 import { type ChildProcess, spawn } from "node:child_process";
+import type { Duplex } from "node:stream";
 import { fileURLToPath } from "node:url";
 import type { Logger } from "../../base/logger.ts";
 import {
+  LIFELINE,
   LIFELINE_FD,
   MEMBER_COMMAND,
   type MemberCalls,
@@ -13,6 +15,7 @@ import {
 } from "./calls.ts";
 import { Channel, within } from "./channel.ts";
 import { HangWatch } from "./hang-watch.ts";
+import { MemberProbes } from "./member-probes.ts";
 
 const MAIN = fileURLToPath(new URL("../main.js", import.meta.url));
 
@@ -63,6 +66,8 @@ export class Child {
   hasStarted = false;
   hasBeenReady = false;
   restarts = 0;
+  /** The readiness probes of the current process. */
+  probes: MemberProbes | undefined;
   readonly #parts: ChildParts;
   #process: ChildProcess | undefined;
   #channel: Channel<MemberCalls> | undefined;
@@ -126,7 +131,15 @@ export class Child {
         child.kill("SIGKILL");
       },
     });
-    child.stdio?.[LIFELINE_FD]?.on("data", () => watch.computed()).on("error", () => {});
+    const lifeline = child.stdio?.[LIFELINE_FD] as Duplex | undefined;
+    const probes = new MemberProbes(() => lifeline?.write("?"));
+    this.probes = probes;
+    lifeline?.on("error", () => {});
+    lifeline?.on("data", (bytes: Buffer) => {
+      if (bytes.includes(LIFELINE.alive)) watch.computed();
+      if (bytes.includes(LIFELINE.computing)) probes.measured(true);
+      else if (bytes.includes(LIFELINE.idle)) probes.measured(false);
+    });
     let refusal: string | undefined;
     child.on("error", (error) => {
       refusal ??= error.message;

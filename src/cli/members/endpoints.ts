@@ -6,6 +6,7 @@ import { metricsResponse } from "../../doors/http/metrics-response.ts";
 import { isChange, READ_METHODS } from "../../doors/http/page.ts";
 import { respond, text } from "../../doors/http/responses.ts";
 import { findPage, type HttpHandler } from "../../doors/http/stats.ts";
+import { BUSY_REASON, PROBE_PATHS } from "../probes/busy.ts";
 import type { RelayedRequest, RelayedResponse } from "./calls.ts";
 import { within } from "./channel.ts";
 import type { Child } from "./child.ts";
@@ -35,7 +36,7 @@ export function endpointsOf(source: EndpointSource): HttpHandler {
     const relayed = { url, method, headers: [...request.headers], body, client };
     const { pathname, searchParams } = new URL(url);
     if (READ_METHODS.includes(method)) {
-      const isProbe = ["/healthz", "/readyz", "/readyz/ring", "/readyz/ordered"].includes(pathname);
+      const isProbe = PROBE_PATHS.includes(pathname);
       if (isProbe && source.isStopping()) return text(503, "draining\n");
       if (pathname === "/healthz") return text(200, "ok\n");
       if (isProbe) return readiness(source, relayed);
@@ -68,15 +69,21 @@ async function readiness(source: EndpointSource, request: RelayedRequest): Promi
   const failures = members.flatMap(({ failure }) => failure ?? []);
   const lines = failures.length > 0 ? failures : reasons.filter((reason) => reason !== undefined);
   if (lines.length === 0 && !source.isOpen()) lines.push("the server is starting");
+  const isBusy = lines.length > 0 && lines.every((line) => line.endsWith(BUSY_REASON));
+  if (isBusy) return text(503, `${BUSY_REASON}\n`);
   return lines.length === 0 ? text(200, "ready\n") : text(503, `${lines.join("\n")}\n`);
 }
 
 async function whyNotReady(child: Child, request: RelayedRequest): Promise<string | undefined> {
   const name = `member ${child.index}`;
   if (!child.isListening) return `${name} is ${child.state === "new" ? "starting" : child.state}`;
-  const answer = await ask(child, request, REPORT_MS);
+  const reported = child.channel!.call("http", request).then((response) => ({
+    isReady: response.status === 200,
+    reason: bodyText(response).trim(),
+  }));
+  const answer = await child.probes!.answer(new URL(request.url).pathname, reported, REPORT_MS);
   if (answer === undefined) return `${name} does not respond`;
-  return answer.status === 200 ? undefined : `${name}: ${bodyText(answer).trim()}`;
+  return answer.isReady ? undefined : `${name}: ${answer.reason}`;
 }
 
 /** Returns the metrics of all members in OpenMetrics, whichever format the client accepts. */

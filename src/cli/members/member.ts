@@ -26,14 +26,17 @@ import type { Machine, Plan, RepairReport } from "../../server/machine.ts";
 import type { SaveStatus } from "../../server/rdb-file.ts";
 import type { AskMembers } from "../../server/whole-server/messages.ts";
 import { WholeServer } from "../../server/whole-server/whole-server.ts";
+import { COMPUTING_SHARE } from "../probes/busy.ts";
 import { CannotServeError } from "../refusals.ts";
 import { cannotServe } from "../serve/cannot-serve.ts";
 import { type LevelledLog, openLog } from "../serve/log.ts";
 import { exitAfterOutput } from "../serve/output.ts";
 import { drain, filesOf, start, whenLeft } from "../serve/serve.ts";
 import {
+  COMPUTING_CHECK_MS,
   type Entrance,
   LIFE_CHECK_MS,
+  LIFELINE,
   LIFELINE_FD,
   type MemberCalls,
   type MemberStart,
@@ -48,8 +51,9 @@ import { firstStartOf } from "./redis-files.ts";
 
 /**
  * Kills the process when the supervisor has exited, and notifies the supervisor while the process
- * uses more than 1% of a core. It runs in its own thread, because a script can block the main
- * thread. `require` is not defined in every kind of worker, so it uses import().
+ * uses more than 1% of a core, or when the supervisor asks. It runs in its own thread, because a
+ * script can block the main thread. `require` is not defined in every kind of worker, so it uses
+ * import().
  */
 const WATCHDOG = `import("node:net").then(({ Socket }) => {
   const kill = () => process.kill(process.pid, "SIGKILL");
@@ -58,8 +62,16 @@ const WATCHDOG = `import("node:net").then(({ Socket }) => {
   setInterval(() => {
     const { user, system } = process.cpuUsage(before);
     before = process.cpuUsage();
-    if ((user + system) / 1000 > ${LIFE_CHECK_MS / 100}) lifeline.write(".");
+    if ((user + system) / 1000 > ${LIFE_CHECK_MS / 100}) lifeline.write("${LIFELINE.alive}");
   }, ${LIFE_CHECK_MS});
+  lifeline.on("data", () => {
+    const start = process.cpuUsage();
+    setTimeout(() => {
+      const { user, system } = process.cpuUsage(start);
+      const computes = (user + system) / 1000 > ${COMPUTING_SHARE * COMPUTING_CHECK_MS};
+      lifeline.write(computes ? "${LIFELINE.computing}" : "${LIFELINE.idle}");
+    }, ${COMPUTING_CHECK_MS});
+  });
 });`;
 
 /** The interval at which a member checks whether its cluster has formed, in ms. */

@@ -9,6 +9,7 @@ import type { ClusterInstance } from "../../runtime/node/instance/instance-api.t
 import { sentence } from "../../runtime/node/instance/source.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { unknownVariables } from "../arguments/environment.ts";
+import { enableProbeThread } from "../probes/enable.ts";
 import { cannotServe } from "./cannot-serve.ts";
 import { allowHeapGrowth } from "./heap-growth.ts";
 import { openLog } from "./log.ts";
@@ -20,6 +21,7 @@ import type { ServeOptions } from "./serve-options.ts";
 /** Resolves to the exit code once the instance has stopped. Throws CannotServeError. */
 export async function serveInstance(options: ServeOptions): Promise<number> {
   const log = openLog(options.logLevel, options.logFile);
+  enableProbeThread(log);
   const stop = new StopRequest();
   process.on("SIGHUP", () =>
     log.warn(

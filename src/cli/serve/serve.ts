@@ -12,6 +12,7 @@ import { createNode, type Node } from "../../runtime/node/create-node.ts";
 import type { Supervised } from "../../runtime/node/node-options.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { unknownVariables } from "../arguments/environment.ts";
+import { enableProbeThread } from "../probes/enable.ts";
 import { cannotServe } from "./cannot-serve.ts";
 import { HangUp } from "./hang-up.ts";
 import { allowHeapGrowth } from "./heap-growth.ts";
@@ -29,6 +30,7 @@ import type { NodeServeOptions, ServeOptions } from "./serve-options.ts";
  */
 export async function serve(options: ServeOptions): Promise<number> {
   const log = openLog(options.logLevel, options.logFile);
+  enableProbeThread(log);
   const stop = new StopRequest();
   const hangUp = new HangUp(log);
   for (const sentence of unknownVariables(process.env, "serve")) log.warn(sentence);

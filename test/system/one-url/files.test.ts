@@ -64,6 +64,14 @@ it("haproxy.cfg lets connections be idle for weeks", () => {
   ]);
 });
 
+it("haproxy.cfg sends keepalive probes as Redis does with its default of 300 s", () => {
+  expect(CONFIG).toContain("option tcpka");
+  for (const side of ["cli", "srv"]) {
+    const times = [...CONFIG.matchAll(new RegExp(`${side}tcpka-(.*)`, "g"))].map(([, all]) => all);
+    expect(times).toEqual(["idle 300s", "intvl 100s", "cnt 3"]);
+  }
+});
+
 it("the manual recommends the client options that the tests use", () => {
   const [javaScript, python] = blocksOf("docs/cluster/one-url.md", "Client options");
   const url = "redis://host";

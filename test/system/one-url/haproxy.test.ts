@@ -10,7 +10,7 @@ import { startHaproxy } from "./haproxy.ts";
 
 /** A member that replies to any input with its name. */
 class MockMember {
-  state: "ready" | "unready" | "draining" | "frozen" = "ready";
+  state: "ready" | "unready" | "draining" | "busy" | "frozen" = "ready";
   requests = 0;
 
   async listen(name: string, host: string, port: number, statsPort: number): Promise<this> {
@@ -20,7 +20,7 @@ class MockMember {
     const stats = createHttpServer(({ url }, response) => {
       this.requests++;
       const { state } = this;
-      const isOk = state === "ready" || (state === "unready" && url === "/healthz");
+      const isOk = state === "ready" || (["unready", "busy"].includes(state) && url === "/healthz");
       if (state !== "frozen") response.writeHead(isOk ? 200 : 503).end(`${state}\n`);
     });
     onTestFinished(() => {
@@ -111,6 +111,13 @@ it("lets a draining member finish its connections, and closes those of a frozen 
 
   for (const mock of mocks) mock.state = "ready";
   await expect.poll(fresh).toBe("a,b,c");
+});
+
+it("keeps the connections of a busy member that is not known to be ready", async (context) => {
+  const { mocks, existing, fresh } = await start(context);
+  mocks[0]!.state = "busy";
+  await mocks[0]!.outlastChecks();
+  expect([await existing(), await fresh()]).toEqual(["a,b,c", "b,c"]);
 });
 
 /** Starts a name server that answers with the address in `records`, or with NXDOMAIN. */

@@ -16,6 +16,7 @@ import { statsTls } from "../tls/settings.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import { loadClientCodec } from "../wasm/client-codec.ts";
 import { type HttpOptions, listenHttp } from "./http.ts";
+import { statsExtension } from "./listener-extension.ts";
 import { OpenResponses } from "./open-responses.ts";
 import type { KeepAlive } from "./tcp.ts";
 
@@ -70,6 +71,7 @@ export function listenWithStatsSettings(
 ): Promise<Listener> {
   return listenHttp(address, handler, {
     tls,
+    createExtension: tls === undefined ? statsExtension().create : undefined,
     nextRequestMs: nextRequestMs(settings),
     // Only the console's commands have a body.
     maxBodyBytes: settings.get("consoleData") ? settings.get("webMessageBytes") : 0,

@@ -13,6 +13,7 @@ import { processBudget } from "../descriptors/needs.ts";
 import { performance, setTimeout } from "../real-time.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import { answerFaults, type Refuse, refuseAsText } from "./http-faults.ts";
+import type { CreateExtension } from "./listener-extension.ts";
 import type { OpenResponses } from "./open-responses.ts";
 import { type KeepAlive, keepConnectionsAlive, listenOn } from "./tcp.ts";
 import { CLOSE_GRACE_MS, hostPort, queuedInHandle } from "./tcp-stream.ts";
@@ -67,6 +68,7 @@ export interface HttpOptions {
   readonly refuse?: Refuse;
   /** If set, tracks each response until it has been sent. */
   readonly responses?: OpenResponses;
+  readonly createExtension?: CreateExtension | undefined;
 }
 
 /** Listens on `address`. Port 0 selects any free port. Throws ListenError. */
@@ -78,6 +80,8 @@ export async function listenHttp(
   const { tls, maxBodyBytes = 0, maxConnections = MAX_CONNECTIONS } = options;
   const { refuse = refuseAsText, responses, admission } = options;
   const server = makeServer(options);
+  const extension = await options.createExtension?.(server);
+  const extended = extension?.wrap(handler) ?? handler;
   const budget = { freeBytes: Math.max(LARGE_BODIES_BYTES, 2 * maxBodyBytes) };
   const firstRequestAt = new WeakMap<Socket, number>();
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse) => {
@@ -85,7 +89,7 @@ export async function listenHttp(
     if (!firstRequestAt.has(incoming.socket)) firstRequestAt.set(incoming.socket, now);
     const connectionAgeMs = now - firstRequestAt.get(incoming.socket)!;
     const parts = { tls, maxBodyBytes, refuse, budget, responses, connectionAgeMs };
-    answer(handler, incoming, outgoing, parts).catch(() => outgoing.destroy());
+    answer(extended, incoming, outgoing, parts).catch(() => outgoing.destroy());
   };
   server.on("request", listener);
   // Handle "Expect: 100-continue" here, so that an oversized body is rejected before it is sent.
@@ -109,18 +113,16 @@ export async function listenHttp(
   await new Response("first").arrayBuffer();
   const opened = await listenOn(server, address, admission);
   const release = tls?.identity.attach(server as SecureServer);
-  return {
-    ...opened,
-    close: () => {
-      release?.();
-      const closed = opened.close();
-      server.closeIdleConnections();
-      // A closing server no longer times out requests, so an incomplete request would stay open
-      // forever.
-      setTimeout(() => server.closeAllConnections(), CLOSE_GRACE_MS).unref();
-      return closed;
-    },
+  const close = () => {
+    release?.();
+    const closed = opened.close();
+    server.closeIdleConnections();
+    // A closing server no longer times out requests, so an incomplete request would stay open
+    // forever.
+    setTimeout(() => server.closeAllConnections(), CLOSE_GRACE_MS).unref();
+    return closed;
   };
+  return { ...opened, close: () => extension?.close(close) ?? close() };
 }
 
 function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {

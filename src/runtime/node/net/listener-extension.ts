@@ -1,0 +1,17 @@
+/** Lets the owner of the process, which is the CLI, extend the listeners for operators. */
+import type { Server } from "node:http";
+import type { HttpHandler } from "../../../doors/http/stats.ts";
+import { processWide } from "../process-wide.ts";
+
+export interface ListenerExtension {
+  /** Returns the handler that serves the requests. */
+  wrap(handler: HttpHandler): HttpHandler;
+  /** Closes the extension, and calls `closeListener` once. */
+  close(closeListener: () => Promise<void>): Promise<void>;
+}
+
+export type CreateExtension = (server: Server) => Promise<ListenerExtension>;
+
+/** Returns the extension for the HTTP endpoints of this process. It does not apply to HTTPS. */
+export const statsExtension = (): { create?: CreateExtension } =>
+  processWide("statsExtension", () => ({}));
