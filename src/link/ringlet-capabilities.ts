@@ -81,6 +81,12 @@ export const MESSAGES = numbers("ringlet_messages", [0, 1, MESSAGES_FOLLOW]);
 export const GROUP_PARTS = numbers("ringlet_group_parts", [0, 1]);
 
 /**
+ * Support for numbered pub/sub frames, and for relaying them around a broken link
+ * (ring/messages/relay-packets.ts). 0: no. 1: yes.
+ */
+export const RELAY = numbers("ringlet_relay", [0, 1]);
+
+/**
  * The newest ring format that both members can read and write (ring/peers/format-switch.ts). A node
  * supports every format up to its newest. It advertises only the floor and the newest, in one byte
  * each, because the built-in capabilities fill the advertisement (opening.ts).
@@ -127,6 +133,7 @@ export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] 
     MESSAGES,
     FORMAT,
     GROUP_PARTS,
+    RELAY,
   ];
 }
 

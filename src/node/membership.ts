@@ -20,6 +20,7 @@ import { ChangeRelay } from "../ring/changes/relay.ts";
 import { ChangeServer } from "../ring/changes/server.ts";
 import type { DynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
 import { topologyFrom } from "../ring/membership/from-document.ts";
+import type { RelayOptions } from "../ring/messages/member-streams.ts";
 import { MessageLinks } from "../ring/messages/message-links.ts";
 import { hasWitnesses } from "../ring/peers/boot-clock.ts";
 import { groupPlaces, RingGroupLinks } from "../ring/peers/group-links.ts";
@@ -211,7 +212,22 @@ export class Membership {
   messageLinks(ring: Ring): MessageLinks {
     const { log, settings } = this.#node;
     const maxFrameBytes = () => settings.get("maxFrameBytes");
-    const links = new MessageLinks({ ring, runtime: this.runtime, log, maxFrameBytes });
+    const relay: RelayOptions = {
+      runId: ring.runId,
+      mayBeRunning: (member) => {
+        const health = ring.members.of(member).finding?.health;
+        return health === "alive" || health === "suspect";
+      },
+      maxLinkQueueBytes: () => settings.get("maxLinkQueueBytes"),
+    };
+    const links = new MessageLinks({
+      ring,
+      runtime: this.runtime,
+      log,
+      maxFrameBytes,
+      // Members that open their links on demand must be able to sleep.
+      relay: this.#parts.transport.mayDial === undefined ? relay : undefined,
+    });
     ring.flushMessages = () => links.flush();
     return links;
   }

@@ -293,6 +293,7 @@ export class RingletNode {
     }
     if (this.#freeing === undefined) this.#free();
     this.ring?.tick();
+    this.messages?.tick();
     this.map.tick();
     this.proxy?.tick();
     for (const { listener } of this.#onTick) listener();

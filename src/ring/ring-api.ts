@@ -93,6 +93,8 @@ export const REQUEST_KIND = {
   // 20 is reserved: members of earlier releases use it to copy a large hash.
   /** Carries Pub/Sub messages and subscriptions (messages/records.ts). One-way. */
   messages: 21,
+  /** Carries Pub/Sub frames around a broken link (messages/relay-packets.ts). One-way. */
+  relay: 26,
   /** Exchanges the membership, and votes on changes to it (membership/messages.ts). */
   topology: 22,
   /** Checks whether the receiver holds a client's writes (server/write-holders.ts). */

@@ -1,7 +1,7 @@
 /**
  * Forwards Pub/Sub messages to the other members. Every message goes to all members, so a client
- * that has just subscribed misses none. Messages from one member arrive in order. As in Redis,
- * messages are never resent: a member that is disconnected or too slow misses some.
+ * that has just subscribed misses none. Messages from one member arrive at most once and in order,
+ * also around a broken link (member-streams.ts). A member that is cut off or too slow misses some.
  *
  * Messages that scripts publish in strict databases, and their keyspace notifications, reach each
  * member through the Raft log instead. A reply to such a message is always delivered after it.
@@ -11,20 +11,24 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { latin1 } from "../../base/latin1.ts";
-import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { encodeRequest } from "../../link/host-frame.ts";
 import type { LinkSession } from "../../link/link.ts";
 import { MESSAGES, MESSAGES_FOLLOW } from "../../link/ringlet-capabilities.ts";
 import { LONG_COPY_BYTES } from "../peers/long-commands.ts";
 import type { RingLinks } from "../peers/ring-links.ts";
-import { type Member, memberName } from "../placement/member.ts";
+import type { Member } from "../placement/member.ts";
 import { REQUEST_KIND, type RequestHandler } from "../ring-api.ts";
 import { Audience, type SubscriptionKind } from "./audience.ts";
+import type { SettingsCarrier, SharedSettings } from "./event-settings.ts";
 import { type ExchangeRuntime, Exchanges } from "./exchanges.ts";
+import { MemberStreams, type MemberStreamsParts } from "./member-streams.ts";
 import {
   AROUND_MESSAGE_BYTES,
   readRecords,
+  writeAnswer,
+  writeAsk,
+  writeEventSettings,
   writeFollows,
   writeMessage,
   writeReset,
@@ -39,10 +43,9 @@ export interface MessageRing extends RingLinks {
   flushLinks(): void;
 }
 
-export interface MessageLinksParts {
+export interface MessageLinksParts extends Pick<MemberStreamsParts, "log" | "relay"> {
   readonly ring: MessageRing;
-  readonly runtime: ExchangeRuntime & Pick<Runtime, "advice" | "buffers">;
-  readonly log: Logger;
+  readonly runtime: ExchangeRuntime & Pick<Runtime, "advice" | "buffers" | "monotonic">;
   /** Returns the maximum length of a frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
 }
@@ -75,32 +78,19 @@ export type ExchangeScope = "datacenter" | "cluster";
 
 /** The maximum size of the records in one frame, unless a single record is longer. */
 const FRAME_BYTES = 256 * 1024;
-/**
- * Frames are passed to a link only while it has fewer than AHEAD_BYTES unsent. Up to
- * MAX_WAITING_BYTES are queued here meanwhile.
- */
-const AHEAD_BYTES = 1024 * 1024;
-const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 /** The number of times that a message is copied, on its way into a link or to the subscribers. */
 const COPIES = 2;
 const NEXT_TURN_MS = 1;
 /** After this many ms without a response, a member is asked again by the next exchange. */
 const EXCHANGE_TIMEOUT_MS = 60_000;
+/** The same through a third member. An answer is lost if the member has no route yet. */
+const RELAYED_EXCHANGE_TIMEOUT_MS = 5000;
 
-/** The frames that are queued for one member. */
-interface Outgoing {
-  /** A function is called when the frames before it have been sent or dropped. */
-  frames: (Uint8Array | (() => void))[];
-  bytes: number;
-  /** True if frames were dropped, so that the member's subscriber counts may be wrong. */
-  isShort: boolean;
-}
-
-export class MessageLinks {
+export class MessageLinks implements SettingsCarrier {
   /** The subscribers of the other members. */
   readonly audience = new Audience();
   readonly #parts: MessageLinksParts;
-  readonly #outgoing = new Map<number, Outgoing>();
+  readonly #streams: MemberStreams;
   /** The records of this event loop turn, which go to all members. */
   readonly #records: FieldWriter;
   #recordBytes = 0;
@@ -109,28 +99,62 @@ export class MessageLinks {
   #hasCopied = false;
   #clients: OwnClients | undefined;
   #own: OwnMessages | undefined;
+  #eventSettings: SharedSettings | undefined;
   /** The last Raft log position that this node has asked the other members to wait for. */
   #follows = 0;
   /** The frames of each member that wait for earlier messages from the Raft log. */
-  readonly #held = new Map<number, Outgoing["frames"]>();
+  readonly #held = new Map<number, (Uint8Array | (() => void))[]>();
   readonly #exchanges = new Map<number, Exchanges>();
-  /** The number of frames that were dropped because a member's queue was full. */
-  dropped = 0;
+  /** The callbacks of the `ask` records that have no answer yet, by ID. */
+  readonly #asked = new Map<number, (place: number) => void>();
+  #lastAskId = 0;
 
   constructor(parts: MessageLinksParts) {
     this.#parts = parts;
     this.#records = new FieldWriter(new GrowingBytes(undefined, undefined, parts.runtime.buffers));
     const { ring } = parts;
-    ring.onMembers(({ kind, member }) => {
-      if (kind === "up") this.#begin(member);
-      else if (kind === "down") this.#end(member);
+    this.#streams = new MemberStreams({
+      ...parts,
+      mayCopy: (bytes, retry) => this.#mayCopy(bytes, retry),
+      take: (member, body) => this.#take(member, body),
+      sendCounts: (member) => this.#tellAll(member),
+      routeChanged: ({ index }) => this.#exchanges.delete(index),
+      lost: (member) => {
+        this.audience.forget(member);
+        this.#eventSettings?.received(member, undefined);
+      },
     });
     const take: RequestHandler = ({ link, body }) => {
       if (body.length === 0) return this.#respond(link);
-      this.#take(link, body);
+      this.#streams.receivedOnLink(link, body);
       return NOTHING;
     };
     ring.onRequest(REQUEST_KIND.messages, take, true);
+  }
+
+  /** The number of frames that were dropped because a member's queue was full. */
+  get dropped(): number {
+    return this.#streams.dropped;
+  }
+
+  /** Returns true if a member answers through a third member, because its link is down or slow. */
+  isRelayed(member: Member): boolean {
+    return member !== this.#parts.ring.topology.self && this.#streams.to(member).isRelayed;
+  }
+
+  /** Must be called several times per second. */
+  tick(): void {
+    this.#streams.tick();
+  }
+
+  carryEventSettings(settings: SharedSettings): void {
+    this.#eventSettings = settings;
+  }
+
+  sendEventSettings(member: Member): boolean {
+    if (!this.#streams.to(member).isNumbered) return false;
+    this.#sendRecord(member, (to) => writeEventSettings(to, this.#eventSettings?.own() ?? ""));
+    return true;
   }
 
   /** Sets the receiver of messages from other members. */
@@ -172,10 +196,23 @@ export class MessageLinks {
     });
   }
 
+  /** Heartbeats can pass between long copies if each has a turn of its own. */
+  #mayCopy(bytes: number, retry: () => void): boolean {
+    if (this.#hasCopied) {
+      this.#parts.runtime.after(NEXT_TURN_MS, retry);
+      return false;
+    }
+    this.#beforeCopies(bytes);
+    return true;
+  }
+
   /** Resolves when the messages that the other members have sent so far have arrived. */
   async receiveSent(timeoutMs: number): Promise<void> {
     const { ring } = this.#parts;
-    const ask = (member: Member) => ring.request(member, REQUEST_KIND.messages, NOTHING, timeoutMs);
+    const ask = (member: Member) =>
+      this.isRelayed(member)
+        ? this.#askInFrames(member, timeoutMs)
+        : ring.request(member, REQUEST_KIND.messages, NOTHING, timeoutMs);
     await Promise.allSettled(ring.topology.members.filter((one) => this.#knows(one)).map(ask));
   }
 
@@ -203,7 +240,12 @@ export class MessageLinks {
   async #ask(member: Member): Promise<void> {
     const { ring } = this.#parts;
     this.flush();
-    await after(this.#outgoing.get(member.index)?.frames);
+    if (this.isRelayed(member)) {
+      const place = await this.#askInFrames(member, RELAYED_EXCHANGE_TIMEOUT_MS);
+      await this.#own?.reach(place);
+      return;
+    }
+    await this.#streams.to(member).whenSent();
     const response = await ring.request(
       member,
       REQUEST_KIND.messages,
@@ -214,11 +256,41 @@ export class MessageLinks {
     await new Promise<void>((resolve) => this.#take(member.index, resolve));
   }
 
+  /** Resolves to the position in the member's answer, or to 0 after the timeout. */
+  #askInFrames(member: Member, timeoutMs: number): Promise<number> {
+    const id = (this.#lastAskId + 1) >>> 0;
+    this.#lastAskId = id;
+    return new Promise((resolve) => {
+      const end = (place: number): void => {
+        timer.cancel();
+        this.#asked.delete(id);
+        resolve(place);
+      };
+      const timer = this.#parts.runtime.after(timeoutMs, () => end(0));
+      this.#asked.set(id, end);
+      this.#sendRecord(member, (to) => writeAsk(to, id));
+    });
+  }
+
+  #answer(index: number, id: number): void {
+    const member = this.#parts.ring.topology.memberAt(index);
+    if (member === undefined) return;
+    this.flush();
+    this.#sendRecord(member, (to) => writeAnswer(to, id, this.#position));
+  }
+
+  #sendRecord(member: Member, write: (to: FieldWriter) => void): void {
+    const record = new FieldWriter();
+    write(record);
+    this.#streams.send(member, frameOf(record));
+  }
+
   /** Answers an empty request, after the messages so far. See records.ts for the response. */
-  #respond(member: number): Uint8Array | Promise<Uint8Array> {
+  #respond(index: number): Uint8Array | Promise<Uint8Array> {
     this.flush();
     const response = this.#own ? new FieldWriter().integer(this.#position).done() : NOTHING;
-    const sent = after(this.#outgoing.get(member)?.frames);
+    const member = this.#parts.ring.topology.memberAt(index);
+    const sent = member && this.#streams.to(member).whenSent();
     return sent?.then(() => response) ?? response;
   }
 
@@ -257,11 +329,9 @@ export class MessageLinks {
     ring.flushLinks();
     const follows = this.#followsNow();
     for (const member of ring.topology.members) {
-      if (!this.#knows(member)) continue;
-      if (follows !== undefined && this.#capabilityOf(member) >= MESSAGES_FOLLOW) {
-        this.#send(member, follows);
-      }
-      this.#send(member, frame);
+      if (member === ring.topology.self) continue;
+      if (follows !== undefined && this.#knowsFollows(member)) this.#streams.send(member, follows);
+      this.#streams.send(member, frame);
     }
   }
 
@@ -286,78 +356,17 @@ export class MessageLinks {
     return notifies ? Math.max(own.heard, own.applied) : own.heard;
   }
 
-  /** Returns true if a member is connected and its version supports Pub/Sub messages. */
+  /** Returns true if a member can be reached, and its version supports Pub/Sub messages. */
   #knows(member: Member): boolean {
-    return this.#capabilityOf(member) > 0;
+    return this.#capabilityOf(member) > 0 || this.isRelayed(member);
+  }
+
+  #knowsFollows(member: Member): boolean {
+    return this.#streams.to(member).isNumbered || this.#capabilityOf(member) >= MESSAGES_FOLLOW;
   }
 
   #capabilityOf(member: Member): number {
     return Number(this.#parts.ring.linkTo(member)?.capability(MESSAGES.name) ?? 0);
-  }
-
-  #send(member: Member, frame: Uint8Array): void {
-    let outgoing = this.#outgoing.get(member.index);
-    if (outgoing === undefined) {
-      outgoing = { frames: [], bytes: 0, isShort: false };
-      this.#outgoing.set(member.index, outgoing);
-    }
-    if (outgoing.bytes + frame.length > MAX_WAITING_BYTES && outgoing.bytes !== 0) {
-      this.dropped++;
-      if (outgoing.isShort) return;
-      outgoing.isShort = true;
-      const text = "Pub/sub messages for a member are being dropped because its queue is full.";
-      this.#parts.log.warn(text, { node: memberName(member) });
-      return;
-    }
-    outgoing.frames.push(frame);
-    outgoing.bytes += frame.length;
-    if (outgoing.frames.length === 1) this.#goOn(member, outgoing);
-  }
-
-  /** Passes queued frames to the link for as long as it accepts them. */
-  #goOn(member: Member, outgoing: Outgoing): void {
-    const session = this.#parts.ring.linkTo(member);
-    if (session === undefined || this.#outgoing.get(member.index) !== outgoing) return;
-    while (outgoing.frames.length !== 0) {
-      if (session.bufferedBytes >= AHEAD_BYTES) {
-        session.whenDrained(() => this.#goOn(member, outgoing));
-        return;
-      }
-      // Heartbeats can pass between the long copies if each has a turn of its own.
-      if (this.#hasCopied && outgoing.frames[0]!.length > LONG_COPY_BYTES) {
-        this.#parts.runtime.after(NEXT_TURN_MS, () => this.#goOn(member, outgoing));
-        return;
-      }
-      const frame = outgoing.frames.shift()!;
-      if (typeof frame === "function") {
-        frame();
-        continue;
-      }
-      outgoing.bytes -= frame.length;
-      this.#beforeCopies(frame.length);
-      session.send(frame);
-    }
-    if (!outgoing.isShort) return;
-    outgoing.isShort = false;
-    this.#tellAll(member);
-  }
-
-  /** Sends this node's subscriber counts to a member that has just connected. */
-  #begin(member: Member): void {
-    this.#forgetLink(member.index);
-    if (this.#knows(member)) this.#tellAll(member);
-  }
-
-  #end({ index }: Member): void {
-    this.#forgetLink(index);
-    this.audience.forget(index);
-  }
-
-  #forgetLink(member: number): void {
-    const frames = this.#outgoing.get(member)?.frames ?? [];
-    this.#outgoing.delete(member);
-    this.#exchanges.delete(member);
-    for (const frame of frames) if (typeof frame === "function") frame();
   }
 
   #tellAll(member: Member): void {
@@ -366,15 +375,19 @@ export class MessageLinks {
     let records = new FieldWriter();
     let bytes = 0;
     writeReset(records);
+    if (this.#streams.to(member).isNumbered) {
+      writeEventSettings(records, this.#eventSettings?.own() ?? "");
+    }
     this.#clients?.tellAll((kind, name, count) => {
       writeSubscribers(records, kind, name, count);
       bytes += name.length + AROUND_MESSAGE_BYTES;
       if (bytes < FRAME_BYTES) return;
-      this.#send(member, frameOf(records));
+      this.#streams.send(member, frameOf(records));
       records = new FieldWriter();
       bytes = 0;
     });
-    this.#send(member, frameOf(records));
+    // An empty body would be a request.
+    if (records.length !== 0) this.#streams.send(member, frameOf(records));
   }
 
   /** Reads a member's frame, or calls a function, after the frames that are held. */
@@ -394,6 +407,9 @@ export class MessageLinks {
       subscribers: (kind, name, count) => this.audience.set(member, kind, latin1(name), count),
       reset: () => this.audience.forget(member),
       follows: (place) => this.#hold(member, this.#own?.reach(place)),
+      eventSettings: (letters) => this.#eventSettings?.received(member, letters),
+      ask: (id) => this.#answer(member, id),
+      answer: (id, place) => this.#asked.get(id)?.(place),
     });
   }
 
@@ -409,10 +425,6 @@ export class MessageLinks {
 }
 
 const NOTHING = new Uint8Array(0);
-
-/** Resolves when the queued frames have left. Returns undefined if there are none. */
-const after = (frames: Outgoing["frames"] | undefined): Promise<void> | undefined =>
-  frames?.length ? new Promise<void>((resolve) => void frames.push(resolve)) : undefined;
 
 const frameOf = (records: FieldWriter): Uint8Array =>
   encodeRequest({ id: 0, timeoutMs: 0, kind: REQUEST_KIND.messages, body: records.done() });

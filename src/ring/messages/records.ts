@@ -8,6 +8,12 @@
  *   follows       u64 position; later records are delivered after all messages that scripts in
  *                 strict databases have published up to this position
  *
+ * These records are sent only to members with the capability RELAY:
+ *
+ *   eventSettings text letters of the sender's notify-keyspace-events setting
+ *   ask           u32 ID; it replaces a request with an empty body while frames are relayed
+ *   answer        u32 ID of the `ask` record   u64 position of a `follows` record
+ *
  * A request with an empty body is answered after the receiver's messages so far. The response is
  * empty, or has the u64 position of a `follows` record.
  */
@@ -15,7 +21,15 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader, type FieldWriter } from "../../base/fields.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "./audience.ts";
 
-const RECORD = { message: 1, subscribers: 2, reset: 3, follows: 4 } as const;
+const RECORD = {
+  message: 1,
+  subscribers: 2,
+  reset: 3,
+  follows: 4,
+  eventSettings: 5,
+  ask: 6,
+  answer: 7,
+} as const;
 
 /** An upper bound for the overhead of a message and its frame, in bytes. */
 export const AROUND_MESSAGE_BYTES = 64;
@@ -27,6 +41,9 @@ export interface RecordTaker {
   reset(): void;
   /** This record is always the last one in its body. */
   follows(place: number): void;
+  eventSettings(letters: string): void;
+  ask(id: number): void;
+  answer(id: number, place: number): void;
 }
 
 export function writeMessage(
@@ -55,6 +72,20 @@ export function writeFollows(to: FieldWriter, place: number): void {
   to.u8(RECORD.follows).integer(place);
 }
 
+export function writeEventSettings(to: FieldWriter, letters: string): void {
+  to.u8(RECORD.eventSettings).text(letters);
+}
+
+export function writeAsk(to: FieldWriter, id: number): void {
+  to.u8(RECORD.ask).u32(id);
+}
+
+export function writeAnswer(to: FieldWriter, id: number, place: number): void {
+  to.u8(RECORD.answer).u32(id).integer(place);
+}
+
+export const startsWithReset = (body: Uint8Array): boolean => body[0] === RECORD.reset;
+
 /**
  * Passes each record to `taker`. Throws RingletError MALFORMED_REQUEST, after passing on the
  * records before the malformed one.
@@ -69,7 +100,10 @@ export function readRecords(body: Uint8Array, taker: RecordTaker): void {
       taker.message(readKind(reader), reader.bytes(), reader.bytes());
     else if (type === RECORD.subscribers) {
       taker.subscribers(readKind(reader), reader.bytes(), reader.u32());
-    } else throw malformed(`a record of the unknown type ${type}`);
+    } else if (type === RECORD.eventSettings) taker.eventSettings(reader.text());
+    else if (type === RECORD.ask) taker.ask(reader.u32());
+    else if (type === RECORD.answer) taker.answer(reader.u32(), reader.integer());
+    else throw malformed(`a record of the unknown type ${type}`);
   }
 }
 

@@ -89,6 +89,11 @@ export class Channels {
     });
   }
 
+  /** See ChannelsParts.elsewhere. */
+  get elsewhere(): MessageLinks | undefined {
+    return this.#parts.elsewhere;
+  }
+
   /** Subscribes a client until it unsubscribes or disconnects. */
   subscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     const names = subscriber.names[kind];

@@ -8,27 +8,26 @@
  */
 import type { Settings } from "../../base/settings/settings.ts";
 import { EventSettings } from "../../ring/messages/event-settings.ts";
+import { executorOrder } from "../../ring/placement/executors.ts";
 import type { Member } from "../../ring/placement/topology.ts";
 import type { RingKeyspace } from "../ring-keyspace.ts";
 import type { Channels } from "./channels.ts";
 import { knownLetters, type WantedEvents, wantedEvents } from "./event-classes.ts";
 import type { Notifier } from "./notifier.ts";
 
+type NotifierChannels = Pick<Channels, "deliver" | "broadcast" | "elsewhere">;
+
 export class RingNotifier implements Notifier {
   wanted: WantedEvents = wantedEvents("");
   readonly #keyspace: RingKeyspace;
-  readonly #channels: Pick<Channels, "deliver" | "broadcast">;
+  readonly #channels: NotifierChannels;
   readonly #settings: EventSettings;
   readonly #listeners: (() => void)[] = [];
 
-  constructor(
-    keyspace: RingKeyspace,
-    settings: Settings,
-    channels: Pick<Channels, "deliver" | "broadcast">,
-  ) {
+  constructor(keyspace: RingKeyspace, settings: Settings, channels: NotifierChannels) {
     this.#keyspace = keyspace;
     this.#channels = channels;
-    this.#settings = new EventSettings(keyspace.ring, () => this.#update());
+    this.#settings = new EventSettings(keyspace.ring, channels.elsewhere, () => this.#update());
     const share = () => {
       const { classes } = wantedEvents(settings.get("keyspaceEvents"));
       this.#settings.set([...classes].join(""));
@@ -42,15 +41,25 @@ export class RingNotifier implements Notifier {
     this.#listeners.push(listener);
   }
 
-  /** Every datacenter has an executor of the key. The first available one by name reports. */
+  /**
+   * Every datacenter has an executor of the key. The first available one by name reports. A member
+   * behind a broken link is available too, because its notifications are relayed.
+   */
   reportsExpiry(key: Uint8Array): boolean {
     const { ring, store } = this.#keyspace;
     if (!store.hasAllTypes) return true;
     const { self } = ring.topology;
+    const { local, remote } = ring.replicasOf(key);
+    const isRelayed = (member: Member) => this.#channels.elsewhere?.isRelayed(member) === true;
     const precedes = (member: Member) =>
-      member.datacenter < self.datacenter && ring.isUp(member) && ring.isReadable(member);
-    if (ring.replicasOf(key).remote.some((members) => members.some(precedes))) return false;
-    return this.#keyspace.executorOf(key) === self;
+      member.datacenter < self.datacenter &&
+      ((ring.isUp(member) && ring.isReadable(member)) || isRelayed(member));
+    if (remote.some((members) => members.some(precedes))) return false;
+    if (this.#keyspace.executorOf(key) !== self) return false;
+    if (!local.some(isRelayed)) return true;
+    const order = ring.claims?.isOn ? executorOrder(local, ring) : local;
+    const hasLink = (member: Member) => ring.isUp(member) && !ring.isDoubted(member);
+    return !order.slice(0, order.indexOf(self)).some((one) => isRelayed(one) && !hasLink(one));
   }
 
   precedesStart(time: number): boolean {

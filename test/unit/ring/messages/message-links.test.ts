@@ -5,8 +5,10 @@ import { FieldWriter } from "../../../../src/base/fields.ts";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { decodeRequest } from "../../../../src/link/host-frame.ts";
+import { MESSAGES } from "../../../../src/link/ringlet-capabilities.ts";
 import { MessageLinks, type MessageRing } from "../../../../src/ring/messages/message-links.ts";
 import { readRecords, writeFollows, writeMessage } from "../../../../src/ring/messages/records.ts";
+import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 
 const TEXT = new TextEncoder();
 const ROOM = TEXT.encode("room");
@@ -21,7 +23,7 @@ class FakeLink {
   constructor(knows: 0 | 1 | 2) {
     this.#knows = knows;
   }
-  capability = () => this.#knows;
+  capability = (name: string) => (name === MESSAGES.name ? this.#knows : 0);
   whenDrained(task: () => void): void {
     this.drain = task;
   }
@@ -31,11 +33,24 @@ class FakeLink {
       subscribers: (_, name, count) => this.heard.push(`${latin1(name)} has ${count}`),
       reset: () => this.heard.push("reset"),
       follows: (place) => this.heard.push(`follows ${place}`),
+      eventSettings: () => this.heard.push("event settings"),
+      ask: () => this.heard.push("ask"),
+      answer: () => this.heard.push("answer"),
     });
   }
 }
 
+/** Like unmetLinksTo(), after the links have opened and received the subscriber counts. */
 function linksTo(...links: FakeLink[]) {
+  const result = unmetLinksTo(...links);
+  for (const [index, link] of links.entries()) {
+    result.meet(index);
+    link.heard.length = 0;
+  }
+  return result;
+}
+
+function unmetLinksTo(...links: FakeLink[]) {
   const members = links.map((_, index) => ({ index, address: { host: "h", port: index } }));
   const turn: (() => void)[] = [];
   const nextTurn: (() => void)[] = [];
@@ -45,7 +60,7 @@ function linksTo(...links: FakeLink[]) {
   const asked: number[] = [];
   const messages = new MessageLinks({
     ring: {
-      topology: { members },
+      topology: { members, memberAt: (index: number) => members[index] },
       linkTo: ({ index }: { index: number }) => links[index],
       flushLinks: () => {},
       longCommands: { progress() {} },
@@ -53,8 +68,8 @@ function linksTo(...links: FakeLink[]) {
         asked.push(index);
         return new Uint8Array(0);
       },
-      onRequest: (_kind: number, listener: typeof take) => {
-        take = listener;
+      onRequest: (kind: number, listener: typeof take) => {
+        if (kind === REQUEST_KIND.messages) take = listener;
       },
       onMembers: (listener: typeof up) => {
         up = listener;
@@ -62,6 +77,7 @@ function linksTo(...links: FakeLink[]) {
       },
     } as unknown as MessageRing,
     runtime: {
+      monotonic: () => 0,
       endOfTurn: (task) => turn.push(task),
       after: (ms, task) => {
         if (ms <= 1) nextTurn.push(task);
@@ -93,7 +109,7 @@ function linksTo(...links: FakeLink[]) {
 
 it("no pub/sub messages are sent to a member whose release does not support them", () => {
   const [old, present] = [new FakeLink(0), new FakeLink(1)];
-  const { messages, endTurn, meet } = linksTo(old, present);
+  const { messages, endTurn, meet } = unmetLinksTo(old, present);
   meet(0);
   meet(1);
   messages.publish("channel", ROOM, TEXT.encode("hello"));
