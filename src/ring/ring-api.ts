@@ -95,6 +95,8 @@ export const REQUEST_KIND = {
   messages: 21,
   /** Carries Pub/Sub frames around a broken link (messages/relay-packets.ts). One-way. */
   relay: 26,
+  /** Reports which commands the sender completes (doors/verdict/reports.ts). One-way. */
+  probes: 27,
   /** Exchanges the membership, and votes on changes to it (membership/messages.ts). */
   topology: 22,
   /** Checks whether the receiver holds a client's writes (server/write-holders.ts). */
@@ -265,6 +267,8 @@ export interface RingPort {
     msSinceReliedOn(): number | undefined;
   };
   readonly slowMembers?: SlowMembersView | undefined;
+  /** Adds this node's broken or slow links, if there are any, to the reason for a timeout. */
+  withBadLinks?(reason: string): string;
   /** Absent if the port has no links that could become silent. */
   readonly responsiveness?: MemberResponsiveness | undefined;
   /**
