@@ -40,6 +40,11 @@ export const MANY_REPLY_BYTES = 64 * 1024;
  * command has its reply.
  */
 const MAX_INPUT_WHILE_WAITING_BYTES = 64 * 1024;
+/**
+ * The same limit after a blocking command. A close is visible only after all earlier input, and a
+ * closed client must not take an element. The socket buffers of both ends hold less.
+ */
+const MAX_INPUT_WHILE_BLOCKED_BYTES = 16 * 1024 * 1024;
 
 /** A connection without traffic for this many ms has no reply in transit that a reset could lose. */
 const IDLE_MS = 2000;
@@ -61,6 +66,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   protected isWaiting = false;
   /** True while the client is suspended until its output drains. */
   #isHeld = false;
+  #isBlocked = false;
   /**
    * Reading is paused because the client uses much of the shared budget, or (next field) because
    * enough input is buffered after a waiting command.
@@ -341,8 +347,15 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 
   /** Pauses reading from a waiting client once enough of its input is buffered. */
   protected pauseWhileWaiting(pendingBytes: number): void {
-    this.#pausedByWait = pendingBytes > MAX_INPUT_WHILE_WAITING_BYTES;
+    const limit = this.#isBlocked ? MAX_INPUT_WHILE_BLOCKED_BYTES : MAX_INPUT_WHILE_WAITING_BYTES;
+    this.#pausedByWait = pendingBytes > limit;
     this.#updateReading();
+  }
+
+  /** Records whether the client is in a blocking command that a close would cancel. */
+  setBlocked(isBlocked: boolean): void {
+    this.#isBlocked = isBlocked;
+    if (isBlocked && this.#pausedByWait) this.pauseWhileWaiting(this.pendingInputBytes);
   }
 
   /** Resumes reading after the client has stopped waiting. */

@@ -46,6 +46,8 @@ export interface ClientHandle extends SubscribedClient {
   explain(why: ClosingReason): void;
   /** Answers the commands already received, then closes the connection. */
   finish(): void;
+  /** While a client is blocked, its input is read further, so that its close is noticed. */
+  setBlocked?(isBlocked: boolean): void;
 }
 
 interface Waiting {
@@ -147,6 +149,8 @@ export class ClientRegistry {
   ): void {
     if (release === undefined) this.#waiting.delete(id);
     else this.#waiting.set(id, { release, giveUp, hasTimeout: timeoutMs !== 0 });
+    if (release === undefined || giveUp !== undefined)
+      this.#handles.get(id)?.setBlocked?.(release !== undefined);
     if (giveUp === undefined || this.#handles.get(id)?.isFinishing === false) return;
     // The client disconnected while its command was in flight. Cancel the wait, or an element would
     // be popped and lost.

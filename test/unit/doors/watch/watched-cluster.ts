@@ -55,4 +55,9 @@ export class RawClient {
     const words = commands.map((one) => (typeof one === "string" ? one.split(" ") : one));
     if (!this.isClosed) this.#stream.write(encodeCommands(words));
   }
+
+  /** Closes the client's side of the connection. Replies still arrive. */
+  end(): void {
+    this.#stream.end(60_000);
+  }
 }
