@@ -51,6 +51,8 @@ const RESEND_MS = 1000;
 const STUCK_MS = 500;
 
 const CLOSED_WHILE_WAITING = "the connection was closed while this member was stalled or cut off";
+/** Takes the place of a requester that has been answered while its batch is still pending. */
+const NOBODY: Requester = { writes: false, answer() {}, fail() {} };
 
 export interface RequestLimits {
   /** The maximum bytes waiting for the log. A single larger proposal is still accepted. */
@@ -120,6 +122,10 @@ export class StrictRequests implements RepliesWanted {
     let ended = this.#proposals - this.#requesters.length;
     for (const { requesters } of this.#waiting.values()) ended -= requesters.length;
     return { begun: this.#proposals, ended, timeouts: this.#timeouts };
+  }
+
+  get waitingBytes(): number {
+    return this.#waitingBytes;
   }
 
   get hasUnsent(): boolean {
@@ -225,10 +231,8 @@ export class StrictRequests implements RepliesWanted {
         if (checked !== undefined) return void this.#awaitCheck(checked);
         if (origin?.isGone === true) gone++;
       }
-      // Any copy of a sent batch may be applied, and its replies are positional, so it cannot change.
-      if (gone === 0 || (batch.wasSent && gone < batch.origins.length)) return batch;
-      if (batch.wasSent) this.#giveUp(batch.number, true, CLOSED_WHILE_WAITING);
-      else this.#dropGone(batch);
+      if (gone === 0) return batch;
+      this.#dropGone(batch);
     }
     return undefined;
   }
@@ -240,21 +244,29 @@ export class StrictRequests implements RepliesWanted {
     this.onReady();
   }
 
-  /** Removes the proposals of clients that are gone from a batch that has never been sent. */
+  /**
+   * Removes the proposals of clients that are gone from a batch. An earlier copy of a sent batch may
+   * still be applied instead, so the other proposals keep the positions of their replies.
+   */
   #dropGone(batch: Sealed): void {
     const isGone = batch.origins.map((origin) => origin?.isGone === true);
-    const isWanted = (_: unknown, index: number) => !isGone[index];
+    const { wasSent } = batch;
+    const remaining = <Item>(items: readonly Item[], placeholder: Item) =>
+      wasSent
+        ? items.map((item, index) => (isGone[index] ? placeholder : item))
+        : items.filter((_, index) => !isGone[index]);
     const dropped = batch.requesters.filter((_, index) => isGone[index]);
-    if (dropped.length === isGone.length) this.#take(batch.number);
+    const requesters = remaining(batch.requesters, NOBODY);
+    if (requesters.every((requester) => requester === NOBODY)) this.#take(batch.number);
     else {
-      const bytes = withoutProposals(batch.bytes, isGone);
-      const requesters = batch.requesters.filter(isWanted);
-      const origins = batch.origins.filter(isWanted);
+      const bytes = withoutProposals(batch.bytes, isGone, wasSent);
+      const origins = remaining(batch.origins, undefined);
       this.#waiting.set(batch.number, { ...batch, bytes, requesters, origins });
       this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length + bytes.length);
-      this.scheduler.clientsAnswered(dropped.length);
+      if (!wasSent) this.scheduler.clientsAnswered(dropped.length);
     }
-    for (const requester of dropped) requester.fail(abandoned());
+    for (const requester of dropped)
+      requester.fail(wasSent ? notAnswered(CLOSED_WHILE_WAITING, requester.writes) : abandoned());
   }
 
   /** Requeues the last batch, because the leader cannot accept it now. */

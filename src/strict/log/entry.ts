@@ -147,6 +147,8 @@ const BEGIN_BYTES = HEAD_BYTES + SECRET_BYTES;
 const START = HEAD_BYTES + PLACE_BYTES;
 const COUNT_BYTES = 4;
 const ROUTE_BYTES = 4;
+/** The request that replaces a proposal which must not be applied any more. */
+const PLACEHOLDER = "*1\r\n$6\r\nDBSIZE\r\n";
 /** The initial buffer size of a batch. */
 const FIRST_BYTES = 16 * 1024;
 /** The maximum number of buffers cached for reuse, and the maximum size of each. */
@@ -249,10 +251,14 @@ export class BatchWriter {
   }
 }
 
-/** Returns a copy of a sealed batch without the proposals at whose index `isDropped` is true. */
+/**
+ * Returns a copy of a sealed batch without the proposals at whose index `isDropped` is true. With
+ * `keepsPositions`, a read without any effect takes the place of each.
+ */
 export function withoutProposals(
   batch: Uint8Array,
   isDropped: readonly boolean[],
+  keepsPositions: boolean,
 ): Uint8Array<ArrayBuffer> {
   const count = u32At(batch, batch.length - COUNT_BYTES);
   const headsAt = batch.length - COUNT_BYTES - count * PROPOSAL_HEAD_BYTES;
@@ -264,9 +270,14 @@ export function withoutProposals(
     const headAt = headsAt + index * PROPOSAL_HEAD_BYTES;
     const start = at;
     at += u32At(batch, headAt + 2);
-    if (isDropped[index - firstIndex] === true) continue;
-    bodies.push(batch.subarray(start, at));
-    heads.push(batch.subarray(headAt, headAt + PROPOSAL_HEAD_BYTES));
+    if (isDropped[index - firstIndex] !== true) {
+      bodies.push(batch.subarray(start, at));
+      heads.push(batch.subarray(headAt, headAt + PROPOSAL_HEAD_BYTES));
+    } else if (keepsPositions) {
+      const database = batch[headAt + 1]!;
+      bodies.push(new TextEncoder().encode(PLACEHOLDER));
+      heads.push(Uint8Array.of(FLAG.read, database, PLACEHOLDER.length, 0, 0, 0));
+    }
   }
   const kept = concat([...bodies, ...heads, new Uint8Array(COUNT_BYTES)]);
   setU32(kept, kept.length - COUNT_BYTES, heads.length);

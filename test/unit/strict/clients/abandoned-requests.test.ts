@@ -45,15 +45,15 @@ it("nothing is sent if all clients are gone", () => {
   expect([send(), requests.isEmpty]).toEqual([undefined, true]);
 });
 
-it("a sent batch is sent again whole while a client waits, and then given up whole", () => {
+it("a sent batch is sent again with a read in place of the proposal of a gone client", () => {
   const { requests, origins, errors, send } = waitingClients(["a", "b"]);
   send();
   origins[0]!.isGone = true;
   requests.sendAgain();
-  expect([send(), errors]).toEqual([["a", "b"], {}]);
+  const unknown = expect.stringMatching(/^UNKNOWN .* is unknown$/);
+  expect([send(), errors]).toEqual([[expect.stringContaining("DBSIZE"), "b"], { a: unknown }]);
   origins[1]!.isGone = true;
   requests.sendAgain();
-  const unknown = expect.stringMatching(/^UNKNOWN .* is unknown$/);
   expect([send(), errors]).toEqual([undefined, { a: unknown, b: unknown }]);
 });
 
