@@ -22,6 +22,8 @@ export interface Reach {
   readonly startBy?: number | undefined;
   /** True if a write depends on whether its missing keys have been deleted, as after WATCH. */
   readonly needsTombstones?: boolean | undefined;
+  /** Set for a write of this member's clients. Throws or rejects if they have given it up. */
+  readonly confirm?: (() => Promise<void> | undefined) | undefined;
 }
 
 /** The error NO_QUORUM: a consistency level could not be met. */

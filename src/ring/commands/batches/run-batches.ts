@@ -431,7 +431,7 @@ export class RunBatches implements EntrySender {
       level,
       startBy: undefined,
     } as const;
-    const here = () => this.#executor.execute({ runs, writes, level, deadline });
+    const here = () => this.#executor.execute({ runs, writes, level, deadline, confirm });
     const isHere = (first ?? this.#forwarding.executorOf(set)) === this.#context.port.topology.self;
     const offer = isHere ? undefined : this.#executor.offerFor({ runs, writes, level }, set);
     return writes

@@ -45,6 +45,7 @@ export interface RunBatch {
   readonly deadline: number;
   /** The time after which a batch that writes must not start, in ms since the epoch. */
   readonly startBy?: number | undefined;
+  readonly confirm?: Reach["confirm"];
   /** True if the batch comes from another member, so that its result must fit into a frame. */
   readonly isForwarded?: boolean;
   /** Set if the sender wants a receipt. */
@@ -103,6 +104,7 @@ export class RunExecutor {
     level,
     deadline,
     startBy,
+    confirm,
     early,
   }: RunBatch): Promise<Uint8Array> {
     const { port, store } = this.#context;
@@ -150,7 +152,7 @@ export class RunExecutor {
     const needsTombstones = runs.some((run) =>
       isHostRun(batch, run) ? hasWatchedKeys(batch, run) : run.watched !== undefined,
     );
-    const reach = { set, level, deadline, startBy, needsTombstones };
+    const reach = { set, level, deadline, startBy, needsTombstones, confirm };
     const running = this.#start(execution, reach, offer, early);
     const entry = isAlone && writes ? entries[0]![0]! : undefined;
     if (entry?.kind !== "command") return running;

@@ -73,6 +73,8 @@ interface Replication {
 
 /** Work that takes this many ms, such as a slow script, extends the deadlines of replication. */
 const SLOW_WORK_MS = 500;
+/** A write that has waited this many ms for the replicas checks that its clients still want it. */
+const CONFIRM_AFTER_MS = 100;
 
 export class LookingExecutor {
   readonly claims: Claims;
@@ -175,6 +177,9 @@ export class LookingExecutor {
         if (outcome === "refused" || !claim.isValid() || isOutdated) return TRY_AGAIN;
       }
       this.#requireInTime(reach);
+      const hasWaited = runtime.monotonic() - startedAt > CONFIRM_AFTER_MS;
+      const confirmed = hasWaited ? reach.confirm?.() : undefined;
+      if (confirmed !== undefined) return confirmed.then(() => TRY_AGAIN);
       runtime.invariant?.(claim.isValid(), "an executor writes only under a ballot that it holds", {
         ballot: claim.ballot,
       });
