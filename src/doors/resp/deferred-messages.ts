@@ -2,13 +2,16 @@
 // so that the commands around them are replicated together. Each message is published when the
 // replies to all earlier commands pass on their way to the client, and its reply is inserted there.
 
+import { ABANDONED } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
 import { ReplyCounter } from "../../codec/reply-counter.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { LateWrite } from "../../engine/kernel-driver.ts";
+import type { Origin } from "../../engine/origin.ts";
 import { RequestWalker } from "./request-walker.ts";
 
 const PUSH = 62;
+const ERROR = 45;
 
 /** The offsets of a PUBLISH request in its section, and the number of other commands before it. */
 export interface MessagePosition {
@@ -32,6 +35,9 @@ export class DeferredMessages {
   #answered = 0;
   readonly #counter = new ReplyCounter();
   #isInPush = false;
+  readonly #origin: Origin | undefined;
+  /** True once a command of the section has been answered with an error. */
+  #hasFailed = false;
 
   /** Copies the section. `publish` runs the request of a message, and returns its reply. */
   constructor(
@@ -39,7 +45,9 @@ export class DeferredMessages {
     messages: readonly MessagePosition[],
     laterBytes: number,
     publish: (request: Uint8Array) => Uint8Array,
+    origin?: Origin,
   ) {
+    this.#origin = origin;
     this.count = messages.length;
     this.bytes = messages.reduce((sum, { start, end }) => sum + end - start, 0);
     this.laterBytes = laterBytes;
@@ -82,7 +90,10 @@ export class DeferredMessages {
         continue;
       }
       if (at === output.length) break;
-      if (!counter.isWithinReply) this.#isInPush = output[at] === PUSH;
+      if (!counter.isWithinReply) {
+        this.#isInPush = output[at] === PUSH;
+        this.#hasFailed ||= output[at] === ERROR;
+      }
       at = counter.advance(output, at, counter.count + 1);
       if (!this.#isInPush && !counter.isWithinReply) this.#answered++;
     }
@@ -120,6 +131,9 @@ export class DeferredMessages {
   }
 
   #publishNext(): Uint8Array {
-    return this.#publish(this.#messages[this.#next++]!.request);
+    const { request } = this.#messages[this.#next++]!;
+    // The messages of a client that has given up announce its writes, unless those were dropped.
+    const isDropped = this.#hasFailed && this.#origin?.isGone === true;
+    return isDropped ? new TextEncoder().encode(`-${ABANDONED}\r\n`) : this.#publish(request);
   }
 }

@@ -84,6 +84,7 @@ export class MessageFinder {
       messages,
       total - sectionEnd,
       publish,
+      session.origin,
     );
   }
 
