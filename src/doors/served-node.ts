@@ -228,7 +228,7 @@ export class ServedNode {
     this.#door = new RespDoor({ node, dispatcher, limits, serve });
     this.#doors = [this.#door];
     const { share } = node;
-    this.watch = member?.watchMember?.(ring!, dispatcher, this.#door.connections);
+    this.watch = member?.watchMember?.(ring!, dispatcher, this.#door.connections, node.pauses);
     const rest = ring?.rest;
     rest?.watches(() => dispatcher.statistics.commands("total"));
     rest?.requires(() => {

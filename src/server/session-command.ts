@@ -68,6 +68,8 @@ export interface NodeFacts {
   eventLoop?(): EventLoopTotals;
   /** Returns how often the process has waited for a page of memory from the disk. */
   majorPageFaults?(): number;
+  /** Resolves to false if no handshake of an incoming TCP connection is incomplete. */
+  readonly hasHalfOpenConnections?: () => Promise<boolean>;
   /** The path of the program that runs the node. */
   readonly executable?: string;
   /** The operating system's interface for waiting on sockets, such as "epoll". */

@@ -15,6 +15,11 @@ export interface ByteStream {
   readonly isEncrypted?: boolean;
   /** True if another instance passes on the bytes of its client. Default: false. */
   readonly isForwarded?: boolean;
+  /**
+   * For the stream of an HTTP request, when its connection was accepted or carried the previous
+   * request, in ms of Runtime.monotonic().
+   */
+  readonly quietSince?: number | undefined;
   /** The number of written bytes that the transport has not yet passed to the network. */
   readonly bufferedBytes: number;
   /**

@@ -7,7 +7,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
 import { ClientWatch } from "../../doors/watch/client-watch.ts";
-import { DELAY_MS } from "../../doors/watch/watched-stream.ts";
+import { DELAY_MS } from "../../doors/watch/network-outages.ts";
 import type { ClientAdmission } from "../../runtime/node/descriptors/admission.ts";
 import { openPorts } from "../../runtime/node/net/client-ports.ts";
 import { listenOn } from "../../runtime/node/net/tcp.ts";

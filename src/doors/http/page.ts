@@ -53,6 +53,8 @@ export interface HttpClient {
 }
 
 export interface ResponseSocket {
+  /** See ByteStream.quietSince. */
+  readonly quietSince?: number | undefined;
   /** See ByteStream.writeProgress. */
   writeProgress(): number;
   /** Closes the connection, and discards the response. */

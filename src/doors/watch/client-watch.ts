@@ -4,11 +4,14 @@
  *
  * A stall of this process shows as a gap between two ticks. The input that has arrived meanwhile is
  * older than it looks, and the end of a connection becomes visible only after that input. So each
- * stream is first checked: it is read until it is quiet, and nothing of it runs.
+ * stream is first checked: it is read until it is quiet, and nothing of it runs. After an
+ * outage of the network, each stream is checked when its next input arrives.
  */
+import { PauseDetector, type PauseWatch } from "../../base/pause-detector.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { DELAY_MS, type StreamWatch, WatchedStream } from "./watched-stream.ts";
+import { DELAY_MS, type NetworkOutages } from "./network-outages.ts";
+import { type StreamWatch, WatchedStream } from "./watched-stream.ts";
 
 const TICK_MS = 250;
 /** The interval at which checks advance, in ms. The event loop reads all sockets in each step. */
@@ -25,10 +28,13 @@ export class ClientWatch implements StreamWatch {
   isTroubled = (): boolean => false;
   /** True while commands may be refused for the lack of a majority. */
   mayRefuse = false;
+  /** Undefined in a process that has no links to members. */
+  readonly outages: NetworkOutages | undefined;
+  readonly #pauses: PauseDetector;
+  readonly #stalls: PauseWatch;
   readonly #runtime: Pick<Runtime, "after" | "every" | "monotonic">;
   readonly #streams = new Set<WatchedStream>();
   readonly #checked = new Set<WatchedStream>();
-  #tickedAt: number | undefined;
   #troubledAt = Number.NEGATIVE_INFINITY;
   #heldBytes = 0;
   #timer: Timer | undefined;
@@ -37,20 +43,33 @@ export class ClientWatch implements StreamWatch {
   #backlogSteps = 0;
   #caughtUp: (() => void)[] = [];
 
-  constructor(runtime: Pick<Runtime, "after" | "every" | "monotonic">) {
+  /** Without the `pauses` of a node, call tickRegularly(). */
+  constructor(
+    runtime: Pick<Runtime, "after" | "every" | "monotonic">,
+    pauses = new PauseDetector(),
+    outages?: NetworkOutages,
+  ) {
+    this.outages = outages;
+    this.#pauses = pauses;
+    this.#stalls = pauses.watch(DELAY_MS);
     this.#runtime = runtime;
   }
 
-  /** Must be called several times a second. */
+  /** Must be called on each tick of the node. */
   tick(): void {
-    this.#tickedAt = this.look();
+    const now = this.look();
+    this.outages?.tick(now);
     if (this.isTroubled()) this.noteTrouble();
   }
 
   /** Calls tick() until the timer is cancelled, for a process that has no node to do that. */
   tickRegularly(): Timer {
-    this.tick();
-    return this.#runtime.every(TICK_MS, () => this.tick());
+    const tick = () => {
+      this.#pauses.tick(this.#runtime.monotonic());
+      this.tick();
+    };
+    tick();
+    return this.#runtime.every(TICK_MS, tick);
   }
 
   /** Records an event that may have delayed commands, such as a change of leader. */
@@ -59,13 +78,13 @@ export class ClientWatch implements StreamWatch {
   }
 
   wasTroubledSince(time: number): boolean {
-    return this.#troubledAt >= time || this.isTroubled();
+    const noticedAt = this.outages?.noticedAt ?? Number.NEGATIVE_INFINITY;
+    return Math.max(this.#troubledAt, noticedAt) >= time || this.isTroubled();
   }
 
   look(): number {
     const now = this.#runtime.monotonic();
-    if (now - (this.#tickedAt ?? now) < DELAY_MS) return now;
-    this.#tickedAt = now;
+    if (this.#stalls.take(now) === 0) return now;
     this.expectDelayedClients();
     for (const stream of this.#streams) stream.noteStall();
     return now;
@@ -124,11 +143,11 @@ export class ClientWatch implements StreamWatch {
   }
 
   #step(): void {
-    this.look();
+    const now = this.look();
     this.#backlogSteps = Math.max(0, this.#backlogSteps - 1);
     this.#quietSteps = Math.max(0, this.#quietSteps - 1);
     for (const stream of [...this.#checked]) {
-      stream.stepCheck();
+      stream.stepCheck(now);
       if (!stream.isBeingChecked) this.#checked.delete(stream);
     }
     if (this.#quietSteps === 0) for (const resolve of this.#caughtUp.splice(0)) resolve();

@@ -1,5 +1,7 @@
 /** Connects the watch over a member's clients to the state of its ring and its strict databases. */
 
+import type { PauseDetector } from "../../base/pause-detector.ts";
+import { beatOf } from "../../link/beat.ts";
 import type { Member } from "../../ring/placement/member.ts";
 import { isMajority } from "../../ring/quorum/levels.ts";
 import type { Ring } from "../../ring/ring.ts";
@@ -8,6 +10,7 @@ import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { RespConnection } from "../resp/connection.ts";
 import { ClientWatch } from "./client-watch.ts";
 import { CutOffClients, type Majorities } from "./cut-off-clients.ts";
+import { NetworkOutages } from "./network-outages.ts";
 
 /** A ring member is cut off after this many ms in a minority. Strict databases have their own delay. */
 const MINORITY_MS = 2000;
@@ -23,9 +26,10 @@ export function watchMember(
   ring: Ring,
   host: Dispatcher,
   connections: Iterable<RespConnection>,
+  pauses: PauseDetector,
 ): MemberWatch {
   const { runtime, log, table } = host;
-  const clients = new ClientWatch(runtime);
+  const clients = new ClientWatch(runtime, pauses, outagesOf(ring, host));
   const majorities = new MemberMajorities(ring, host);
   const hasDelayed = (member: Member) => ring.responsiveness.hasDelayed(member);
   clients.isTroubled = () =>
@@ -51,6 +55,24 @@ export function watchMember(
       cutOff.tick();
     },
   };
+}
+
+function outagesOf(ring: Ring, { settings, facts }: Dispatcher): NetworkOutages {
+  const beat = beatOf({
+    linkTimeoutMs: settings.get("linkTimeoutMs"),
+    pingIntervalMs: settings.get("pingIntervalMs"),
+  });
+  return new NetworkOutages({
+    pingMs: beat.ms * beat.perPing,
+    heardAt() {
+      let latest = Number.NEGATIVE_INFINITY;
+      for (const { heardAt = latest, session } of ring.peers)
+        latest = Math.max(latest, heardAt, session?.keptAliveAt ?? latest);
+      return latest;
+    },
+    isLinked: () => ring.peers.some(({ session }) => session !== undefined),
+    hasHalfOpenConnections: async () => (await facts.hasHalfOpenConnections?.()) ?? true,
+  });
 }
 
 class MemberMajorities implements Majorities {

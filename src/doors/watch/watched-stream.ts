@@ -2,12 +2,7 @@
 import type { Origin } from "../../engine/origin.ts";
 import { ForwardingStream } from "../../transport/forwarding-stream.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
-
-/**
- * A command counts as delayed after a stall or a wait of this many ms. A client that closes its
- * connection earlier may simply not be interested in the replies.
- */
-export const DELAY_MS = 1000;
+import { DELAY_MS, type NetworkOutages } from "./network-outages.ts";
 
 /** A step of a check is quiet if less input arrives. A closed socket's backlog arrives faster. */
 const QUIET_BYTES = 32 * 1024;
@@ -16,10 +11,18 @@ const QUIET_STEPS = 3;
 const MAX_STEPS = 60;
 /** The socket buffers of both ends hold less, so a client that sends more is still connected. */
 const MAX_CHECKED_BYTES = 16 * 1024 * 1024;
+/**
+ * After an outage, a close may follow the input by a round trip and two retransmissions, so the check
+ * lasts this many ms. A client with a timeout of DELAY_MS still gets its reply.
+ */
+const OUTAGE_CHECK_MS = 700;
+/** Input that follows a reply within this many ms is most likely the client's reaction to it. */
+const REACTION_MS = 100;
 
 /** The services that a stream needs from its ClientWatch. */
 export interface StreamWatch {
   readonly mayRefuse: boolean;
+  readonly outages: NetworkOutages | undefined;
   /** Calls noteStall() of all streams if the process has stalled. Returns Runtime.monotonic(). */
   look(): number;
   wasTroubledSince(time: number): boolean;
@@ -35,6 +38,8 @@ interface Check {
   quietSteps: number;
   /** The held bytes at the previous step. */
   bytesBefore: number;
+  /** The check does not end before this time. */
+  until: number;
   readonly waiting: (() => void)[];
 }
 
@@ -48,6 +53,10 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   #handler: StreamHandler | undefined;
   /** The time at which the oldest unanswered command began to wait. */
   #progressAt: number;
+  /** When the client was last heard, and (next field) last sent output while it was in doubt. */
+  #heardAt: number;
+  #writtenAt = Number.NEGATIVE_INFINITY;
+  #hasHadInput = false;
   #isDelayed = false;
   #hasLeft = false;
   #isPaused = false;
@@ -62,6 +71,8 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     this.#watch = watch;
     this.acceptedAt = watch.look();
     this.#progressAt = this.acceptedAt;
+    this.#heardAt = inner.quietSince ?? this.acceptedAt;
+    watch.outages?.noteClient(this.acceptedAt);
   }
 
   get mayBeRefused(): boolean {
@@ -80,6 +91,9 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     const isUnknown = this.#isPaused && now - this.#checkedAt >= DELAY_MS;
     const mayRead = isUnknown && (this.reader?.pendingInputBytes ?? 0) <= MAX_CHECKED_BYTES;
     if (mayRead && this.#check === undefined && this.#hasWaitedLong(now)) this.noteStall();
+    // The client of a command that has waited through an outage may have closed during it.
+    const until = this.#watch.outages?.awaitsCloseUntil(this.#heardAt) ?? now;
+    if (now < until && this.#check === undefined) this.noteStall(until);
     const check = this.#check;
     return check && new Promise((resolve) => check.waiting.push(resolve));
   }
@@ -101,23 +115,24 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     return now - this.#progressAt >= DELAY_MS && this.#watch.wasTroubledSince(this.#progressAt);
   }
 
-  /** Marks the client's commands as delayed, and begins a check. */
-  noteStall(): void {
+  /** Marks the client's commands as delayed, and begins a check that lasts at least `until` then. */
+  noteStall(until = this.#check?.until ?? 0): void {
     this.#isDelayed = true;
     if (this.#hasLeft) return;
     const waiting = this.#check?.waiting ?? [];
-    this.#check = { steps: 0, quietSteps: 0, bytesBefore: this.#heldBytes, waiting };
+    this.#check = { steps: 0, quietSteps: 0, bytesBefore: this.#heldBytes, until, waiting };
     if (this.#isPaused) this.inner.resume();
     this.#watch.beginCheck(this);
   }
 
-  stepCheck(): void {
+  stepCheck(now: number): void {
     const check = this.#check;
     if (check === undefined) return;
     const isQuiet = this.#heldBytes - check.bytesBefore < QUIET_BYTES;
     check.quietSteps = isQuiet ? check.quietSteps + 1 : 0;
     check.bytesBefore = this.#heldBytes;
-    if (check.quietSteps >= QUIET_STEPS || ++check.steps >= MAX_STEPS) this.release();
+    const isOver = check.quietSteps >= QUIET_STEPS || ++check.steps >= MAX_STEPS;
+    if (isOver && now >= check.until) this.release();
   }
 
   /** Ends the check of a client that is still connected, and delivers the held input. */
@@ -149,6 +164,7 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   received(bytes: Uint8Array): void {
     const now = this.#watch.look();
     if (this.reader?.waiting !== true) this.#progressAt = now;
+    if (this.#watch.outages !== undefined) this.#checkAfterOutage(this.#watch.outages, now);
     if (this.#check === undefined) {
       this.#handler!.received(bytes);
       return;
@@ -156,6 +172,19 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     this.#held.push(new Uint8Array(bytes));
     this.#heldBytes += bytes.length;
     if (!this.#watch.hold(bytes.length) || this.#heldBytes > MAX_CHECKED_BYTES) this.release();
+  }
+
+  /** Begins a check if an outage may have delayed the input that has just arrived. */
+  #checkAfterOutage(outages: NetworkOutages, now: number): void {
+    outages.noteClient(now);
+    if (outages.mayHaveDelayed(this.#heardAt, now)) {
+      const isLikely = outages.isRecent(now) && now - this.#writtenAt > REACTION_MS;
+      this.noteStall(isLikely ? now + OUTAGE_CHECK_MS : now);
+    } else if (!this.#hasHadInput && outages.mayHaveDelayedConnection(this.#heardAt)) {
+      this.noteStall();
+    }
+    this.#heardAt = now;
+    this.#hasHadInput = true;
   }
 
   ended(): void {
@@ -190,6 +219,13 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   override start(handler: StreamHandler): void {
     this.#handler = handler;
     this.inner.start(this);
+  }
+
+  override write(bytes: Uint8Array): void {
+    const { outages } = this.#watch;
+    if (outages !== undefined && this.#heardAt < outages.noticedAt)
+      this.#writtenAt = this.#watch.look();
+    this.inner.write(bytes);
   }
 
   override pause(): void {

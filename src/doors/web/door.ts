@@ -214,6 +214,7 @@ export class WebDoor {
   ): Promise<WebAnswer> {
     const { codec, limits, runtime } = this.#parts;
     const connection = new ResponseClient({ codec, limits, ...peer, isWhole: true });
+    connection.quietSince = socket?.quietSince;
     const hangUp = () => connection.hangUp();
     request.signal.addEventListener("abort", hangUp);
     if (request.signal.aborted) hangUp();

@@ -25,6 +25,7 @@ export interface Pacing {
 export class ResponseClient extends MemoryClient {
   /** If unset, every reply is encoded at once. */
   pacing: Pacing | undefined;
+  quietSince: number | undefined;
   #socket: ResponseSocket | undefined;
   #writtenBytes = 0;
   /** The parts that wait for their turn. */

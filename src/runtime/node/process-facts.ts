@@ -1,7 +1,9 @@
 /** Information about the process and its host, for the INFO command. */
+
 import { hostname, release, totalmem, type } from "node:os";
 import { performance } from "node:perf_hooks";
 import { RINGLET_VERSION } from "../../base/version.ts";
+import { hasHalfOpenConnections } from "./net/half-open.ts";
 
 const inSeconds = ({ user, system }: NodeJS.CpuUsage) => ({
   user: user / 1e6,
@@ -65,6 +67,7 @@ export const PROCESS_FACTS = {
         }
       : {},
   majorPageFaults: () => (IS_NODE ? process.resourceUsage().majorPageFault : 0),
+  hasHalfOpenConnections,
   executable: process.execPath,
   pollApi: POLL_APIS[process.platform] ?? "kqueue",
   systemBytes: mayRead("systemMemoryInfo") ? totalmem() : 0,
