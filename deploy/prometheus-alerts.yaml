@@ -48,13 +48,16 @@ groups:
           severity: info
         annotations:
           summary: "{{ $labels.instance }} logs more than one slow command per second. See SLOWLOG GET."
+      # The second condition also covers a node that could evict keys, but does not.
       - alert: RingletMemoryNearLimit
-        expr: ringlet_memory_nearly_full == 1
+        expr: >-
+          ringlet_memory_nearly_full == 1
+          or (ringlet_memory_used_bytes / (ringlet_memory_limit_bytes > 0) > 0.9 unless rate(ringlet_evicted_keys_total[10m]) > 0)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has used 80% of its memory capacity, and cannot evict keys. ringlet status names the limit."
+          summary: "{{ $labels.instance }} is near its memory capacity, and is not evicting keys. See ringlet status."
       # The average covers a node that hovers at its limit, and has no clients of its own.
       - alert: RingletOutOfMemory
         expr: >-
@@ -66,6 +69,20 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} refuses writes because its memory is full."
+      - alert: RingletDiskNearlyFull
+        expr: ringlet_disk_nearly_full == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is low on disk space, so its next snapshot or rewrite may not fit. Enlarge its volume, or delete keys."
+      - alert: RingletDiskRewriteFailing
+        expr: ringlet_disk_rewrite_failing == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The snapshots or rewrites of {{ $labels.instance }} keep failing, so its data files only grow. See its log."
       - alert: RingletDiskRefusesWrites
         expr: ringlet_disk_refusing == 1 or avg_over_time(ringlet_disk_refusing[5m]) > 0.25
         for: 1m

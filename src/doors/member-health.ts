@@ -12,6 +12,7 @@ import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
+import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../server/disk-use.ts";
 import { leaveGroupWithoutDirectory } from "../server/lost-directory.ts";
 import { memoryWarning } from "../server/memory-use.ts";
 import { hasDiskFailure, isOutOfMemory } from "../server/storage-faults.ts";
@@ -90,6 +91,9 @@ function conditionOf(served: HealthSource): MemberCondition {
     isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
     isRingFull: isRingFull || undefined,
     memoryWarning: memoryWarning(served.dispatcher),
+    diskWarning: diskWarning(served.dispatcher),
+    hasRewriteFailure: keepsFailingRewrites(served.dispatcher) || undefined,
+    isOutOfDiskSpace: isOutOfDiskSpace(served.dispatcher) || undefined,
     isFullOfTombstones: (isRingFull && hasMostlyTombstones(served.node.store)) || undefined,
     ...state.writeFindings?.(),
     isAtMaxClients: served.dispatcher.clientLimit.isReached || undefined,

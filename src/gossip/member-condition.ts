@@ -22,6 +22,12 @@ export interface MemberCondition extends WriteFindings {
   readonly certificateProblem?: string | undefined;
   /** Set if the member is near its memory capacity: a clause that continues "The member …". */
   readonly memoryWarning?: string | undefined;
+  /** Set if the member is low on disk space: a clause that continues "The member …". */
+  readonly diskWarning?: string | undefined;
+  /** True if the snapshots or rewrites of the member's data files keep failing. */
+  readonly hasRewriteFailure?: boolean | undefined;
+  /** True if the member refuses writes because a majority of its strict group lacks disk space. */
+  readonly isOutOfDiskSpace?: boolean | undefined;
   /** True if the member refuses writes for lack of memory, in any database. */
   readonly isOutOfMemory?: boolean | undefined;
   /** True if that concerns the ring databases. A full member still applies a Raft log. */

@@ -147,7 +147,7 @@ export class Dispatcher implements CommandHost {
     this.entropy = parts.entropy;
     this.groups = parts.groups;
     this.persisted = parts.persisted;
-    this.diskTotals = parts.persisted && new DiskTotals(parts.persisted);
+    this.diskTotals = parts.persisted && new DiskTotals(parts.persisted, parts.runtime);
     this.clientLimit = new ClientLimit(parts.runtime, parts.log);
     const { settings, runtime, log, tickets } = parts;
     this.access = new Access({

@@ -43,6 +43,7 @@ import { type ProposalClient, proposalOf, StrictDriver } from "./clients/strict-
 import { VersionWait } from "./clients/version-wait.ts";
 import type { DescribingHost } from "./describe.ts";
 import { describeStrict } from "./describe.ts";
+import type { MajoritySpace } from "./disk/majority-space.ts";
 import { requireLogVersion } from "./log/command-version.ts";
 import type { Proposal } from "./log/entry.ts";
 import { decodeReplies, type StrictTransaction } from "./log/transaction.ts";
@@ -76,6 +77,8 @@ export interface DatabasesParts {
   readonly freshness?: Pick<Freshness, "ms">;
   /** Where the log is stored. Undefined if it is only in memory. */
   readonly disk?: { readonly isLost: boolean; confirmSync(): Promise<boolean> } | undefined;
+  /** Refuses writes before the disks are full. If omitted, they are never refused for that reason. */
+  readonly space?: MajoritySpace | undefined;
   readonly shards?: Shards | undefined;
   readonly backups?: BackupReports | undefined;
 }
@@ -105,6 +108,8 @@ const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug popula
 const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
   ["debug object", "OBJECT ENCODING and MEMORY USAGE"],
 ]);
+const WRITING_SCRIPTS: ReadonlySet<string> = new Set(["eval", "evalsha", "fcall"]);
+const FLUSHES: ReadonlySet<string> = new Set(["flushall", "flushdb"]);
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
   "NOPERM until all members are upgraded, scripts in strict databases need permission for all keys and commands; nothing was run";
@@ -217,6 +222,10 @@ export class StrictKeyspace implements Keyspace {
     return this.#parts.backups;
   }
 
+  get space(): MajoritySpace | undefined {
+    return this.#parts.space;
+  }
+
   get machine(): DatabasesParts["machine"] {
     return this.#parts.machine;
   }
@@ -227,7 +236,8 @@ export class StrictKeyspace implements Keyspace {
 
   /** True if this member refuses its clients' writes for lack of memory. It still applies the log. */
   get isFull(): boolean {
-    return !this.#proposals.hasFreeMemory(minFreeBytes(this.#parts.settings.get("maxMemoryBytes")));
+    const bytes = minFreeBytes(this.#parts.settings.get("maxMemoryBytes"));
+    return this.#proposals.memoryError(bytes) !== undefined;
   }
 
   get staleMs(): number | undefined {
@@ -284,11 +294,11 @@ export class StrictKeyspace implements Keyspace {
     const client = { ...NOBODY, database: database! };
     const words = [new TextEncoder().encode(TAKE_RECORDS), frames];
     this.#router?.requireOwnRecords(frames);
-    const memoryError = this.#proposals.memoryError(frames.length);
+    const refusal = this.#proposals.growthError(frames.length);
     const reply =
-      memoryError === undefined
+      refusal === undefined
         ? latin1(await this.#proposals.perform(proposalOf(client, encodeRequest(words), false)))
-        : `-${memoryError.slice(0, -1)}`;
+        : `-${refusal.slice(0, -1)}`;
     const counts = /^\*2\r\n:(\d+)\r\n:(\d+)/.exec(reply);
     if (counts !== null) return { applied: Number(counts[1]), refused: Number(counts[2]) };
     throw new EntropyError(
@@ -345,9 +355,14 @@ export class StrictKeyspace implements Keyspace {
     if (this.#parts.disk?.isLost && (queued?.writes ?? row.write)) {
       throw new CommandError(DIRECTORY_LOST);
     }
-    if (!(queued ?? row).denyOom) return;
-    const memoryError = this.#proposals.memoryError(queued?.bytes ?? args.totalBytes);
-    if (memoryError !== undefined) throw new CommandError(memoryError);
+    const runsScripts = queued?.runsScripts ?? WRITING_SCRIPTS.has(fullName);
+    const writes = runsScripts || (queued?.writes ?? row.write);
+    const refusal = (queued ?? row).denyOom
+      ? this.#proposals.growthError(queued?.bytes ?? args.totalBytes)
+      : writes && !FLUSHES.has(fullName)
+        ? this.#parts.space?.writeError(runsScripts)
+        : undefined;
+    if (refusal !== undefined) throw new CommandError(refusal);
   }
 
   /**

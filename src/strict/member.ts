@@ -146,7 +146,7 @@ export class StrictMember {
       rewriteMinBytes: () => settings.get("rewriteMinBytes"),
       mayBeLong: () =>
         machine.logVersion >= LOG_VERSION.longLogs && parts.store?.copyOf === undefined,
-      freeDiskBytes: () => parts.store?.freeBytes ?? 0,
+      freeDiskBytes: () => parts.store?.space.freeBytes ?? 0,
       maxLogBytes: parts.maxLogBytes,
     });
     this.#versions = new LogVersions(parts);
@@ -323,6 +323,11 @@ export class StrictMember {
 
   get maxProposalBytes(): number {
     return maxEntryBytes(this.#parts);
+  }
+
+  /** The size of the proposals that have not been answered yet, in bytes. */
+  get waitingBytes(): number {
+    return this.#requests.waitingBytes;
   }
 
   /** Fails the proposals that have not been answered yet. */
@@ -692,7 +697,11 @@ export class StrictMember {
       },
       flush: () => links.flush(),
       load: links.load,
-      settled: () => this.#memory.settle(),
+      settled: () => {
+        this.#memory.settle();
+        // A small disk can fill up between two ticks.
+        if (this.#persistedState === undefined) this.#host!.freeDiskSpace();
+      },
       begin: () => this.#sendToLeader(raft),
       committed: (entry) => this.#scriptEntries.committed(entry),
       apply: (entry) => this.#apply(entry),

@@ -17,11 +17,12 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import type { FsyncMode } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import type { KernelExports } from "../store/kernel/kernel.ts";
+import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import { BackupReports } from "./backup-reports.ts";
 import { Freshness } from "./clients/freshness.ts";
+import { MajoritySpace } from "./disk/majority-space.ts";
 import { StrictStore } from "./disk/strict-store.ts";
 import { StrictKeyspace } from "./keyspace.ts";
 import { FULL_NAME, NAME, SHARD_NAME } from "./left-out.ts";
@@ -155,7 +156,23 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   });
   const freshness = new Freshness({ runtime, member });
   const codeOf = (digest: string) => (machine.store?.scripts as Scripts | undefined)?.show(digest);
+  const space = new MajoritySpace({
+    ...group,
+    runtime,
+    log,
+    member,
+    space: store?.space,
+    table: node.persisted,
+    hasOtherDatabases: () => databases.size < DATABASES,
+  });
+  if (store !== undefined) {
+    store.space.user = {
+      dataBytes: () => machine.store?.counter("usedBytes") ?? 0,
+      reserveBytes: settings.get("diskReserveBytes"),
+    };
+  }
   const all = new StrictKeyspace({
+    space,
     member,
     machine,
     runtime,
@@ -188,6 +205,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   node.onTick(() => {
     member.runMaintenance();
     freshness.tick();
+    space.tick();
     accesses.tick();
     readScripts.tick();
     eviction.look();

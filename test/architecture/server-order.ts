@@ -83,6 +83,7 @@ export const SERVER_ORDER: FolderOrder = {
     "modules.ts",
     "storage-faults.ts",
     "memory-use.ts",
+    "disk-use.ts",
     "until-held.ts",
     "commands",
     // The sets of commands that a node can load.

@@ -163,7 +163,7 @@ export const DATA_SETTINGS = {
     flag: "disk-reserve",
     atRunTime: false,
     description:
-      "Disk space that the node reserves in --data. When the disk is full, writes that were already applied are saved in this space, and later writes are rejected.",
+      "Disk space that the node reserves in --data. When the disk is full, writes that were already applied are saved in this space, and later writes are rejected. Strict databases use it for deletions if a majority of their members is out of space.",
   },
   acceptDataLoss: {
     type: "boolean",

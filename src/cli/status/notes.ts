@@ -58,6 +58,7 @@ export function memberNote(member: MemberDescription, now: number): string {
         ]
       : []),
     ...(member.memoryWarning && member.state !== "down" ? [member.memoryWarning] : []),
+    ...(member.diskWarning && member.state !== "down" ? [member.diskWarning] : []),
   ];
   return parts.join("; ").replaceAll(".; ", "; ");
 }

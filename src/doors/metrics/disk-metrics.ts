@@ -1,6 +1,7 @@
 // Metrics of a node that persists its data to disk.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
+import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../../server/disk-use.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { hasDiskFailure } from "../../server/storage-faults.ts";
 import type { PersistedTable } from "../../store/disk/persisted-table.ts";
@@ -14,8 +15,30 @@ export function addDiskMetrics(
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
-    help: "Is 1 if the node refuses writes because the disk is not writable, or the data directory is gone.",
-    read: () => Number(hasDiskFailure(dispatcher)),
+    help: "Is 1 if the node refuses writes because the disk is not writable, the data directory is gone, or a majority of its strict members lacks disk space.",
+    read: () => Number(hasDiskFailure(dispatcher) || isOutOfDiskSpace(dispatcher)),
+  });
+  metrics.add({
+    name: "ringlet_disk_free_bytes",
+    type: "gauge",
+    unit: "bytes",
+    help: "Free space on the disk of the data directory. Absent if the file system does not report it.",
+    read: () => {
+      const value = totals.freeBytes;
+      return value === undefined ? [] : [{ value }];
+    },
+  });
+  metrics.add({
+    name: "ringlet_disk_nearly_full",
+    type: "gauge",
+    help: "Is 1 if the next snapshot or rewrite of the data files may not fit on the disk.",
+    read: () => Number(diskWarning(dispatcher) !== undefined),
+  });
+  metrics.add({
+    name: "ringlet_disk_rewrite_failing",
+    type: "gauge",
+    help: "Is 1 if the last two snapshots or rewrites of the data files have failed, so that the files only grow.",
+    read: () => Number(keepsFailingRewrites(dispatcher)),
   });
   metrics.add({
     name: "ringlet_disk_kept_bytes",

@@ -6,6 +6,7 @@ import type { DescribedBackup, DescribedGroup } from "../../group/status/describ
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import { HAS_LEFT } from "../../group/status/unavailable-reason.ts";
 import { CLOCKS_DIFFER } from "../peers/refused-clocks.ts";
+import { diskProblems, standaloneDiskProblem } from "./disk-problems.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
 import { isInTransit, OUT_OF_MEMORY } from "./quorums.ts";
 import { clientProblems, standaloneClientProblem } from "./slow-writes.ts";
@@ -125,6 +126,8 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
       `${node} rejects writes, because it cannot write to its ${isObject(info) ? "storage" : "disk"}`,
     ];
   }
+  const diskProblem = standaloneDiskProblem(node, info);
+  if (diskProblem !== undefined && verdict !== "Unavailable") return ["Degraded", diskProblem];
   const limit = Number(info.get("maxmemory"));
   const isFull = limit > 0 && Number(info.get("used_memory")) >= limit * FULL_SHARE;
   const ceiling = Number(info.get("kernel_memory_ceiling_bytes"));
@@ -261,6 +264,7 @@ function degraded(ring: RingDescription): Health | undefined {
       : failures.map(({ member, text }) => `${member} ${text}`)),
     ...clientProblems(ring),
     memoryClause(ring),
+    ...diskProblems(ring, (address) => clientAddressOf(ring, address)),
     storageClause(ring),
     ring.separate &&
       "this object has founded its own ring, and shares no data with the members in cluster.peers or cluster.join (its log has the remedy)",

@@ -332,6 +332,12 @@ export interface MemberDescription extends WriteFindings {
   readonly saveFailed?: boolean;
   /** Names the limit and the remedy if the member is near its memory capacity. Omitted otherwise. */
   readonly memoryWarning?: string;
+  /** Names the remedy if the member is low on disk space. Omitted otherwise. */
+  readonly diskWarning?: string;
+  /** True if the snapshots or rewrites of the member's data files keep failing. Omitted otherwise. */
+  readonly rewriteFailed?: boolean;
+  /** True if the member refuses strict writes because a majority lacks disk space. Omitted otherwise. */
+  readonly outOfDiskSpace?: boolean;
   /** True if the member refuses writes for lack of memory. Omitted otherwise. */
   readonly outOfMemory?: boolean;
   /** True if such a member has more tombstones than keys. Omitted otherwise. */
@@ -447,6 +453,9 @@ export function describeRing(view: RingView): RingDescription {
         ...(condition?.hasSaveFailure && { saveFailed: true }),
         ...(condition?.certificateProblem && { certificateProblem: condition.certificateProblem }),
         ...(condition?.memoryWarning && { memoryWarning: condition.memoryWarning }),
+        ...(condition?.diskWarning && { diskWarning: condition.diskWarning }),
+        ...(condition?.hasRewriteFailure && { rewriteFailed: true }),
+        ...(condition?.isOutOfDiskSpace && { outOfDiskSpace: true }),
         ...(condition?.isOutOfMemory && { outOfMemory: true }),
         ...(condition?.isFullOfTombstones && { fullOfTombstones: true }),
         ...(condition?.hasDiskFailure && { diskFailed: true }),

@@ -21,6 +21,7 @@ import type { Runtime, Timer } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { KernelTrap } from "../kernel/trap-guard.ts";
+import { isDiskError } from "./damage.ts";
 import { DIRECTORY_LOST, type Disk } from "./disk.ts";
 import { SLOW_SYNC_MS } from "./disk-meter.ts";
 import { EntryRoom } from "./entries.ts";
@@ -32,6 +33,7 @@ import { Reserve } from "./reserve.ts";
 import type { Restored } from "./restore.ts";
 import type { SingleFile } from "./single-file.ts";
 import { SliceLog } from "./slice-log.ts";
+import { type DiskSpace, needsEarlySnapshot, SnapshotSize } from "./snapshot-space.ts";
 import { type MemberFacts, TableFiles } from "./table-files.ts";
 import { writeWholeTable } from "./table-writer.ts";
 import { Waiting } from "./waiting.ts";
@@ -69,6 +71,9 @@ const RETRY_MS = 10_000;
 /** The pause after each page of a table that is written in the background, in ms. */
 const PAGE_PAUSE_MS = 1;
 
+/** Fewer changes than this never cause a rewrite for the sake of disk space. */
+const MIN_EARLY_REWRITE_BYTES = 256 * 1024;
+
 type NewFormat = Pick<Contents, "ringFormat">;
 
 export class PersistedTable implements Settling {
@@ -77,6 +82,8 @@ export class PersistedTable implements Settling {
   readonly #parts: PersistedTableParts;
   readonly #files: TableFiles | SingleFile;
   readonly #reserve: Reserve;
+  #isReserveLent = false;
+  readonly #size = new SnapshotSize();
   readonly #waiting = new Waiting();
   #timer: Timer | undefined;
   /** The total size of the changes files since the table was last written, in bytes. */
@@ -119,8 +126,6 @@ export class PersistedTable implements Settling {
      * none.
      */
     tableWrittenAt: 0,
-    /** False if the last attempt to rewrite the table failed. */
-    tableIsWell: true,
     /** The rewrites of the table that have started, and the failures since the last success. */
     rewrites: 0,
     failedRewrites: 0,
@@ -455,7 +460,7 @@ export class PersistedTable implements Settling {
     if (this.#isRecovering) return;
     this.#isRecovering = true;
     try {
-      if (!this.#reserve.fits) return;
+      if (this.#isReserveLent || !this.#reserve.fits) return;
       if (this.#unstoredFormat !== undefined) await this.#storeFormat(this.#unstoredFormat);
       // After a failed sync, the state of the changes file is unknown, so write the whole table.
       const isGapDue = this.#gap === "open" && runtime.monotonic() >= this.#notBefore;
@@ -481,7 +486,42 @@ export class PersistedTable implements Settling {
     if (this.#isScheduled) this.#snapshotIfDue();
     if (store.refusal !== undefined) this.#recover();
     else if (this.flush() && (fsync() !== "no" || this.#files.changes.mustSync)) this.#sync();
-    if (!files.isSingle && this.#isRewriteDue(0)) this.writeTable().catch(() => {});
+    if (files.isSingle || this.isWritingTable) return;
+    if (this.#isRewriteDue(0) || this.#isEarlyRewriteDue()) this.writeTable().catch(() => {});
+  }
+
+  // ---- Disk space ----
+
+  /** Returns the space for the next rewrite, on a disk with `freeBytes`. */
+  spaceWith(freeBytes: number): DiskSpace {
+    const { store, reserveBytes } = this.#parts;
+    const fileBytes = this.persistedBytes;
+    const snapshotBytes = Math.min(fileBytes, this.#size.estimate(store.counter("usedBytes")));
+    return { freeBytes, fileBytes, snapshotBytes, reserveBytes };
+  }
+
+  /** The part of --disk-reserve that is not reserved now, in bytes. */
+  get missingReserveBytes(): number {
+    return this.#reserve.isFilled ? 0 : this.#parts.reserveBytes;
+  }
+
+  get isReserveLent(): boolean {
+    return this.#isReserveLent;
+  }
+
+  /**
+   * Frees the reserved space for the Raft log. With `refusesWrites`, this table takes no writes
+   * until takeReserveBack(), because they would use the space up.
+   */
+  lendReserve(refusesWrites: boolean): void {
+    this.#isReserveLent = true;
+    this.#reserve.release();
+    if (refusesWrites) this.#refuse("there is not enough free disk space");
+  }
+
+  /** Reserves the space again. It remains lent if that fails. */
+  takeReserveBack(): void {
+    this.#isReserveLent = !this.#reserve.fill();
   }
 
   // ---- Rewriting the table ----
@@ -498,6 +538,22 @@ export class PersistedTable implements Settling {
         (tableBytes > minBytes && files.hasShrunk)
       : changedBytes > Math.max(minBytes, tableBytes) || files.changes.isSafe !== this.#isSafe;
     return isDue && this.#parts.runtime.monotonic() >= this.#notBefore;
+  }
+
+  /** Returns true after a failed rewrite, and if a rewrite fits now but may not fit later. */
+  #isEarlyRewriteDue(): boolean {
+    const { disk, runtime } = this.#parts;
+    if (runtime.monotonic() < this.#notBefore) return false;
+    if (this.counters.failedRewrites !== 0) return true;
+    if (this.#changedBytes < MIN_EARLY_REWRITE_BYTES) return false;
+    try {
+      const space = this.spaceWith(disk.freeBytes());
+      const obsoleteBytes = space.fileBytes - space.snapshotBytes;
+      return space.snapshotBytes < space.freeBytes && needsEarlySnapshot(space, obsoleteBytes);
+    } catch (error) {
+      if (isDiskError(error)) return false;
+      throw error;
+    }
   }
 
   /** Writes a snapshot in place of the pending changes, if one would be due right after them. */
@@ -529,7 +585,6 @@ export class PersistedTable implements Settling {
     this.#changedBytes = 0;
     this.#gap = "none";
     this.counters.tableWrittenAt = runtime.now();
-    this.counters.tableIsWell = true;
     this.counters.failedRewrites = 0;
   }
 
@@ -598,10 +653,8 @@ export class PersistedTable implements Settling {
         );
         this.flush();
       } while (this.#gap === "open");
-      this.counters.tableIsWell = true;
       this.counters.failedRewrites = 0;
     } catch (error) {
-      this.counters.tableIsWell = false;
       this.counters.failedRewrites++;
       this.#notBefore = runtime.monotonic() + RETRY_MS;
       const reason = messageOf(error);
@@ -652,6 +705,7 @@ export class PersistedTable implements Settling {
       const bytes = await writeWholeTable({ store, disk, facts, pause, syncChanges }, number);
       await files.tableWritten(number, bytes);
       this.#tableBytes = bytes;
+      this.#size.written(bytes, store.counter("usedBytes"));
     };
     if (this.#gap === "open") await this.#closeGap(files, write);
     else await write(() => this.#betweenPages());

@@ -10,6 +10,8 @@ const PART_BYTES = 1024 * 1024;
 export class Reserve {
   readonly #disk: Disk;
   readonly #bytes: number;
+  /** The result of the latest fill(), unless the space has been released since. */
+  isFilled = false;
 
   constructor(disk: Disk, bytes: number) {
     this.#disk = disk;
@@ -26,6 +28,11 @@ export class Reserve {
    * space.
    */
   fill(): boolean {
+    this.isFilled = this.#fill();
+    return this.isFilled;
+  }
+
+  #fill(): boolean {
     if (this.#isKept && this.#disk.size(NAME) === this.#bytes) return true;
     this.release();
     try {
@@ -51,6 +58,7 @@ export class Reserve {
     try {
       if (!this.#isKept) return false;
       this.#disk.remove(NAME, true);
+      this.isFilled = false;
       return true;
     } catch {
       return false;

@@ -18,6 +18,7 @@ import { mayEvict } from "../../store/fullness.ts";
 import { MAX_REPLY_BYTES } from "../../store/reply.ts";
 import { Slicer } from "../../store/slices/slicer.ts";
 import type { WaitRequest } from "../../store/waits/wait-request.ts";
+import type { MajoritySpace } from "../disk/majority-space.ts";
 import { isSlotsMoved, notRun, replyDropped, StrictError, slotsMoved } from "../error.ts";
 import type { Proposal } from "../log/entry.ts";
 import { SLICE_MS, SLICE_REPLY_BYTES } from "../machine/entry-slices.ts";
@@ -52,6 +53,7 @@ export interface ProposalsParts {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
   readonly settings: Settings;
+  readonly space?: Pick<MajoritySpace, "growthError"> | undefined;
   /** Used to yield to other clients during a long read. If omitted, a long read blocks them. */
   readonly runtime?: Pick<Runtime, "after" | "buffers" | "monotonic" | "nextTurn">;
   /** Undefined without shards. */
@@ -157,12 +159,16 @@ export class Proposals implements ProposalTaker {
     return Math.max(machine.store?.replyLimitBytes ?? 0, settings.get("inFlightBudgetBytes"));
   }
 
-  /** Returns true if there is enough free memory for a write of this size. */
-  hasFreeMemory(bytes: number): boolean {
-    return this.memoryError(bytes) === undefined;
+  mayGrow(bytes: number): boolean {
+    return this.growthError(bytes) === undefined;
   }
 
   /** Returns the error with which a write of this size is refused, or undefined if it fits. */
+  growthError(bytes: number): string | undefined {
+    return this.memoryError(bytes) ?? this.#parts.space?.growthError(bytes);
+  }
+
+  /** Like growthError(), but ignores the disks. */
   memoryError(bytes: number): string | undefined {
     const { machine, settings } = this.#parts;
     const { store } = machine;
@@ -470,7 +476,7 @@ export class Proposals implements ProposalTaker {
     if (outageReason !== undefined) return Promise.reject(notRun(outageReason));
     return new Promise((resolve, fail) => {
       const mayGrow = !proposal.isRead && proposal.isEviction !== true;
-      const memoryError = mayGrow ? this.memoryError(proposal.bytes.length) : undefined;
+      const memoryError = mayGrow ? this.growthError(proposal.bytes.length) : undefined;
       const answer = (replies: Uint8Array, waitRequest: WaitRequest | undefined): void =>
         resolve({ replies: withMemoryError(replies, memoryError), waitRequest });
       const requester = { writes: !proposal.isRead, answer, fail };

@@ -28,6 +28,7 @@ import { FailedEntries } from "./failed-entries.ts";
 import { type FoundLog, readLog, writeBegin } from "./found-log.ts";
 import { type SnapshotSource, standing } from "./going-state.ts";
 import { LogFile } from "./log-file.ts";
+import { LogSpace } from "./log-space.ts";
 import { NotedLogs } from "./noted-logs.ts";
 import {
   DRAFT_END,
@@ -58,8 +59,6 @@ export interface StrictStoreParts {
 
 /** The sync interval of "everysec", in ms. */
 const SYNC_MS = 1000;
-/** The interval between two measurements of the free space, in ms. */
-const FREE_SPACE_MS = 1000;
 /**
  * A state file is synced after this many bytes. The log is synced concurrently, and its syncs would
  * otherwise wait for all unsynced data of the state file.
@@ -77,6 +76,7 @@ export class StrictStore implements MemberStore {
   readonly #parts: StrictStoreParts;
   readonly retries: DiskRetries;
   readonly failedEntries: FailedEntries;
+  readonly space: LogSpace;
   readonly #noted: NotedLogs;
   readonly #checksum: Crc32;
   readonly #records: RecordWriter;
@@ -95,7 +95,6 @@ export class StrictStore implements MemberStore {
   #held: Uint8Array[] | undefined;
   #turned: Promise<void> | undefined;
   #syncAt = 0;
-  #free = { bytes: 0, until: Number.NEGATIVE_INFINITY };
   #hasSetAsideFiles: boolean;
   #copyOf: number | undefined;
 
@@ -105,6 +104,7 @@ export class StrictStore implements MemberStore {
     this.#records = new RecordWriter(this.#checksum, parts.runtime.buffers);
     this.retries = new DiskRetries(parts.runtime);
     this.failedEntries = new FailedEntries(parts.disk, this.retries);
+    this.space = new LogSpace(parts.disk, parts.runtime);
     this.#noted = new NotedLogs(parts.persistence, parts.fullName);
     const names = parts.disk.names();
     this.#hasSetAsideFiles = names.some((name) => name.endsWith(UNSURE_END));
@@ -335,6 +335,7 @@ export class StrictStore implements MemberStore {
     const bytes = this.#records.done();
     if (this.#held === undefined) log.append(bytes);
     else this.#held.push(bytes.slice());
+    this.space.logged(bytes.length);
     this.#records.release();
     const { term, vote } = this.#state;
     this.#state = state;
@@ -363,19 +364,6 @@ export class StrictStore implements MemberStore {
     return this.#parts.disk.isLost === true;
   }
 
-  /** The approximate free space of the disk, in bytes. It is 0 if the disk does not report it. */
-  get freeBytes(): number {
-    const now = this.#parts.runtime.monotonic();
-    if (now < this.#free.until) return this.#free.bytes;
-    this.#free = { bytes: 0, until: now + FREE_SPACE_MS };
-    try {
-      this.#free.bytes = this.#parts.disk.freeBytes();
-    } catch (error) {
-      ignoreDiskError(error);
-    }
-    return this.#free.bytes;
-  }
-
   /** Must be called several times per second. Rejects like sync(). */
   async tick(): Promise<void> {
     const { runtime, fsync } = this.#parts;
@@ -397,12 +385,17 @@ export class StrictStore implements MemberStore {
       return await this.#writeState(state, false);
     } catch (error) {
       if (!isDiskError(error)) throw error;
-      this.#parts.log.warn(
-        "Could not write a snapshot of the strict databases. The Raft log remains in use, and no data is lost.",
-        { reason: error.message },
-      );
+      this.snapshotFailed(error);
       return undefined;
     }
+  }
+
+  snapshotFailed({ message: reason }: Error): void {
+    this.space.failedSnapshots++;
+    this.#parts.log.warn(
+      "Could not write a snapshot of the strict databases. The Raft log remains in use, and no data is lost. The log grows until a snapshot succeeds.",
+      { reason },
+    );
   }
 
   /**
@@ -461,6 +454,7 @@ export class StrictStore implements MemberStore {
         throw error;
       }
     });
+    this.space.filesChanged();
     await this.#noteLength();
   }
 
@@ -514,6 +508,18 @@ export class StrictStore implements MemberStore {
 
   /** Writes a state file after #turnOver(). With `isNew`, all earlier log files become obsolete. */
   async #writeState(state: SnapshotSource, isNew: boolean): Promise<Snapshot | undefined> {
+    try {
+      const snapshot = await this.#replaceFiles(state, isNew);
+      this.space.draftEnded(snapshot === undefined ? "abandoned" : "written");
+      return snapshot;
+    } catch (error) {
+      const isFull = isDiskError(error) && error.code === "DISK_FULL";
+      this.space.draftEnded(isFull ? "disk full" : "abandoned");
+      throw error;
+    }
+  }
+
+  async #replaceFiles(state: SnapshotSource, isNew: boolean): Promise<Snapshot | undefined> {
     const { disk, runtime } = this.#parts;
     const { number } = this.#log!;
     const name = strictName("state", number);
@@ -532,7 +538,10 @@ export class StrictStore implements MemberStore {
       let unsynced = 0;
       const write = ({ kind, bytes }: StatePart): void => {
         records.begin(RECORD_OF[kind]).bytes(bytes);
-        file.append(records.done());
+        const record = records.done();
+        if (!isNew) this.space.requireForDraft(record.length);
+        file.append(record);
+        this.space.drafted(record.length, kind === "change");
         count++;
         unsynced += bytes.length;
       };
@@ -577,7 +586,8 @@ export class StrictStore implements MemberStore {
     await disk.syncNames();
     this.#older = this.#older.filter((log) => log.number >= since);
     for (const old of strictFiles(disk.names())) {
-      if (old.number < (old.kind === "log" ? since : number)) disk.remove(old.name);
+      if (old.number >= (old.kind === "log" ? since : number)) continue;
+      disk.remove(old.name, this.space.isTight);
     }
     return snapshot;
   }

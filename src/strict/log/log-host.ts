@@ -113,6 +113,8 @@ export class LogHost {
   /** The index of the snapshot on disk, and the size of the entries applied after it. */
   #savedIndex: LogIndex;
   #unsavedBytes = 0;
+  /** The last index at which a second snapshot was written. */
+  #repeatedIndex: LogIndex | undefined;
   /** The value of workMs() when the snapshot on disk was finished. */
   #savedWorkMs = 0;
   /**
@@ -500,6 +502,14 @@ export class LogHost {
     this.#trimMemory();
     const { store } = this.#parts;
     if (store !== undefined && this.isSnapshotDue) this.#compactDisk(store);
+    this.freeDiskSpace();
+  }
+
+  /** Compacts the log on disk before it has reached its limit, if the free space requires that. */
+  freeDiskSpace(): void {
+    const { store } = this.#parts;
+    if (store?.space.isTight !== true || this.#isWriting || this.#compacting !== undefined) return;
+    if (store.space.needsSnapshot && this.position !== undefined) this.#compactDisk(store, true);
   }
 
   /**
@@ -564,16 +574,23 @@ export class LogHost {
   }
 
   /** Starts writing a snapshot, which replaces the log files that it covers. */
-  #compactDisk(store: StrictStore): void {
+  #compactDisk(store: StrictStore, isForSpace = false): void {
     const { machine, runtime, failed } = this.#parts;
     if (this.#compacting !== undefined || runtime.monotonic() < this.#notBefore) return;
     // After a repair the state can be older than the snapshot on disk, whose log files are gone.
-    if (machine.index <= this.#savedIndex) return;
+    if (machine.index < this.#savedIndex) return;
+    // A second snapshot of the same state drops the writes that were made during the first one.
+    // It is repeated only after a failure.
+    const isRepeat = machine.index === this.#savedIndex;
+    const mayRepeat = isForSpace && this.#repeatedIndex !== machine.index;
+    if (isRepeat && !mayRepeat && store.space.failedSnapshots === 0) return;
     // The state has one reader at a time. Try again at the next tick.
     if (machine.isMoving) return;
+    if (isRepeat) this.#repeatedIndex = machine.index;
     this.#compacting = this.#writeState(store)
       .catch((error: unknown) => {
-        if (!(error instanceof OutOfMemory)) failed(error);
+        if (error instanceof OutOfMemory) store.snapshotFailed(error);
+        else failed(error);
         return undefined;
       })
       .then((persisted) => {

@@ -9,7 +9,6 @@
 
 import { randomBytes } from "node:crypto";
 import { mkdirSync, statSync } from "node:fs";
-import { statfs } from "node:fs/promises";
 import { join, toNamespacedPath } from "node:path";
 import type { RootDatabase } from "lmdb";
 import { RingletError } from "../../../base/errors.ts";
@@ -18,6 +17,7 @@ import { isFake } from "../after-turn.ts";
 import { removeSync } from "../files/busy-files.ts";
 import { isPresent } from "../files/file-errors.ts";
 import { lockDirectory } from "./directory-lock.ts";
+import { freeBytesIn } from "./free-space.ts";
 import { alignHeaders, checkLmdb, lmdbBootId } from "./lmdb-check.ts";
 
 /** Makes the file private. The types of the lmdb package do not list this option. */
@@ -211,8 +211,10 @@ class LmdbPersistence implements Persistence {
     const { commitError } = error as { commitError?: Promise<never> };
     const cause = commitError === undefined ? error : await commitError.catch((reason) => reason);
     // LMDB reports a short write on a full disk as an I/O error, so check the free space.
-    const space = await statfs(this.#directory).catch(() => undefined);
-    return space !== undefined && space.bavail * space.bsize < 2 * bytes + MARGIN_BYTES
+    const freeBytes = await Promise.resolve(this.#directory)
+      .then(freeBytesIn)
+      .catch(() => Number.POSITIVE_INFINITY);
+    return freeBytes < 2 * bytes + MARGIN_BYTES
       ? new RingletError("DISK_FULL", "the disk is full; nothing was written", {
           cause,
         })

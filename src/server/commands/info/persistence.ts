@@ -3,6 +3,7 @@
 
 import { uptimeMs } from "../../../base/application-time.ts";
 import { isLoading } from "../../../ring/commands/requests/elsewhere.ts";
+import { failedRewrites } from "../../disk-use.ts";
 import type { CommandHost } from "../../session-command.ts";
 import { hasDiskFailure } from "../../storage-faults.ts";
 import { type Line, type Section, zeros } from "./section.ts";
@@ -98,9 +99,9 @@ function fileLines(host: CommandHost): readonly Line[] {
     ["aof_rewrite_scheduled", 0],
     ["aof_last_rewrite_time_sec", seconds(counters?.lastRewriteMs)],
     ["aof_current_rewrite_time_sec", seconds(startedAt && runtime.monotonic() - startedAt)],
-    ["aof_last_bgrewrite_status", counters?.tableIsWell === false ? "err" : "ok"],
+    ["aof_last_bgrewrite_status", failedRewrites(host) !== 0 ? "err" : "ok"],
     ["aof_rewrites", activity.sinceReset("rewrites")],
-    ["aof_rewrites_consecutive_failures", counters?.failedRewrites ?? 0],
+    ["aof_rewrites_consecutive_failures", failedRewrites(host)],
     ["aof_last_write_status", hasDiskFailure(host) ? "err" : "ok"],
     ...zeros("aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"),
   ];

@@ -2,9 +2,11 @@
 // memory.
 
 import { pageCapacityOf } from "../../../store/capacity.ts";
+import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../../disk-use.ts";
 import { memoryWarning } from "../../memory-use.ts";
+import type { CommandHost } from "../../session-command.ts";
 import { isOutOfMemory } from "../../storage-faults.ts";
-import type { Section } from "./section.ts";
+import type { Line, Section } from "./section.ts";
 
 export const ringlet: Section = {
   title: "Ringlet",
@@ -28,6 +30,7 @@ export const ringlet: Section = {
       ["kernel_memory_capacity_bytes", Math.min(...capacities)],
       ["kernel_memory_full", Number(isOutOfMemory(host))],
       ...(warning === undefined ? [] : [["memory_warning", warning] as const]),
+      ...diskLines(host),
       ["kernel_held_bytes", held],
       ["kernel_live_bytes", store.counter("liveBytes")],
       ["arena_segments", store.counter("segments")],
@@ -42,3 +45,13 @@ export const ringlet: Section = {
     ];
   },
 };
+
+function diskLines(host: CommandHost): Line[] {
+  const [freeBytes, warning] = [host.diskTotals?.freeBytes, diskWarning(host)];
+  const lines: Line[] = [];
+  if (freeBytes !== undefined) lines.push(["disk_free_bytes", freeBytes]);
+  if (warning !== undefined) lines.push(["disk_warning", warning]);
+  if (keepsFailingRewrites(host)) lines.push(["disk_rewrite_failing", 1]);
+  if (isOutOfDiskSpace(host)) lines.push(["strict_disks_full", 1]);
+  return lines;
+}
