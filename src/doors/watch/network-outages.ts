@@ -18,6 +18,11 @@ const OVERDUE_MS = 300;
 /** TCP's longest interval between two retransmissions, in ms. */
 const MAX_BACKOFF_MS = 120_000;
 /**
+ * After an outage, a close may follow its input by a round trip and two retransmissions, in ms. A
+ * client with a timeout of DELAY_MS can wait this long for its reply.
+ */
+const CLOSE_AFTER_INPUT_MS = 700;
+/**
  * A close that was sent during an outage follows its end within this many ms. After a longer outage
  * it may come later, but then the commands have timed out, and blocked clients have been closed.
  */
@@ -98,9 +103,24 @@ export class NetworkOutages {
     return heardAt < this.noticedAt && now - heardAt >= DELAY_MS;
   }
 
-  /** Returns true if a retransmission that the last outage has caused can still be on its way. */
-  isRecent(now: number): boolean {
-    return now - this.#silentAt < MAX_BACKOFF_MS;
+  /** Returns until when a close may follow old input that arrives now. */
+  closeDueAt(now: number): number {
+    return now - this.#silentAt < MAX_BACKOFF_MS ? now + CLOSE_AFTER_INPUT_MS : now;
+  }
+
+  /**
+   * Returns until when old input that arrives now is held. If clients have been heard for a while
+   * and the other members have not, this is a cut between members, and the clients must not wait.
+   */
+  holdsInputUntil(now: number): number {
+    if (!this.arePeersSilent()) return this.closeDueAt(now);
+    return (this.#blackout?.endedAt ?? Number.NEGATIVE_INFINITY) + CLOSE_AFTER_INPUT_MS;
+  }
+
+  /** Is also right between two ticks, when the data of a member releases waiting commands. */
+  arePeersSilent(): boolean {
+    this.#endSilence();
+    return this.#silentSince !== undefined;
   }
 
   /** Returns true if a connection that was accepted at this time may have been opened much earlier. */
@@ -112,16 +132,11 @@ export class NetworkOutages {
     return acceptedAt < Math.max(endedAt, hasHalfOpenConnections ? retriedAt : 0) + LATE_CONNECT_MS;
   }
 
-  /**
-   * Returns until when the close of a connection may still be on its way, given when the connection
-   * was last heard. Returns undefined if the outage has not ended, or has not affected it.
-   */
-  awaitsCloseUntil(heardAt: number): number | undefined {
+  /** Returns until when the close of a connection that was last heard at this time may arrive. */
+  lateCloseDueAt(heardAt: number): number {
     const blackout = this.#blackout;
-    if (blackout === undefined || heardAt >= this.noticedAt) return undefined;
-    // The data of another member can release waiting commands before the next tick.
-    if (blackout.endedAt === undefined) this.#endSilence();
-    return blackout.endedAt === undefined ? undefined : blackout.endedAt + LATE_CLOSE_MS;
+    if (blackout === undefined || heardAt >= this.noticedAt) return Number.NEGATIVE_INFINITY;
+    return (blackout.endedAt ?? Number.POSITIVE_INFINITY) + LATE_CLOSE_MS;
   }
 
   #endSilence(): void {

@@ -11,11 +11,6 @@ const QUIET_STEPS = 3;
 const MAX_STEPS = 60;
 /** The socket buffers of both ends hold less, so a client that sends more is still connected. */
 const MAX_CHECKED_BYTES = 16 * 1024 * 1024;
-/**
- * After an outage, a close may follow the input by a round trip and two retransmissions, so the check
- * lasts this many ms. A client with a timeout of DELAY_MS still gets its reply.
- */
-const OUTAGE_CHECK_MS = 700;
 /** Input that follows a reply within this many ms is most likely the client's reaction to it. */
 const REACTION_MS = 100;
 
@@ -57,6 +52,8 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   #heardAt: number;
   #writtenAt = Number.NEGATIVE_INFINITY;
   #hasHadInput = false;
+  /** Until this time, a close may follow the input that an outage has delayed. */
+  #closeDueAt = Number.NEGATIVE_INFINITY;
   #isDelayed = false;
   #hasLeft = false;
   #isPaused = false;
@@ -91,11 +88,18 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     const isUnknown = this.#isPaused && now - this.#checkedAt >= DELAY_MS;
     const mayRead = isUnknown && (this.reader?.pendingInputBytes ?? 0) <= MAX_CHECKED_BYTES;
     if (mayRead && this.#check === undefined && this.#hasWaitedLong(now)) this.noteStall();
-    // The client of a command that has waited through an outage may have closed during it.
-    const until = this.#watch.outages?.awaitsCloseUntil(this.#heardAt) ?? now;
-    if (now < until && this.#check === undefined) this.noteStall(until);
+    if (this.#check === undefined) this.#awaitLateClose(now);
     const check = this.#check;
     return check && new Promise((resolve) => check.waiting.push(resolve));
+  }
+
+  /** Begins a check if a waiting command could now be sent, and a close may still be on its way. */
+  #awaitLateClose(now: number): void {
+    const { outages } = this.#watch;
+    if (outages === undefined) return;
+    const dueAt = () => Math.max(this.#closeDueAt, outages.lateCloseDueAt(this.#heardAt));
+    // The end of the peers' silence can also end the outage, which changes the time.
+    if (now < dueAt() && !outages.arePeersSilent()) this.noteStall(dueAt());
   }
 
   get isBeingChecked(): boolean {
@@ -178,8 +182,9 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   #checkAfterOutage(outages: NetworkOutages, now: number): void {
     outages.noteClient(now);
     if (outages.mayHaveDelayed(this.#heardAt, now)) {
-      const isLikely = outages.isRecent(now) && now - this.#writtenAt > REACTION_MS;
-      this.noteStall(isLikely ? now + OUTAGE_CHECK_MS : now);
+      const isReaction = now - this.#writtenAt <= REACTION_MS;
+      this.#closeDueAt = isReaction ? now : outages.closeDueAt(now);
+      this.noteStall(isReaction ? now : outages.holdsInputUntil(now));
     } else if (!this.#hasHadInput && outages.mayHaveDelayedConnection(this.#heardAt)) {
       this.noteStall();
     }

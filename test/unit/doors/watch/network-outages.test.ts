@@ -129,6 +129,37 @@ it("a ring member that is cut off only from its peers keeps running the commands
   }
 });
 
+it("idle clients of a member that is cut off only from its peers do not wait", async () => {
+  const ring = await SimulatedRing.start(THREE);
+  const { member, connect } = await start(ring);
+  const [first, second] = [await connect(), await connect()];
+  ring.partition("block", member);
+  await ring.settle(3000);
+  first.send("PING");
+  await ring.until(() => first.text !== "");
+  second.send("SET key 1");
+  await ring.settle(100);
+  expect(second.text).toBe("+OK\r\n");
+});
+
+it("waits for the close after input that arrives just before the peers return", async () => {
+  const ring = await MODES.ring();
+  const { member, other, connect } = await start(ring);
+  const [busy, leaving] = [await connect(), await connect()];
+  ring.partition("block", member);
+  for (let count = 0; count < 3; count++) {
+    busy.send("PING");
+    await ring.settle(550);
+  }
+  leaving.send("SET key old");
+  await ring.settle(200);
+  ring.partition("unblock", member);
+  await ring.settle(400);
+  leaving.end();
+  await ring.until(() => leaving.text !== "");
+  expect([leaving.text, await other.run("EXISTS key")]).toEqual([NOT_RUN, 0]);
+});
+
 it("doubts new connections for as long again as the outage only if a handshake may be incomplete", async () => {
   const ring = await MODES.ring();
   const { member, outage, sendAndClose } = await start(ring);
