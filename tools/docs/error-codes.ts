@@ -26,7 +26,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "DATA_FOREIGN OTHER_CLUSTER",
-      "The directory belongs to another application, node or cluster. Use an empty one.",
+      "The directory belongs to another application, node or cluster. Use an empty one. If only [one file](failures.md#damaged-and-missing-files) does, restore the directory.",
     ],
     ["DATA_MEMBERS", "The directory needs `--members`."],
     ["DATA_CORRUPT", "A file is [damaged or missing](failures.md#damaged-and-missing-files)."],

@@ -3,6 +3,7 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { SILENT } from "../../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../../base/mode-advice.ts";
 import {
   IGNORED_ENTRIES,
@@ -16,7 +17,9 @@ import {
   lockDirectory,
   SUPERVISOR_LOCK,
 } from "../../runtime/node/disk/directory-lock.ts";
+import { fileIdOf } from "../../runtime/node/disk/disk-folder.ts";
 import { LMDB_FILE } from "../../runtime/node/disk/lmdb-persistence.ts";
+import { LockGuard } from "../../runtime/node/disk/lock-guard.ts";
 import { renameSync } from "../../runtime/node/files/busy-files.ts";
 import { replaceFile } from "../../runtime/node/files/replace-file.ts";
 import { CannotServeError } from "../refusals.ts";
@@ -35,10 +38,10 @@ const MEMBER_FOLDER = /^member-(\d+)$/;
 
 export class MembersFolder {
   readonly path: string;
-  readonly #lock: DirectoryLock;
+  readonly #lock: LockGuard;
   #contents: Contents | undefined;
 
-  private constructor(path: string, lock: DirectoryLock, contents: Contents | undefined) {
+  private constructor(path: string, lock: LockGuard, contents: Contents | undefined) {
     this.path = path;
     this.#lock = lock;
     this.#contents = contents;
@@ -54,7 +57,7 @@ export class MembersFolder {
       lock = await lockDirectory(join(path, SUPERVISOR_LOCK));
       const contents = readContents(path, isAlone);
       if (contents?.placed.length && contents.isAlone !== isAlone) throw otherKind(path, contents);
-      return new MembersFolder(path, lock, contents);
+      return new MembersFolder(path, guard(lock, join(path, SUPERVISOR_LOCK)), contents);
     } catch (error) {
       await lock?.release();
       if (error instanceof Error) error.message = error.message.replace(`/${SUPERVISOR_LOCK}`, "");
@@ -177,4 +180,11 @@ function otherKind(path: string, { isAlone }: Contents): CannotServeError {
       ? `${path} holds the data of a single machine, which cannot become part of a cluster; nothing was changed. Start it without --peers and --join. ${HOW_TO_CHANGE_MODE}`
       : `${path} belongs to a cluster of several machines; nothing was changed. Start it with its --peers or --join. ${HOW_TO_CHANGE_MODE}`,
   );
+}
+
+/** Keeps the supervisor's lock. The members guard their own data, and log deleted locks. */
+function guard(lock: DirectoryLock, place: string): LockGuard {
+  const id = fileIdOf(place);
+  const isReplaced = () => fileIdOf(place) !== id;
+  return new LockGuard(lock, { place, isReplaced, hasForeignWrites: () => false }, SILENT);
 }

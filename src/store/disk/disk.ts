@@ -24,13 +24,17 @@ export interface Disk {
   readonly recordsTransaction?: number | undefined;
   /** True if that database is a records file instead of LMDB. */
   readonly hasRecordsFile?: boolean | undefined;
+  /** The random ID that this database has stored. The manifest repeats it. */
+  readonly directoryId?: string | undefined;
   /**
    * Returns true if the directory has been deleted, moved or replaced. Its open files then still
-   * accept writes, but a restart would not find them.
+   * accept writes, but a restart would not find them. Also returns true if `isContested` is.
    */
   checkLost?(): boolean;
   /** The result of the latest checkLost(). */
   readonly isLost?: boolean;
+  /** True if another node has opened the directory after its lock was deleted. All changes then fail. */
+  readonly isContested?: boolean;
   /** Measures the writes and syncs, if the runtime has a clock that advances during them. */
   readonly meter?: DiskMeter | undefined;
   /** Returns the names of all files, in any order. */
@@ -76,4 +80,4 @@ export interface DiskFile {
 
 /** The error reply to writes while Disk.isLost is true. */
 export const DIRECTORY_LOST =
-  "MISCONF the data directory of this node was deleted, moved or replaced; nothing was written. Reads still work. See the log of the node before you stop it";
+  "MISCONF the data directory of this node was deleted, moved or replaced, or another node has opened it; nothing was written. Reads still work. See the log of the node before you stop it";

@@ -13,6 +13,7 @@ export class ListedFiles {
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
   #notedTransaction: number | undefined;
+  #savedId: string | undefined;
   #features: TableFeatures = {};
   /** The ring format for the next save(). If undefined, the manifest retains its value. */
   ringFormat: number | undefined;
@@ -50,6 +51,7 @@ export class ListedFiles {
     );
     this.#notedBytes = changes.synced;
     this.#notedTransaction = this.#transaction;
+    this.#savedId = this.#disk.directoryId;
     this.#features = featuresUsedBy(this.#store);
     const table = {
       files: { ...files, [changes.name]: changes.synced },
@@ -66,12 +68,13 @@ export class ListedFiles {
   note(changes: ChangesFile): void {
     const { name, written, synced } = changes;
     const transaction = this.#transaction;
-    if (written === this.#notedBytes && transaction === this.#notedTransaction) return;
+    const hasNewId = this.#disk.directoryId !== this.#savedId;
+    if (written === this.#notedBytes && transaction === this.#notedTransaction && !hasNewId) return;
     this.#notedBytes = written;
     this.#notedTransaction = transaction;
     const hasNewVersion = versionFor(featuresUsedBy(this.#store)) !== versionFor(this.#features);
     // A failed save is harmless, because the previous manifest is still correct.
-    if (this.#manifest.isLong || hasNewVersion) this.save(changes).catch(() => {});
+    if (this.#manifest.isLong || hasNewVersion || hasNewId) this.save(changes).catch(() => {});
     else this.#manifest.note({ name, written, synced, transaction });
   }
 

@@ -135,6 +135,8 @@ export interface RecordsContents {
   readonly transaction: number;
   /** True if the database is a records file (records/file-persistence.ts) instead of LMDB. */
   readonly isFile?: boolean | undefined;
+  /** The ID that the database must have stored. Releases up to 0.8.0 drop this field. */
+  readonly directoryId?: string | undefined;
 }
 
 /** Returns the last transaction of the records that the manifest knows of. */
@@ -214,9 +216,10 @@ export class Manifest {
       this.#growths = isWhole ? [...found.growths] : [];
     }
     if (changes.table !== undefined) this.#growths = [];
-    const { recordsTransaction: transaction, hasRecordsFile } = this.#disk;
+    const { recordsTransaction: transaction, hasRecordsFile, directoryId } = this.#disk;
     const kind = hasRecordsFile === true ? { isFile: true } : {};
-    const records = transaction === undefined ? {} : { records: { transaction, ...kind } };
+    const records =
+      transaction === undefined ? {} : { records: { transaction, ...kind, directoryId } };
     this.#contents = { ...this.#contents, ...records, ...changes };
     this.#saving = this.#saving.catch(() => {}).then(() => this.#replace());
     return this.#saving.finally(() => {

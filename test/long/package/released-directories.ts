@@ -8,6 +8,7 @@ import { countMissing, fill, type Load } from "../../fill.ts";
 import { senderTo } from "../../system/full-node.ts";
 import { runRinglet, startNode } from "../../system/harness.ts";
 import { newDirectory } from "../../system/killed-under-load.ts";
+import { deleteSockets, socketsIn } from "../../system/lock/sockets.ts";
 import { hasRecordsFile, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 
 const LOADS: Load[] = [
@@ -63,6 +64,18 @@ function testRecordsFileOf(release: Release): void {
       expect(readdirSync(data)).toContain("ringlet.records");
     },
   );
+
+  it("a directory opens after the release has replaced its lost records", async (context) => {
+    const main = releasedMain(context, release);
+    const data = await newDirectory();
+    const node = await createNode({ ...OPTIONS, data });
+    await node.set("key", "value");
+    await node.close();
+    rmSync(join(data, "ringlet.records"));
+    await (await startNode({ flags: ["--data", data, "--accept-data-loss", "yes"], main })).stop();
+    await using again = await createNode({ ...OPTIONS, data });
+    expect(await again.get("key", { as: "text" })).toBe("value");
+  });
 }
 
 function testLmdbOf(release: Release): void {
@@ -137,6 +150,9 @@ export function testDirectoriesOf(release: Release): void {
       }
       const node = await openHere();
       context.onTestFinished(() => node.close());
+      // The sockets that the node creates after a deletion lock the release out as well.
+      const sockets = deleteSockets(data);
+      await expect.poll(() => socketsIn(data)).toHaveLength(sockets);
       expect(await runRinglet(serveAt(data), { main })).toMatchObject({
         code: 2,
         stderr: expect.stringContaining(`process ${process.pid}`),

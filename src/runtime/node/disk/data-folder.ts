@@ -26,9 +26,11 @@ import type { Disk } from "../../../store/disk/disk.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
 import { knownTransaction, Manifest, readManifest } from "../../../store/disk/manifest.ts";
 import { AREA, type Persistence } from "../../../store/persistence.ts";
+import { RECORDS_FILE } from "../../../store/records/record-entries.ts";
 import { refuseLeftOut } from "../../../strict/left-out.ts";
 import { isOutOfDescriptors, isPresent, tooManyOpenFiles } from "../files/file-errors.ts";
 import { whyNot } from "../files/named-file.ts";
+import { assignDirectoryId, checkDirectoryId } from "./directory-id.ts";
 import { type DirectoryLock, LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import { DiskFolder } from "./disk-folder.ts";
 import { ImportRecord } from "./import-record.ts";
@@ -171,6 +173,7 @@ async function openLocked(
   const hasRecordsFile = chooseRecordsFile(disk, found, isStandalone);
   const isFirst = !isPresent(path);
   let hasBegun = false;
+  let held: Pick<DirectoryLock, "release"> = lock;
   const noteLmdb = () => {
     const transaction = syncedTransaction(path);
     disk.records = () => ({ transaction });
@@ -186,15 +189,18 @@ async function openLocked(
     closed: async () => {
       // A failure is harmless: the manifest then keeps an older transaction ID.
       if (hasBegun && !disk.checkLost()) await noteTransaction().catch(() => {});
-      await lock.release();
+      await held.release();
     },
   };
   const persistence = hasRecordsFile
     ? await openRecordsFile(disk, parts)
-    : await openRecords({ ...parts, folder, isBackedUp: hasOthers });
+    : guardWrites(await openRecords({ ...parts, folder, isBackedUp: hasOthers }), disk);
+  const records = { disk, persistence, name: hasRecordsFile ? RECORDS_FILE : LMDB_FILE };
   let wasMarked: Uint8Array | undefined;
   try {
     disk.anchorTo(LMDB_FILE);
+    held = disk.guard(lock, log);
+    await checkDirectoryId(records, found, { acceptsLoss, log });
     if (!hasRecordsFile) {
       noteLmdb();
       await disk.sync(LMDB_FILE);
@@ -209,6 +215,8 @@ async function openLocked(
       const mayContinue = wasMarked === undefined || hasOthers || acceptsLoss;
       reportMissingTable(folder, log, mayContinue);
     }
+    // An existing directory gets its ID only in begun(), because a refused start changes nothing.
+    if (isFirst) await assignDirectoryId(records);
   } catch (error) {
     // An application may try again in the same process.
     await persistence.close();
@@ -229,10 +237,11 @@ async function openLocked(
         throw unusable(folder, cause);
       }
       if (wasMarked === undefined) await persistence.write([{ kind: "put", ...MARK }], false);
+      await assignDirectoryId(records);
     },
     setAside: async (refillsSince) => {
       const { setOldFilesAside } = await import("./old-files.ts");
-      const records = await import("../../../ring/rollback/records.ts");
+      const rollback = await import("../../../ring/rollback/records.ts");
       hasBegun = false;
       await persistence.sync();
       const aside = await setOldFilesAside(folder, refillsSince !== undefined).catch((cause) => {
@@ -245,8 +254,8 @@ async function openLocked(
         ],
         false,
       );
-      if (refillsSince === undefined) await records.forgetOldRecords(persistence);
-      else await records.forgetOldTable(persistence, refillsSince);
+      if (refillsSince === undefined) await rollback.forgetOldRecords(persistence);
+      else await rollback.forgetOldTable(persistence, refillsSince);
       log.warn(
         "The old files were set aside, and the other members supply the data. Delete the old files when the cluster is healthy.",
         { folder: aside },
@@ -256,6 +265,21 @@ async function openLocked(
       await persistence.sync().catch(() => {});
       await persistence.close();
     },
+  };
+}
+
+/** Makes LMDB, which does not write through `disk`, refuse writes whenever `disk` does. */
+function guardWrites(lmdb: Persistence, disk: DiskFolder): Persistence {
+  return {
+    get: (key) => lmdb.get(key),
+    scan: (from, to, limits) => lmdb.scan(from, to, limits),
+    write: async (changes, sync) => {
+      disk.refuseIfContested();
+      await lmdb.write(changes, sync);
+    },
+    sync: () => lmdb.sync(),
+    usedBytes: () => lmdb.usedBytes(),
+    close: () => lmdb.close(),
   };
 }
 

@@ -28,11 +28,32 @@ import { sleep } from "../real-time.ts";
 import { closeServer, listenAt, type Probe, probe } from "./lock-socket.ts";
 import { fitsSocket, withShortPath } from "./short-path.ts";
 
+/** The methods other than release() serve LockGuard, and throw the errors of the file system. */
 export interface DirectoryLock {
   release(): Promise<void>;
+  /** Returns false if the socket that excludes other nodes has been deleted. */
+  isHeld(): boolean;
+  /** Like isHeld(), but also requires the socket that older releases check. */
+  isComplete(): boolean;
+  /** Returns true if the directory has the socket of another owner or candidate, or a stale one. */
+  hasRival(): boolean;
+  /**
+   * Creates the deleted sockets again. Resolves to false if there was another candidate. Rejects with
+   * RingletError DATA_IN_USE if there is another owner.
+   */
+  renew(): Promise<boolean>;
 }
 
 type Release = () => unknown;
+
+interface LockSocket {
+  /** Undefined if there is no file that could be deleted. */
+  readonly path: string | undefined;
+  readonly release: Release;
+}
+
+const NO_SOCKET: LockSocket = { path: undefined, release: () => {} };
+const isDeleted = ({ path }: LockSocket): boolean => path !== undefined && !isPresent(path);
 
 export const LOCK_NAME = /^\.lock-[0-9a-f]{7}$/;
 /** The subdirectory that the supervisor of `--members` locks. Each member locks its own. */
@@ -54,18 +75,49 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const claim = { real };
   claims().add(claim);
   releases.push(() => claims().delete(claim));
+  let own = NO_SOCKET;
+  let fixed = NO_SOCKET;
+  /** The name of the socket with which renew() is competing. */
+  let candidate: string | undefined;
   try {
     if (process.platform === "darwin") releases.push(lockWithFlock(directory));
     // On Windows, the named pipe of lockForOlderReleases() is exclusive by itself.
-    if (process.platform !== "win32") releases.push(await lockWithSocket(directory, real));
-    releases.push(await lockForOlderReleases(directory, real));
+    if (process.platform !== "win32") own = await lockWithSocket(directory, real);
+    releases.push(() => own.release());
+    fixed = await lockForOlderReleases(directory, real);
+    releases.push(() => fixed.release());
     const spelling = trueSpellingOf(real);
-    if (spelling !== real) releases.push(await lockForOlderReleases(directory, spelling));
+    if (spelling !== real) releases.push((await lockForOlderReleases(directory, spelling)).release);
   } catch (error) {
     await release();
     throw error;
   }
-  return { release };
+  return {
+    release,
+    isHeld: () => !isDeleted(own),
+    isComplete: () => !isDeleted(own) && !isDeleted(fixed),
+    hasRival: () => readdirSync(real).some((name) => LOCK_NAME.test(name) && name !== candidate),
+    async renew() {
+      if (isDeleted(own)) {
+        const name = newLockName();
+        candidate = name;
+        const next = await withShortPath(real, name, (base) =>
+          tryToLock(directory, real, base, name),
+        );
+        if (next === undefined) return false;
+        const deleted = own;
+        own = next;
+        await deleted.release();
+      }
+      if (isDeleted(fixed)) {
+        // Closing a server removes its path, so the old server is closed first.
+        await fixed.release();
+        fixed = { ...fixed, release: NO_SOCKET.release };
+        fixed = await listenAtFixedPath(directory, fixed.path!);
+      }
+      return true;
+    },
+  };
 }
 
 /** Resolves to true if a running node holds the lock of a directory. Changes nothing. */
@@ -93,11 +145,11 @@ function trueSpellingOf(real: string): string {
   }
 }
 
-function lockWithSocket(directory: string, real: string): Promise<Release> {
+function lockWithSocket(directory: string, real: string): Promise<LockSocket> {
   return withShortPath(real, newLockName(), async (base) => {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-      const release = await tryToLock(directory, real, base);
-      if (release !== undefined) return release;
+      const socket = await tryToLock(directory, real, base, newLockName());
+      if (socket !== undefined) return socket;
       await sleep(randomInt(MAX_PAUSE_MS));
     }
     throw inUse(directory, { state: "silent" });
@@ -112,8 +164,8 @@ async function tryToLock(
   directory: string,
   real: string,
   base: string,
-): Promise<Release | undefined> {
-  const name = newLockName();
+  name: string,
+): Promise<LockSocket | undefined> {
   const path = join(real, name);
   let isOwner = false;
   const server = await listenAt(join(base, name), () => (isOwner ? String(process.pid) : ""));
@@ -136,7 +188,7 @@ async function tryToLock(
     chmodSync(path, 0o600);
     for (const stale of others) removeSync(join(real, stale), { force: true });
     isOwner = true;
-    return release;
+    return { path, release };
   } finally {
     if (!isOwner) await release();
   }
@@ -168,7 +220,7 @@ function lockWithFlock(directory: string): Release {
 // ---- Compatibility with releases that lock a socket with a fixed name --------------------------
 
 /** Detects a running node of an older release, and lets such a node detect this one. */
-async function lockForOlderReleases(directory: string, real: string): Promise<Release> {
+async function lockForOlderReleases(directory: string, real: string): Promise<LockSocket> {
   const path = fixedSocketPath(real);
   const isInside = path === join(real, FIXED_NAME);
   const isPipe = process.platform === "win32";
@@ -178,16 +230,27 @@ async function lockForOlderReleases(directory: string, real: string): Promise<Re
   if (user !== undefined) throw inUse(directory, { state: "answered", text: user });
   try {
     if (!isPipe) removeSync(path, { force: true });
-    const server = await listenAt(path, () => String(process.pid));
-    if (server === undefined) throw inUse(directory);
-    if (!isPipe) chmodSync(path, 0o600);
-    return () => closeServer(server);
+    return await listenAtFixedPath(directory, path);
   } catch (error) {
     if (isInside || isPipe || error instanceof RingletError || isOutOfDescriptors(error))
       throw error;
     // An older release cannot start with this temporary directory either.
-    return () => {};
+    return NO_SOCKET;
   }
+}
+
+async function listenAtFixedPath(directory: string, path: string): Promise<LockSocket> {
+  const server = await listenAt(path, () => String(process.pid));
+  if (server === undefined) throw inUse(directory);
+  const release = () => closeServer(server);
+  if (process.platform === "win32") return { path: undefined, release };
+  try {
+    chmodSync(path, 0o600);
+  } catch (error) {
+    await release();
+    throw error;
+  }
+  return { path, release };
 }
 
 const FIXED_NAME = "owner.sock";

@@ -15,21 +15,37 @@ import {
 } from "node:fs";
 import { resolve as absolute, join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/logger.ts";
 import type { Disk, DiskFile } from "../../../store/disk/disk.ts";
 import { DiskMeter, type FileMeter } from "../../../store/disk/disk-meter.ts";
+import { persistedFiles } from "../../../store/disk/files.ts";
 import type { RecordsContents } from "../../../store/disk/manifest.ts";
 import { removeSync, renameSync, whileBusy } from "../files/busy-files.ts";
 import { isOutOfDescriptors, tooManyOpenFiles } from "../files/file-errors.ts";
 import { performance } from "../real-time.ts";
 import { bootId } from "./boot-id.ts";
+import type { DirectoryLock } from "./directory-lock.ts";
+import { LockGuard } from "./lock-guard.ts";
 
 export class DiskFolder implements Disk {
   readonly place: string;
   records: (() => RecordsContents) | undefined;
+  directoryId: string | undefined;
   readonly meter = new DiskMeter({ monotonic: () => performance.now() });
   #boot: { readonly id: string | undefined } | undefined;
-  isLost = false;
+  #isReplaced = false;
   #anchor: { readonly path: string; readonly id: string } | undefined;
+  #guard: LockGuard | undefined;
+  /** The highest number of a changes file that existed at guard(), or that this node has created. */
+  #ownChanges = 0;
+
+  get isLost(): boolean {
+    return this.#isReplaced || this.isContested;
+  }
+
+  get isContested(): boolean {
+    return this.#guard?.isContested === true;
+  }
 
   get recordsTransaction(): number | undefined {
     return this.records?.().transaction;
@@ -53,22 +69,49 @@ export class DiskFolder implements Disk {
     this.#anchor = { path, id: fileIdOf(path) };
   }
 
+  /** Keeps `lock` from now on, and refuses all changes while another node contests it. */
+  guard(lock: DirectoryLock, log: Logger): LockGuard {
+    this.#ownChanges = newestChangesIn(this.names());
+    const directory = {
+      place: this.place,
+      isReplaced: () => this.#checkReplaced(),
+      // Every start of every release creates a changes file with a higher number.
+      hasForeignWrites: () => newestChangesIn(this.names()) > this.#ownChanges,
+    };
+    this.#guard = new LockGuard(lock, directory, log);
+    return this.#guard;
+  }
+
   checkLost(): boolean {
+    return this.#checkReplaced() || this.#guard?.check() === true;
+  }
+
+  /** Throws RingletError DISK_FAILED if another node may be writing to the same files. */
+  readonly refuseIfContested = (): void => {
+    if (this.#guard?.checkIfDue() === true) throw contested(this.place);
+  };
+
+  #checkReplaced(): boolean {
     if (this.#anchor === undefined) return false;
     try {
-      this.isLost = fileIdOf(this.#anchor.path) !== this.#anchor.id;
+      this.#isReplaced = fileIdOf(this.#anchor.path) !== this.#anchor.id;
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       // Other errors do not say whether the file exists.
-      if (code === "ENOENT" || code === "ENOTDIR") this.isLost = true;
+      if (code === "ENOENT" || code === "ENOTDIR") this.#isReplaced = true;
     }
-    return this.isLost;
+    return this.#isReplaced;
   }
 
   /** Returns the path of a file to change. Files that have replaced the node's own stay untouched. */
   #pathToChange(name: string): string {
     if (!this.checkLost()) return join(this.place, name);
+    if (this.isContested) throw contested(this.place);
     throw new RingletError("DISK_FAILED", `${this.place} was deleted, moved or replaced`);
+  }
+
+  #noteOwn(name: string): void {
+    this.#ownChanges = Math.max(this.#ownChanges, newestChangesIn([name]));
   }
 
   /** Is read on first use, because that may run a program. */
@@ -84,14 +127,15 @@ export class DiskFolder implements Disk {
   create(name: string): DiskFile {
     const path = this.#pathToChange(name);
     const file = trying(path, () => openFile(path, "wx"));
-    return new FolderFile(path, file, 0, this.meter.file(name));
+    this.#noteOwn(name);
+    return new FolderFile(path, file, 0, this.meter.file(name), this.refuseIfContested);
   }
 
   open(name: string): DiskFile {
     const path = this.#pathToChange(name);
     const bytes = this.size(name);
     const file = trying(path, () => openFile(path, "r+"));
-    return new FolderFile(path, file, bytes, this.meter.file(name));
+    return new FolderFile(path, file, bytes, this.meter.file(name), this.refuseIfContested);
   }
 
   size(name: string): number {
@@ -120,6 +164,7 @@ export class DiskFolder implements Disk {
   rename(from: string, to: string): void {
     const path = this.#pathToChange(from);
     trying(path, () => renameSync(path, join(this.place, to)));
+    this.#noteOwn(to);
   }
 
   remove(name: string, isSpaceNeeded = false): void {
@@ -175,13 +220,21 @@ class FolderFile implements DiskFile {
   readonly #path: string;
   readonly #file: number;
   readonly #meter: FileMeter;
+  readonly #beforeAppend: () => void;
   #bytes: number;
   /** The number of syncs in progress. The file is closed only after they finish. */
   #syncing = 0;
   #isClosed = false;
 
   /** `bytes` is the current length of the file. */
-  constructor(path: string, file: number, bytes: number, meter: FileMeter) {
+  constructor(
+    path: string,
+    file: number,
+    bytes: number,
+    meter: FileMeter,
+    beforeAppend: () => void,
+  ) {
+    this.#beforeAppend = beforeAppend;
     this.#meter = meter;
     this.#path = path;
     this.#file = file;
@@ -189,6 +242,7 @@ class FolderFile implements DiskFile {
   }
 
   append(bytes: Uint8Array): void {
+    this.#beforeAppend();
     this.#meter.append(bytes.length, () => this.#append(bytes));
   }
 
@@ -233,7 +287,14 @@ const OWNER_ONLY = 0o600;
 const openFile = (path: string, flags: string): number =>
   whileBusy(path, () => openSync(path, flags, OWNER_ONLY));
 
-function fileIdOf(path: string): string {
+const newestChangesIn = (names: readonly string[]): number =>
+  persistedFiles(names).findLast(({ kind }) => kind === "changes")?.number ?? 0;
+
+const contested = (place: string): RingletError =>
+  new RingletError("DISK_FAILED", `another node has opened ${place}; nothing was written`);
+
+/** Returns a string that identifies the file or directory at `path` while it exists. */
+export function fileIdOf(path: string): string {
   const { dev, ino } = statSync(path, { bigint: true });
   return `${dev}:${ino}`;
 }

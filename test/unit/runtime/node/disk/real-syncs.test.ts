@@ -237,11 +237,21 @@ describe("a data directory", () => {
     const open = async () =>
       (await openDataFolder(folder, { ...OPTIONS, isStandalone: true })).close();
     await open();
-    expect(take()).toEqual(
-      [RECORDS_FILE, LMDB_FILE].flatMap((name) => replacement(`${name}.new`, name)),
-    );
+    expect(take()).toEqual([
+      ...[RECORDS_FILE, LMDB_FILE].flatMap((name) => replacement(`${name}.new`, name)),
+      // The ID of the directory.
+      `sync ${RECORDS_FILE}`,
+    ]);
     await open();
     expect(take()).toEqual([`sync ${RECORDS_FILE}`, ...directorySyncs(".")]);
+  });
+
+  it("syncs its ID in LMDB before a manifest can repeat it", async () => {
+    const { folder, take } = await traceSyncsAndRecords();
+    const data = await openDataFolder(folder, OPTIONS);
+    onTestFinished(() => data.close());
+    expect(data.disk.directoryId).toBeDefined();
+    expect(take().at(-1)).toBe(RECORDS_SYNC);
   });
 
   it("syncs the files that it sets aside before it clears its records", async () => {

@@ -130,11 +130,11 @@ it("an older records file is noticed after a shutdown, and after a crash", async
     expect
       .poll(() => fs.readFileSync(join(data, "manifest"), "latin1"))
       .toContain(`"transaction":${transaction}`);
-  await hasNoted(3);
+  await hasNoted(4);
   // Only the records change now.
   const newer = fs.readFileSync(join(data, RECORDS));
   await node.execute(["ACL", "SETUSER", "second"]);
-  await hasNoted(4);
+  await hasNoted(5);
   copy(data, crashed);
   fs.writeFileSync(join(crashed, RECORDS), newer);
   await expect(start(crashed)).rejects.toMatchObject(CORRUPT);

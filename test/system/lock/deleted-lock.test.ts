@@ -1,0 +1,163 @@
+// A data directory has one writer, even if the lock sockets of a running node are deleted.
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { lockDirectory } from "../../../src/runtime/node/disk/directory-lock.ts";
+import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { freePorts } from "../cluster-harness.ts";
+import { RawClient } from "../differential/raw-client.ts";
+import { senderTo } from "../full-node.ts";
+import { runRinglet, startNode } from "../harness.ts";
+import { newDirectory } from "../killed-under-load.ts";
+import { deleteSockets, socketsIn } from "./sockets.ts";
+
+const MEMBER = { cluster: { datacenter: "dc", rack: "r1", tokens: "0", listen: "127.0.0.1:0" } };
+const MEMBER_FLAGS = ["--datacenter", "dc", "--rack", "r1", "--tokens", "0"];
+const MODES = [
+  { mode: "a standalone node", options: {}, flags: [] },
+  { mode: "a strict node", options: { strict: "all" }, flags: ["--strict", "all"] },
+  { mode: "a ring member", options: MEMBER, flags: MEMBER_FLAGS },
+];
+const IN_USE = { code: "DATA_IN_USE" };
+
+async function open(data: string, options: CreateNodeOptions = {}) {
+  const warnings: string[] = [];
+  const errors: string[] = [];
+  const log = {
+    debug() {},
+    info() {},
+    warn: (text: string) => warnings.push(text),
+    error: (text: string) => errors.push(text),
+  };
+  const node = await createNode({ listen: false, diskReserve: "64kb", ...options, data, log });
+  onTestFinished(() => node.close());
+  await node.ready();
+  const run = (line: string) => node.execute(line.split(" "), { as: "text" }).catch(String);
+  return { node, run, warnings, errors };
+}
+
+const filesIn = (data: string) =>
+  readdirSync(data, { withFileTypes: true })
+    .filter((entry) => entry.isFile() && entry.name !== "ringlet.mdb-lock")
+    .map(({ name }) => [name, readFileSync(join(data, name), "latin1")]);
+
+it.for([
+  ...MODES.map((mode) => ({ ...mode, suffix: "" })),
+  { mode: "a node with a long path", options: {}, suffix: "x".repeat(100) },
+])("$mode creates its lock again, and refuses no write", async ({ options, suffix }) => {
+  const data = (await newDirectory()) + suffix;
+  const { node, run, warnings, errors } = await open(data, options);
+  let count = 0;
+  for (const round of [1, 2]) {
+    const sockets = deleteSockets(data);
+    // The node's own new files are no sign of another node.
+    await run("BGREWRITEAOF");
+    await expect
+      .poll(async () => {
+        expect(await run("INCR count")).toBe(++count);
+        return warnings.filter((text) => text.includes("has created them again"));
+      })
+      .toHaveLength(round);
+    expect(socketsIn(data)).toHaveLength(sockets);
+    await expect(open(data, options)).rejects.toMatchObject(IN_USE);
+  }
+  await node.close();
+  expect([errors, socketsIn(data)]).toEqual([[], []]);
+  expect(await (await open(data, options)).run("GET count")).toBe(`${count}`);
+});
+
+it.for([
+  ...MODES.map((mode) => ({ ...mode, other: "runs" })),
+  { ...MODES[0]!, other: "has stopped" },
+])(
+  "$mode that thaws changes nothing after a second node has started, which $other",
+  async ({ options, flags, other }) => {
+    const data = await newDirectory();
+    const peer = options === MEMBER ? ["--dyn-listen", `127.0.0.1:${(await freePorts(1))[0]}`] : [];
+    const first = await startNode({ flags: ["--data", data, ...flags, ...peer] });
+    const send = await senderTo(first);
+    expect(await send([["SET", "key", "first"]])).toEqual(["OK"]);
+    const writes = [
+      ["SET", "key", "late"],
+      ["ACL", "SETUSER", "late"],
+    ];
+    const connect = () => RawClient.connect({ host: "127.0.0.1", port: first.port });
+    const clients = await Promise.all(writes.map(connect));
+    for (const client of clients) await client.send([["PING"]]);
+
+    first.process.kill("SIGSTOP");
+    onTestFinished(() => void first.process.kill("SIGKILL"));
+    deleteSockets(data);
+    // Linux shows which process has this file open, unless that process is in another container.
+    rmSync(join(data, "ringlet.mdb-lock"), { force: true });
+    const second = await open(data, options);
+    expect([await second.run("SET key second"), await second.run("ACL SETUSER second")]).toEqual([
+      "OK",
+      "OK",
+    ]);
+    if (other === "has stopped") await second.node.close();
+    const before = filesIn(data);
+    const replies = writes.map((write, at) => clients[at]!.send([write]).catch(() => ["closed"]));
+    first.process.kill("SIGCONT");
+    expect((await Promise.all(replies)).flat()).not.toContain("+OK\r\n");
+
+    const late = await connect();
+    onTestFinished(() => late.close());
+    await expect
+      .poll(async () => (await late.send([writes[0]!]))[0])
+      .toMatch(/^-MISCONF .*another node has opened it/);
+    await first.stop();
+    if (other === "has stopped") expect(filesIn(data)).toEqual(before);
+    else {
+      await expect(open(data, options)).rejects.toMatchObject(IN_USE);
+      expect([await second.run("SET more 1"), second.errors]).toEqual(["OK", []]);
+      await second.node.close();
+    }
+    const { run } = await open(data, options);
+    expect([await run("GET key"), await run("ACL USERS")]).toEqual([
+      "second",
+      ["default", "second"],
+    ]);
+  },
+);
+
+it("a node refuses writes while another holds the lock, and resumes if that one stored nothing", async () => {
+  const data = await newDirectory();
+  const { node, run, errors } = await open(data);
+  deleteSockets(data);
+  const lock = await lockDirectory(data);
+  await expect.poll(async () => (await node.health()).status).toBe("degraded");
+  await expect.poll(() => run("SET key value")).toContain("another node has opened it");
+  await lock.release();
+  await expect.poll(() => run("SET key value")).toBe("OK");
+  await expect.poll(() => socketsIn(data)).toHaveLength(2);
+  await expect(open(data)).rejects.toMatchObject(IN_USE);
+  await node.close();
+  expect(await (await open(data)).run("GET key")).toBe("value");
+  expect(errors).not.toEqual([]);
+});
+
+it("a node does not lock a copy that has replaced its directory", async () => {
+  const [data, copy] = [await newDirectory(), await newDirectory()];
+  const { errors } = await open(data);
+  cpSync(data, copy, { recursive: true, filter: (path) => !/\.lock-|\.sock$/.test(path) });
+  rmSync(data, { recursive: true });
+  renameSync(copy, data);
+  await expect.poll(() => errors.join()).toContain("deleted, moved or replaced");
+  expect(socketsIn(data)).toEqual([]);
+  expect(await (await open(data)).run("SET key value")).toBe("OK");
+});
+
+it("a server with --members creates the locks of its supervisor and its members again", async () => {
+  const data = await newDirectory();
+  const flags = ["--members", "2", "--data", data];
+  const send = await senderTo(await startNode({ flags }));
+  const sockets = deleteSockets(data);
+  await expect.poll(() => socketsIn(data)).toHaveLength(sockets);
+  expect(await runRinglet(["serve", "--listen", "127.0.0.1:0", ...flags])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`${data} is in use`),
+  });
+  expect(await send([["MSET", "a", "1", "b", "2", "c", "3"]])).toEqual(["OK"]);
+});
