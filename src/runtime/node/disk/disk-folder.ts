@@ -9,7 +9,6 @@ import {
   openSync,
   readdirSync,
   readSync,
-  statfsSync,
   statSync,
   writeSync,
 } from "node:fs";
@@ -25,6 +24,7 @@ import { isOutOfDescriptors, tooManyOpenFiles } from "../files/file-errors.ts";
 import { performance } from "../real-time.ts";
 import { bootId } from "./boot-id.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
+import { freeBytesIn } from "./free-space.ts";
 import { LockGuard } from "./lock-guard.ts";
 
 export class DiskFolder implements Disk {
@@ -211,8 +211,7 @@ export class DiskFolder implements Disk {
   }
 
   freeBytes(): number {
-    const { bavail, bsize } = trying(this.place, () => statfsSync(this.place));
-    return bavail * bsize;
+    return trying(this.place, () => freeBytesIn(this.place));
   }
 }
 
