@@ -447,7 +447,9 @@ export class PersistedTable implements Settling {
     if (disk.checkLost?.() !== true) return false;
     if (store.refusal === DIRECTORY_LOST || this.#isClosed) return true;
     log.error(
-      "The data directory was deleted, moved or replaced. The node refuses writes, and has its data only in memory. If the directory was moved, move it back. Otherwise restart the node, but first run ringlet snapshot export unless other members have the data.",
+      disk.isContested === true
+        ? "Another node has opened the data directory after the lock sockets of this node were deleted. This node refuses writes, and its reads can be stale. The directory has the writes that it has acknowledged. Stop this node, or stop both nodes and start one of them again."
+        : "The data directory was deleted, moved or replaced. The node refuses writes, and has its data only in memory. If the directory was moved, move it back. Otherwise restart the node, but first run ringlet snapshot export unless other members have the data.",
       { folder: disk.place },
     );
     store.refuseWrites(DIRECTORY_LOST);
@@ -816,7 +818,7 @@ export class PersistedTable implements Settling {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.#writingTable?.catch(() => {});
-    if (this.#checkLost()) {
+    if (this.#checkLost() && this.#parts.disk.isContested !== true) {
       this.#parts.log.error(
         "The node stops without its data directory, which was deleted, moved or replaced. The next start will not find the data that this node had.",
         { folder: this.#parts.disk.place },

@@ -107,7 +107,9 @@ it.for([
     await expect
       .poll(async () => (await late.send([writes[0]!]))[0])
       .toMatch(/^-MISCONF .*another node has opened it/);
-    await first.stop();
+    const { stdout, stderr } = await first.stop();
+    expect(stdout + stderr).toContain("Another node has opened the data directory");
+    expect(stdout + stderr).not.toContain("stops without its data directory");
     if (other === "has stopped") expect(filesIn(data)).toEqual(before);
     else {
       await expect(open(data, options)).rejects.toMatchObject(IN_USE);
@@ -135,7 +137,7 @@ it("a node refuses writes while another holds the lock, and resumes if that one 
   await expect(open(data)).rejects.toMatchObject(IN_USE);
   await node.close();
   expect(await (await open(data)).run("GET key")).toBe("value");
-  expect(errors).not.toEqual([]);
+  expect(errors.join()).toContain("Another node has opened");
 });
 
 it("a node does not lock a copy that has replaced its directory", async () => {
