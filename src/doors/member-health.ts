@@ -19,6 +19,7 @@ import { hasDiskFailure, isOutOfMemory } from "../server/storage-faults.ts";
 import { hasMostlyTombstones } from "../store/fullness.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
+import { HungDisk } from "./hung-disk.ts";
 import type { SummarySource } from "./member-summaries.ts";
 import { addHealthMetrics } from "./metrics/health-metrics.ts";
 
@@ -39,9 +40,12 @@ export function watchHealth(served: HealthSource): () => ClusterHealth {
   const { node, dispatcher, metrics } = served;
   let published = "";
   let checkAt = 0;
+  const disk = new HungDisk();
   const publish = () => {
     checkAt = node.runtime.monotonic() + CHECK_MS;
-    const condition = conditionOf(served);
+    const meter = node.persisted?.disk.meter;
+    if (meter !== undefined) disk.sample(meter, node.runtime.monotonic());
+    const condition = conditionOf(served, disk);
     const text = JSON.stringify(condition);
     if (text === published) return;
     published = text;
@@ -67,7 +71,7 @@ export function watchHealth(served: HealthSource): () => ClusterHealth {
   return health;
 }
 
-function conditionOf(served: HealthSource): MemberCondition {
+function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
   const { settings, ring, groups, backend } = served.node;
   const { strict, access, state } = served.dispatcher;
   const isAllStrict =
@@ -85,6 +89,8 @@ function conditionOf(served: HealthSource): MemberCondition {
   return {
     levels: isAllStrict ? [] : [settings.get("readConsistency"), settings.get("writeConsistency")],
     hasDiskFailure: hasDiskFailure(served.dispatcher),
+    hasHungDisk: disk.isHung || undefined,
+    badLinks: ring!.members.links.badLinks,
     backendOutage: backend?.outage,
     backendRefusal: backend?.refusal,
     hasWrongClock: ring!.hasWrongClock || undefined,

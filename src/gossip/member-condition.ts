@@ -8,6 +8,10 @@ export interface MemberCondition extends WriteFindings {
   /** The default read and write consistency levels. Empty if all databases are strict. */
   readonly levels: readonly string[];
   readonly hasDiskFailure: boolean;
+  /** True if the member's disk has stopped completing syncs. Omitted up to release 0.8.0. */
+  readonly hasHungDisk?: boolean | undefined;
+  /** The member's links that stay broken or slow. Omitted if none is, and up to release 0.8.0. */
+  readonly badLinks?: readonly BadLink[] | undefined;
   /** The reason why the member cannot reach its backend. Omitted up to release 0.6.0. */
   readonly backendOutage?: string | undefined;
   /** The error with which the backend of a ring's only member refuses commands. */
@@ -43,6 +47,12 @@ export interface MemberCondition extends WriteFindings {
   readonly groups: readonly GroupCondition[];
 }
 
+/** A link to a member that is running. `to` is that member's index in the ring. */
+export interface BadLink {
+  readonly to: number;
+  readonly state: "broken" | "slow";
+}
+
 /** A Raft group as one of its members sees it. Members are given by their index in the ring. */
 export interface GroupCondition {
   /** The name for messages, such as "shard 2". */
@@ -63,12 +73,18 @@ const GROUP_STATES = ["leader", "follower", "copying", "returning", "out"] as co
 export const shardName = (number: number): string => `shard ${number}`;
 
 export function isCondition(json: unknown): json is MemberCondition {
-  const { levels, shards, groups } = (json ?? {}) as Record<string, unknown>;
+  const { levels, shards, groups, badLinks = [] } = (json ?? {}) as Record<string, unknown>;
   return (
     isListOf(levels, (level) => typeof level === "string") &&
     Number.isInteger(shards) &&
-    isListOf(groups, isGroup)
+    isListOf(groups, isGroup) &&
+    isListOf(badLinks, isBadLink)
   );
+}
+
+function isBadLink(json: unknown): boolean {
+  const { to, state } = (json ?? {}) as Record<string, unknown>;
+  return Number.isInteger(to) && typeof state === "string";
 }
 
 function isGroup(json: unknown): boolean {

@@ -431,6 +431,10 @@ export class Ring implements RingDriver {
     return this.#own.responsiveness;
   }
 
+  withBadLinks(reason: string): string {
+    return this.#own.members.links.withBadLinks(reason);
+  }
+
   isSlow(member: Member): boolean {
     return this.#own.peers.slow.has(member);
   }

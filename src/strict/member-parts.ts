@@ -22,6 +22,8 @@ export interface MemberParts {
   readonly who: WhoNow;
   /** See MemberLabel. By default, messages show only the name. */
   readonly labelOf?: MemberLabel | undefined;
+  /** See RingPort.withBadLinks(). */
+  readonly withBadLinks?: (reason: string) => string;
   /** Returns true while this node is in no shard, and so has no group. */
   readonly isSpare?: () => boolean;
   /** Returns the number of this member's shard. Omitted without shards. */

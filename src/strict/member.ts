@@ -463,9 +463,9 @@ export class StrictMember {
 
   /** The reason to give a client whose request has timed out. */
   get reason(): string {
-    return (
-      this.outageReason ?? this.unavailableReason ?? "the strict databases did not answer in time"
-    );
+    const reason =
+      this.outageReason ?? this.unavailableReason ?? "the strict databases did not answer in time";
+    return this.#parts.withBadLinks?.(reason) ?? reason;
   }
 
   /** Runs the table's background maintenance. See EmbeddedStore. */

@@ -137,6 +137,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     machine,
     store,
     traps,
+    withBadLinks: (reason) => node.ring?.withBadLinks(reason) ?? reason,
     postpones: () => settings.get("formatUpgrade") === "postpone",
   });
   shards?.attach({ member, machine, store, table });

@@ -4,6 +4,7 @@ import { featuresOf } from "../../base/ring-format.ts";
 import { refusedScriptsText } from "../../ring/growth/growth-report.ts";
 import { CLOCKS_DIFFER } from "../../ring/peers/refused-clocks.ts";
 import { clusterHealth, hasRingDatabases, neededMembers } from "../../ring/report/health.ts";
+import { LINK_REMEDY } from "../../ring/report/link-texts.ts";
 import { bottleneckNote } from "../../ring/report/slow-writes.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import type { MemberReport } from "../connect/node-report.ts";
@@ -40,7 +41,8 @@ function noteOn(member: MemberDescription, now: number): string {
 export function problemsText(ring: MemberReport, paint: Paint): string {
   const scripts = ring.growth === undefined ? "" : refusedScriptsText(ring.growth);
   const note = bottleneckNote(ring, clusterHealth(ring)[0] === "Unavailable");
-  return `${note && `\n${wrap(note)}\n`}${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}`;
+  const links = ring.badLinks === undefined ? "" : `\n${wrap(LINK_REMEDY)}\n`;
+  return `${note && `\n${wrap(note)}\n`}${links}${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}`;
 }
 
 function refusingText(ring: RingDescription, paint: Paint): string {
@@ -58,7 +60,9 @@ function refusingText(ring: RingDescription, paint: Paint): string {
 }
 
 function downText(ring: RingDescription): string {
-  const down = neededMembers(ring).filter(({ state }) => state === "down");
+  const isBehindLink = ({ index }: MemberDescription) =>
+    ring.badLinks?.some(({ between }) => between.includes(index) && between.includes(ring.self));
+  const down = neededMembers(ring).filter((one) => one.state === "down" && !isBehindLink(one));
   if (down.length === 0) return "";
   const effect =
     ring.withoutQuorum > 0 && ring.coordinating && hasRingDatabases(ring)

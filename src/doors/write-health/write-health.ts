@@ -91,7 +91,11 @@ export class WriteHealth {
       const bottlenecks = session && ring!.members.of(member).condition?.bottlenecks;
       return bottlenecks ? { name: formatHostPort(member.address), bottlenecks } : [];
     });
-    return causesAmong([{ name: "this node", ...this.findings }, ...others]);
+    const links = (ring?.members.links.reported ?? []).map(({ member }) => ({
+      name: `the link to ${formatHostPort(member.address)}`,
+      bottlenecks: ["network"] as const,
+    }));
+    return causesAmong([{ name: "this node", ...this.findings }, ...others, ...links]);
   }
 
   tick(): void {

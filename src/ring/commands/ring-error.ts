@@ -8,6 +8,7 @@ import { RingRefusal } from "../../store/command.ts";
 import type { OutOfMemory } from "../../store/embedded-store.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
+import type { RingPort } from "../ring-api.ts";
 
 /** Returns the text of an error reply, starting with its error code. */
 export function ringErrorText(error: RingletError): string {
@@ -89,12 +90,11 @@ export const allRefuse = (says: string): RingletError => new RingletError("SERVE
 export const outcomeUnknown = (why: string): RingletError =>
   new RingletError("OUTCOME_UNKNOWN", `Dynomite: ${why}${UNKNOWN}`);
 
-/** A read timed out. */
-export const noAnswer = (timeoutMs: number): RingletError =>
-  new RingletError(
-    "NO_ANSWER",
-    `Peer: Peer Node refused connection (no replica has answered within ${timeoutMs} ms)`,
-  );
+/** A read timed out. The error names the broken or slow links of `port`. */
+export function noAnswer(timeoutMs: number, port?: Pick<RingPort, "withBadLinks">): RingletError {
+  const text = `Peer: Peer Node refused connection (no replica has answered within ${timeoutMs} ms)`;
+  return new RingletError("NO_ANSWER", port?.withBadLinks?.(text) ?? text);
+}
 
 /** None of the `replicas` of a range answers. */
 export const rangeUnreachable = (replicas: readonly Member[]): RingletError =>

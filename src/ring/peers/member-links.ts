@@ -23,6 +23,7 @@ import { MAX_GONE, type TopologyDocument } from "../membership/document.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { GuardedClock } from "./guarded-clock.ts";
+import { LinkWatch } from "./link-watch.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import type { Peer, Peers } from "./peers.ts";
 import { PersistedRecords } from "./persisted-records.ts";
@@ -99,6 +100,8 @@ interface Linked {
 export class MemberLinks {
   /** The protocol state machine. This class supplies its links, clock and local state. */
   readonly membership: Membership;
+  /** The links that stay broken or slow while their members run. */
+  readonly links: LinkWatch;
   readonly #parts: MemberLinksParts;
   readonly #table: MemberTable;
   readonly #addresses: MemberAddresses;
@@ -158,6 +161,8 @@ export class MemberLinks {
       now: () => runtime.monotonic(),
       recordOf: ({ id }) => table.get(id),
     });
+    const isRunning = (member: Member) => this.#isRunning(member);
+    this.links = new LinkWatch({ peers, log, datacenter: self.datacenter, isRunning });
     this.#persisted = persistence && new PersistedRecords({ table, persistence, log });
     table.onChange(({ id }, before) => {
       const member = this.#memberOf(id);
@@ -237,6 +242,7 @@ export class MemberLinks {
       linked.chunksIn = chunksIn;
     }
     this.membership.tick(moment);
+    if (!this.#parts.linksOnDemand) this.links.tick(moment.monotonicMs);
     this.#sayHowThisNodeIs();
     this.#addresses.look();
     this.#flush();
@@ -290,6 +296,13 @@ export class MemberLinks {
   async close(): Promise<void> {
     this.say("left");
     await this.#persisted?.close();
+  }
+
+  /** See LinkWatchParts.isRunning(). */
+  #isRunning({ id }: Member): boolean | undefined {
+    if (this.#table.get(id)?.state !== "active") return false;
+    const health = this.membership.find(id, this.#moment())?.health;
+    return health === "suspect" ? undefined : health === "alive";
   }
 
   #moment(): Moment {

@@ -8,6 +8,7 @@ import { HAS_LEFT } from "../../group/status/unavailable-reason.ts";
 import { CLOCKS_DIFFER } from "../peers/refused-clocks.ts";
 import { diskProblems, standaloneDiskProblem } from "./disk-problems.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
+import { linkClauses } from "./link-texts.ts";
 import { isInTransit, OUT_OF_MEMORY } from "./quorums.ts";
 import { clientProblems, standaloneClientProblem } from "./slow-writes.ts";
 import { standaloneTimeProblem, timeProblems } from "./strict-time.ts";
@@ -182,7 +183,10 @@ function unavailable(ring: RingDescription): Health | undefined {
   if (servingState === "standby") effects.push("an operator has put this member on standby");
   return effects.length === 0
     ? undefined
-    : ["Unavailable", listed([...absences(ring), ...effects, ...certificateProblems(ring)])];
+    : [
+        "Unavailable",
+        listed([...absences(ring), ...linkClauses(ring), ...effects, ...certificateProblems(ring)]),
+      ];
 }
 
 /** Returns one clause each about the connected members that are fenced or have a wrong clock. */
@@ -262,6 +266,7 @@ function degraded(ring: RingDescription): Health | undefined {
     ...(refusing !== undefined
       ? [refusing]
       : failures.map(({ member, text }) => `${member} ${text}`)),
+    ...linkClauses(ring),
     ...clientProblems(ring),
     memoryClause(ring),
     ...diskProblems(ring, (address) => clientAddressOf(ring, address)),

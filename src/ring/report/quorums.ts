@@ -30,6 +30,8 @@ export interface Quorum {
 }
 
 export interface Participant {
+  /** The member's index. Omitted for a voter that is no longer a member. */
+  readonly index?: number;
   readonly name: string;
   readonly machine: string;
   /** The reason why the member does not count. */
@@ -122,6 +124,7 @@ export function quorumsOf(ring: QuorumSource, members: readonly SeenMember[]): Q
 function participant(view: SeenMember, fault?: Fault): Participant {
   const own = faultOf(view);
   return {
+    index: view.member.index,
     name: operatorAddress(view),
     machine: machineOf(view),
     fault: responds(own) ? (handoverFault(view, fault) ?? own) : own,
@@ -140,6 +143,7 @@ function faultOf(view: SeenMember): Fault | undefined {
     return absent(view.state === "down" ? "is down" : "is not responding");
   }
   if (view.condition?.hasDiskFailure) return failed("cannot write to its disk");
+  if (view.condition?.hasHungDisk) return failed("has a disk that does not respond");
   if (view.refuses !== undefined) return failed("has a backend that refuses commands");
   return view.isSlow ? { kind: "slow", text: "is slow" } : undefined;
 }

@@ -2,6 +2,7 @@
 
 import { isLoopback } from "../../base/host-port.ts";
 import { majority } from "../quorum/levels.ts";
+import { badLinksAmong, despiteBadLinks } from "./bad-links.ts";
 import {
   type Fault,
   isInTransit,
@@ -57,7 +58,8 @@ export function tolerancesOf(ring: QuorumSource, views: readonly SeenMember[]): 
     const limitedBy = `there is no health report from ${silent.map(operatorAddress).join(", ")} (${machines ? "starting" : "starting, an older release, or a Dynomite node"})`;
     return unknownTolerance(limitedBy);
   }
-  const quorums = quorumsOf(ring, members);
+  const links = badLinksAmong(members);
+  const quorums = quorumsOf(ring, members).map((one) => despiteBadLinks(one, links, members));
   const faults = quorums
     .flatMap(({ participants }) => participants)
     .flatMap(({ name, fault }) => (fault ? { ...fault, member: name } : []));

@@ -24,6 +24,7 @@ import { type Placement, shareOfKeys, sharesOf } from "../placement/placement.ts
 import type { Member } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 import type { FormatBlocker, FormatView } from "../ring-api.ts";
+import { type BadLinkDescription, badLinksAmong } from "./bad-links.ts";
 import { publishedAddresses } from "./published-addresses.ts";
 import type { Handover } from "./quorums.ts";
 import { RequestQuorums } from "./request-quorums.ts";
@@ -252,6 +253,8 @@ export interface RingDescription {
   /** The index of the reporting node. */
   readonly self: number;
   readonly members: readonly MemberDescription[];
+  /** The links between running members that stay broken or slow. Omitted if there are none. */
+  readonly badLinks?: readonly BadLinkDescription[] | undefined;
   /** The replication lag to each other datacenter. Omitted if there is none. */
   readonly datacenters?: readonly DatacenterLag[] | undefined;
   /** The membership change in progress. Omitted if there is none. */
@@ -396,6 +399,7 @@ export function describeRing(view: RingView): RingDescription {
     .filter(({ member }) => !member.isPiloted || topology.members.includes(member));
   const isOff = typeof repairs === "string";
   const paused = isOff ? [] : (repairs.pausedWith ?? []);
+  const badLinks = badLinksAmong(members);
   const quorums = new RequestQuorums(view.placement, members);
   const withoutStorage = shareOfKeys(view.placement, (set) => quorums.lacksStorage(set));
   return {
@@ -478,6 +482,7 @@ export function describeRing(view: RingView): RingDescription {
         hintsFull: hints?.isFull ?? null,
       }),
     ),
+    ...(badLinks.length > 0 && { badLinks }),
     // The lag would count the time in which the regions slept.
     ...(regions ? { regions } : datacenterLags.length > 0 && { datacenters: datacenterLags }),
     ...(view.change && { change: view.change }),

@@ -20,6 +20,8 @@ export class PartitionedCluster {
   readonly #links = new Set<Link>();
   /** The members that are cut off from the others. */
   #side: readonly number[] = [];
+  /** The two members whose link is cut. */
+  #pair: readonly number[] = [];
   /** The member whose input is held back, the writes that wait for it, and what it has sent since. */
   #held: { readonly member: number; readonly writes: (() => void)[]; sent: string } | undefined;
 
@@ -54,10 +56,16 @@ export class PartitionedCluster {
     await this.#untilNoticed();
   }
 
-  /** Ends the partition, and waits until all members are linked and ready. */
+  /** Silently drops all traffic between two members. */
+  cutLink(one: number, other: number): void {
+    this.#pair = [one, other];
+  }
+
+  /** Ends the partition or the cut, and waits until all members are linked and ready. */
   async heal(): Promise<void> {
     for (const link of this.#links) if (this.#isCut(link.ends)) link.socket.destroy();
     this.#side = [];
+    this.#pair = [];
     await this.#untilNoticed();
     for (const member of this.cluster.members) await member.ready();
   }
@@ -76,6 +84,7 @@ export class PartitionedCluster {
   }
 
   #isCut(ends: readonly number[]): boolean {
+    if (ends.length === 2 && ends.every((end) => this.#pair.includes(end))) return true;
     return new Set(ends.map((end) => this.#side.includes(end))).size > 1;
   }
 

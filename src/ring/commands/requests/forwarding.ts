@@ -190,10 +190,10 @@ export class Forwarding {
     const { port, runtime, requestTimeoutMs } = this.#context;
     const leftMs = expiryOf(port, deadline) - runtime.monotonic();
     try {
-      if (leftMs <= 0) throw noAnswer(requestTimeoutMs());
+      if (leftMs <= 0) throw noAnswer(requestTimeoutMs(), port);
       return await port.request(member, REQUEST_KIND.execute, body, leftMs);
     } catch (error) {
-      throw codeOf(error) === "DEADLINE" ? noAnswer(requestTimeoutMs()) : error;
+      throw codeOf(error) === "DEADLINE" ? noAnswer(requestTimeoutMs(), port) : error;
     }
   }
 
@@ -446,7 +446,8 @@ export class Forwarding {
             id = { ...id, isRetry: true };
             continue;
           }
-          throw outcomeUnknown(`the executor has not answered within ${requestTimeoutMs()} ms`);
+          const why = `the executor has not answered within ${requestTimeoutMs()} ms`;
+          throw outcomeUnknown(this.#context.port.withBadLinks?.(why) ?? why);
         }
         if (id.isRetry && code === "LINK_BUSY") {
           throw outcomeUnknown(

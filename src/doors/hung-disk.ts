@@ -1,0 +1,31 @@
+/** Detects a disk that has stopped completing syncs, without any I/O of its own. */
+import type { DiskMeter } from "../store/disk/disk-meter.ts";
+
+/** A disk is hung after syncs have been pending for this long, and none has ended. In ms. */
+const HUNG_MS = 5000;
+/** A hung disk has recovered when no sync has taken a second for this long, in ms. */
+const RECOVERY_MS = 2000;
+const SLOW_SYNC_MS = 1000;
+/** A sample counts as at most this much time, because this process may have been paused. In ms. */
+const MAX_STEP_MS = 500;
+
+export class HungDisk {
+  isHung = false;
+  #sampledAt: number | undefined;
+  #endedSyncs = 0;
+  #stalledMs = 0;
+  #slowAt = 0;
+
+  /** Must be called several times per second. `now` is in ms of Runtime.monotonic(). */
+  sample({ pendingMs, syncs }: Pick<DiskMeter, "pendingMs" | "syncs">, now: number): void {
+    const passedMs = Math.min(now - (this.#sampledAt ?? now), MAX_STEP_MS, pendingMs);
+    const endedSyncs = syncs.cells.reduce((sum, count) => sum + count, 0);
+    const isStalled = pendingMs > 0 && endedSyncs === this.#endedSyncs;
+    this.#sampledAt = now;
+    this.#endedSyncs = endedSyncs;
+    this.#stalledMs = isStalled ? this.#stalledMs + passedMs : 0;
+    if (pendingMs >= SLOW_SYNC_MS) this.#slowAt = now;
+    if (this.#stalledMs >= HUNG_MS) this.isHung = true;
+    else if (now - this.#slowAt >= RECOVERY_MS) this.isHung = false;
+  }
+}
