@@ -92,7 +92,8 @@ describe("stalled subscribers", () => {
     fast.run("SUBSCRIBE", "x");
     const stalled = node.stalled(["SUBSCRIBE", "x"]);
     let expected = "";
-    for (const size of boundarySizes(KIB, 256 * KIB)) {
+    // Above 512 KiB, a message passes through the blocks also for a subscriber without a backlog.
+    for (const size of boundarySizes(512 * KIB, 768 * KIB)) {
       const text = data(size, size);
       await node.publish("x", text);
       expected += message("x", text);
