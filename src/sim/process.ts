@@ -3,6 +3,7 @@
  * paused, time continues and its events wait. When a process is killed, its pending events are
  * discarded.
  */
+import { BufferPool } from "../base/buffer-pool.ts";
 import { type Invariant, invariantThat } from "../base/invariant.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import { SimClock } from "./clock.ts";
@@ -28,10 +29,21 @@ export interface HeldEvent {
 export const START_MS = 1_800_000_000_000;
 /** Maximum extra delay of a timer, in ms. */
 const MAX_TIMER_LATENESS_MS = 1;
+/** The limit for the unused buffers in the pool of a process. */
+const MAX_FREE_BYTES = 4 * 1024 * 1024;
 
 export class SimProcess implements Runtime {
   readonly name: string;
   readonly clock = new SimClock(START_MS);
+  /**
+   * Overwrites returned buffers, so that the checkers see wrong data if one is still in use. It sets
+   * no timer, which would change the order of events in saved plans.
+   */
+  readonly buffers = new BufferPool({
+    maxFreeBytes: MAX_FREE_BYTES,
+    afterIdle: () => {},
+    overwrites: true,
+  });
   /**
    * A random key that determines how this process's events are ordered among simultaneous events of
    * other processes.

@@ -2,6 +2,7 @@
 import { describeFault } from "./faults/fault.ts";
 import type { Operation } from "./history.ts";
 import type { RunReport } from "./run.ts";
+import { withoutPadding } from "./workload/padding.ts";
 
 /** Maximum number of problems and operations listed in a report. */
 const MOST_PROBLEMS = 10;
@@ -17,7 +18,9 @@ export function describeRun(report: RunReport): string {
     `seed ${report.seed}${plan.scenario ? ` (${plan.scenario})` : ""}: ${problems.length} problems, hash ${report.hash}, ${report.events} events, ${(report.virtualMs / 1000).toFixed(1)} s, ${answered} of ${operations.length} requests answered`,
     `nodes: ${plan.places.map(({ host, datacenter, rack }) => `${host} ${datacenter}/${rack}`).join(", ")}`,
     `settings: ${JSON.stringify(plan.settings)} ${JSON.stringify({ ...plan.cluster, secret: undefined })}${plan.webSockets === true ? ", over WebSockets" : ""}`,
-    ...problems.slice(0, MOST_PROBLEMS).map(({ checker, text }) => `  ${checker}: ${short(text)}`),
+    ...problems
+      .slice(0, MOST_PROBLEMS)
+      .map(({ checker, text }) => `  ${checker}: ${withoutPadding(text)}`),
     ...problems
       .slice(0, 1)
       .flatMap((problem) => describeOperations(problem.operations, operations)),
@@ -28,16 +31,11 @@ export function describeRun(report: RunReport): string {
   ].join("\n");
 }
 
-/** Removes the padding of values from a text. */
-function short(text: string): string {
-  return text.replaceAll(/_x+/g, "_");
-}
-
 function describeOperations(ids: readonly number[], operations: readonly Operation[]): string[] {
   return [...new Set(ids)].slice(0, MOST_OPERATIONS).map((id) => {
     const { command, client, node, invokedMs, endedMs, reply, outcome } = operations[id]!;
     const span = `${invokedMs.toFixed(3)}–${endedMs?.toFixed(3) ?? "…"} ms`;
-    const replyText = short(JSON.stringify(reply ?? null)).slice(0, 120);
-    return `    #${id} ${short(command.join(" ")).slice(0, 120)} by ${client} at ${node}, ${span}: ${outcome} ${replyText}`;
+    const replyText = withoutPadding(JSON.stringify(reply ?? null)).slice(0, 120);
+    return `    #${id} ${withoutPadding(command.join(" ")).slice(0, 120)} by ${client} at ${node}, ${span}: ${outcome} ${replyText}`;
   });
 }

@@ -2,8 +2,10 @@
  * Checks that a member that was removed while still running stops serving requests once it has had
  * time to learn of its removal.
  */
+
 import { isError } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
+import { withoutPadding } from "../workload/padding.ts";
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "departed";
@@ -30,6 +32,6 @@ export function checkDeparted(
   });
   const [first] = answered;
   if (first === undefined) return [];
-  const text = `${answered.length} requests were answered by nodes that had left the cluster: the first, ${first.command.join(" ").slice(0, 200)} by ${first.client}, at ${first.node}`;
+  const text = `${answered.length} requests were answered by nodes that had left the cluster: the first, ${withoutPadding(first.command.join(" ")).slice(0, 200)} by ${first.client}, at ${first.node}`;
   return [{ checker: CHECKER, text, operations: answered.map(({ id }) => id) }];
 }

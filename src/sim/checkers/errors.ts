@@ -2,9 +2,11 @@
  * Checks that there were no internal failures: no process threw an exception, no node logged an
  * error, and no reply reported an internal error.
  */
+
 import { isError } from "../client/replies.ts";
 import type { LogLine } from "../cluster.ts";
 import type { Operation } from "../history.ts";
+import { withoutPadding } from "../workload/padding.ts";
 import type { ProcessFailure } from "../world.ts";
 import type { Problem } from "./problem.ts";
 
@@ -32,7 +34,10 @@ export function checkErrors(operations: readonly Operation[], facts: ErrorFacts)
   }
   for (const { id, reply, command, node } of operations) {
     if (!isError(reply) || !reply.error.includes("internal error")) continue;
-    report(`${command.join(" ").slice(0, 200)} at ${node} was answered with ${reply.error}`, [id]);
+    report(
+      `${withoutPadding(command.join(" ")).slice(0, 200)} at ${node} was answered with ${reply.error}`,
+      [id],
+    );
   }
   return problems;
 }

@@ -8,8 +8,10 @@
  * - A node that has reached its limit of pending requests rejects new ones. A request stays pending
  *   until its last replica has replied.
  */
+
 import { isError } from "../client/replies.ts";
 import type { Operation } from "../history.ts";
+import { withoutPadding } from "../workload/padding.ts";
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "liveness";
@@ -45,7 +47,7 @@ export function checkLiveness(
   return [
     {
       checker: CHECKER,
-      text: `${failed.length} requests failed although the cluster had healed: the first, ${command.join(" ").slice(0, 200)} by ${client} at ${node}, was ${answer}`,
+      text: `${failed.length} requests failed although the cluster had healed: the first, ${withoutPadding(command.join(" ")).slice(0, 200)} by ${client} at ${node}, was ${answer}`,
       operations: failed.map(({ id }) => id),
     },
   ];

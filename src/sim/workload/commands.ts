@@ -4,6 +4,7 @@
  * x a value that is appended to.
  */
 import type { Random } from "../random.ts";
+import { padded } from "./padding.ts";
 
 /** The command mix of a run, which is chosen once per run. */
 export interface Workload {
@@ -121,7 +122,7 @@ class Draw {
   #valueOf(mostBytes: number): string {
     const name = `${this.#id}.${this.#values++}`;
     const bytes = Math.min(mostBytes, this.#random.below(this.#workload.valueBytes + 1));
-    return name.length < bytes ? `${name}_`.padEnd(bytes, "x") : name;
+    return padded(name, bytes);
   }
 
   get milliseconds(): number {
