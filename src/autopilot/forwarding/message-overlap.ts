@@ -1,10 +1,11 @@
 /**
  * Merges the Pub/Sub messages of two nodes while a subscriber moves. The subscriptions overlap for a
  * short time, so that no message falls between them. Messages have no IDs, so the second copy of a
- * message is recognized by its content. The client's input waits, so both nodes send only messages.
+ * message is recognized by its content. The client's input waits, so both nodes send only pushes.
  */
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import { ReplyCounter } from "../../codec/reply-counter.ts";
 
 export class MessageOverlap {
   readonly #deliver: (message: Uint8Array) => void;
@@ -61,37 +62,20 @@ export class MessageOverlap {
 }
 
 const MAX_REMEMBERED_BYTES = 32 * 1024 * 1024;
-const LINE_FEED = 10;
 
-/** Splits a stream into messages, which are arrays or pushes of bulk strings. */
+/** Splits a stream into pushes. Those of a tracking client have nested arrays and nulls. */
 class MessageCutter {
   /** The bytes of an incomplete message. */
-  parts: Uint8Array[] = [];
-  #missingBytes = 0;
+  readonly parts: Uint8Array[] = [];
+  readonly #counter = new ReplyCounter();
 
   *cut(chunk: Uint8Array): Generator<Uint8Array> {
-    this.parts.push(new Uint8Array(chunk));
-    this.#missingBytes -= chunk.length;
-    if (this.#missingBytes > 0) return;
-    let rest = concat(this.parts);
-    for (let length = lengthOf(rest); length <= rest.length; length = lengthOf(rest)) {
-      yield rest.subarray(0, length);
-      rest = rest.subarray(length);
+    const counter = this.#counter;
+    for (let at = 0; at < chunk.length; ) {
+      const end = counter.advance(chunk, at, counter.count + 1);
+      this.parts.push(new Uint8Array(chunk.subarray(at, end)));
+      at = end;
+      if (!counter.isWithinReply) yield concat(this.parts.splice(0));
     }
-    this.parts = rest.length === 0 ? [] : [rest];
-    this.#missingBytes = lengthOf(rest) - rest.length;
   }
-}
-
-/** Returns the length of the first message, or a lower bound beyond `bytes` if it is incomplete. */
-function lengthOf(bytes: Uint8Array): number {
-  let at = 0;
-  for (let headers = 1; headers > 0; headers--) {
-    const end = bytes.indexOf(LINE_FEED, at);
-    if (end < 0) return Math.max(at, bytes.length) + 1;
-    const number = Number(latin1(bytes.subarray(at + 1, end))) || 0;
-    if (at === 0) headers += number;
-    at = end + 1 + (at === 0 ? 0 : number + 2);
-  }
-  return at;
 }
