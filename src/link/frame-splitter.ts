@@ -64,9 +64,6 @@ export class FrameSplitter {
 
   #lengthAt(bytes: Uint8Array, at: number): number {
     const length = frameLength(bytes, at);
-    if (length < FRAME_BYTES.header) {
-      throw new RingletError("BAD_FRAME", `a frame has an invalid length of ${length} bytes`);
-    }
     if (length > this.#maxFrameBytes) {
       throw new RingletError(
         "FRAME_TOO_LONG",

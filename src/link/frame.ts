@@ -88,13 +88,20 @@ export interface FloorFrame {
   readonly node: number;
 }
 
-/** Returns the length of the frame that starts at `at`. */
-export const frameLength = (bytes: Uint8Array, at: number): number => u32At(bytes, at);
+/**
+ * Returns the length of the frame that starts at `at`. Throws RingletError BAD_FRAME if it is shorter
+ * than a header, so a loop that advances by it cannot stand still.
+ */
+export function frameLength(bytes: Uint8Array, at: number): number {
+  const length = u32At(bytes, at);
+  if (length >= FRAME_BYTES.header) return length;
+  throw new RingletError("BAD_FRAME", `a frame has an invalid length of ${length} bytes`);
+}
 
-/** Decodes the header of the frame that starts at `at`. */
+/** Decodes the header of the frame that starts at `at`. Unlike frameLength(), it checks nothing. */
 export function frameHead(bytes: Uint8Array, at = 0) {
   return {
-    length: frameLength(bytes, at),
+    length: u32At(bytes, at),
     type: bytes[at + FRAME_AT.type]!,
     flags: bytes[at + FRAME_AT.flags]! & FLAGS_MASK,
     database: bytes[at + FRAME_AT.flags]! & DATABASE_MASK,

@@ -1,6 +1,7 @@
 // Holds the data of a bucket in this process, and converts it from and to RDB files.
 
 import { FieldWriter } from "../base/fields.ts";
+import { u32At } from "../base/little-endian.ts";
 import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
 import type { LoadedTable } from "../bucket/archived-table.ts";
@@ -8,7 +9,7 @@ import type { RestoreOptions } from "../bucket/restore.ts";
 import { SnapshotDigest } from "../bucket/table/snapshot-digest.ts";
 import { type LoadedData, TableLoader } from "../bucket/table/table-loader.ts";
 import { TableDigester } from "../digest/table-digest.ts";
-import { FRAME_BYTES, frameLength } from "../link/frame.ts";
+import { FRAME_BYTES } from "../link/frame.ts";
 import { TYPE } from "../rdb/value-types.ts";
 import { loadCodec } from "../runtime/node/codec.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
@@ -82,7 +83,7 @@ function* runsOf(frames: Uint8Array): Generator<Uint8Array> {
       yield frames.subarray(from, at);
       from = at;
     }
-    const length = frameLength(frames, at);
+    const length = u32At(frames, at);
     if (length < FRAME_BYTES.header) break;
     at += length;
   }

@@ -10,14 +10,16 @@
  * src/server/archived-values.ts applies `loaded.values`. Search indexes are built in the background
  * once the node has started.
  */
+
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
+import { u32At } from "../../base/little-endian.ts";
 import type { Logger } from "../../base/logger.ts";
 import { nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { keysOf, matchesDigest } from "../../digest/table-digest.ts";
-import { FRAME, FRAME_BYTES, frameLength } from "../../link/frame.ts";
+import { FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import { DEVICE_FRAME } from "../../store/changes/devices.ts";
 import { loadWithoutCeiling, withoutCeiling } from "../../store/disk/ceiling.ts";
 import { EntryRoom } from "../../store/disk/entries.ts";
@@ -151,7 +153,7 @@ function takeFrames(attempt: Attempt, frames: Uint8Array): boolean {
   let runFrom = 0;
   for (let at = 0; at < frames.length; ) {
     const left = frames.length - at;
-    const length = left < FRAME_BYTES.header ? 0 : frameLength(frames, at);
+    const length = left < FRAME_BYTES.header ? 0 : u32At(frames, at);
     if (length < FRAME_BYTES.header || length > left) return false;
     const type = frames[at + FRAME_AT.type]!;
     const isValue = type === VALUE_FRAME;

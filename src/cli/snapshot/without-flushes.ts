@@ -1,10 +1,9 @@
 // Removes the flushes from the streams of a valid file.
 
 import { FRAME_AT } from "../../base/layouts/frames.ts";
-import { u32At } from "../../base/little-endian.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { concat } from "../../codec/concat.ts";
-import { FRAME } from "../../link/frame.ts";
+import { FRAME, frameLength } from "../../link/frame.ts";
 import { kindOf } from "../../snapshot/any-snapshot.ts";
 import { annotationOf } from "../../snapshot/commands/annotations.ts";
 import { nameOf, readMarkedCommands } from "../../snapshot/commands/read-commands.ts";
@@ -36,7 +35,7 @@ async function* withZeroFloors(stream: StreamBytes): AsyncGenerator<Uint8Array> 
   let at = BODY_HEAD.length;
   for await (const piece of stream.pieces()) {
     const bytes = rest.length === 0 ? piece : concat([rest, piece]);
-    for (; at + STAMP_END <= bytes.length; at += u32At(bytes, at)) {
+    for (; at + STAMP_END <= bytes.length; at += frameLength(bytes, at)) {
       if (bytes[at + FRAME_AT.type] === FRAME.floor)
         bytes.fill(0, at + FRAME_AT.stamp, at + STAMP_END);
     }

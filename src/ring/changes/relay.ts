@@ -10,7 +10,7 @@ import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import { concat } from "../../codec/concat.ts";
-import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
+import { FRAME, frameHead, frameKey, frameLength } from "../../link/frame.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
 import {
   type ChangeFollower,
@@ -398,7 +398,7 @@ export class ChangeRelay {
     source.takesOver = false;
     const told: Uint8Array[] = [];
     for (let at = 0; at < frames.length; ) {
-      const frame = frames.subarray(at, at + frameHead(frames, at).length);
+      const frame = frames.subarray(at, at + frameLength(frames, at));
       at += frame.length;
       this.#reports?.report(frame, source.member);
       // This member receives floors directly, and the key's range may have another source.

@@ -4,7 +4,8 @@
 import { MIN_POOLED_BYTES } from "../../base/buffer-pool.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
-import { FRAME, FRAME_BYTES, frameLength } from "../../link/frame.ts";
+import { u32At } from "../../base/little-endian.ts";
+import { FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { CONTEXT, type KernelExports } from "../../store/kernel/kernel.ts";
 import { PEER_STATUS } from "../../store/kernel/kernel-ring.ts";
@@ -106,7 +107,7 @@ export class PeerDriver {
     const frames = this.#frames;
     let at = 0;
     while (at < bytes.length && frames.isBrief?.(bytes, at) === true) {
-      const length = frameLength(bytes, at);
+      const length = u32At(bytes, at);
       if (length < FRAME_BYTES.request || length > MAX_KEPT_BYTES) break;
       if (length > bytes.length - at) {
         this.#keep(link, bytes.subarray(at), length);

@@ -9,7 +9,7 @@ import { keySlot } from "../../base/key-slot.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isError } from "../../engine/encoded-replies.ts";
-import { frameHead } from "../../link/frame.ts";
+import { frameLength } from "../../link/frame.ts";
 import {
   decodeChangesResponse,
   encodeChangesRequest,
@@ -207,7 +207,7 @@ export class ShardChanges {
     source.isLate = false;
     let from = 0;
     for (let at = 0; at < frames.length; ) {
-      const end = at + frameHead(frames, at).length;
+      const end = at + frameLength(frames, at);
       // "flushed" would also stand for the keys of other shards, which may have been written since.
       if (readChange(frames.subarray(at, end)).kind === "flushed") {
         streams.changed(frames.subarray(from, at));

@@ -12,6 +12,7 @@ import { setU32, u32At } from "../../base/little-endian.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeWrite, encodeWrite, view } from "../../link/frame.ts";
 import { moduleFormatOf } from "../../rdb/module-values.ts";
+import { KIND } from "../../store/kernel/kernel-types.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
 import { TURN_BYTES } from "../turns.ts";
 
@@ -61,7 +62,8 @@ function* dividedOperations(value: Uint8Array): Generator<Uint8Array[]> {
 function* operationsOf(value: Uint8Array): Generator<Uint8Array[]> {
   for (let at: number = ELEMENT_BYTES.head; at < value.length; ) {
     const start = at;
-    if (value[at] !== ELEMENT.run) {
+    // Only the runs of a list have been validated. The kernel refuses a run in any other type.
+    if (value[at] !== ELEMENT.run || value[0] !== KIND.list) {
       while (at < value.length && at - start < TURN_BYTES) {
         const expiry = value[at] === ELEMENT.expiring ? ELEMENT_BYTES.expiry : 0;
         const lengths =

@@ -5,7 +5,7 @@
  */
 import { toHex } from "../../base/hex.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
-import { frameHead } from "../../link/frame.ts";
+import { frameLength } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { FieldEvent } from "../field-events.ts";
 import { GAP, isChange, withoutState } from "./change.ts";
@@ -188,7 +188,7 @@ export class ChangeStreams implements FeedListener {
     if (this.#isOnlyObserved) return;
     const concerned = new Set<ChangeFollower>();
     for (let at = 0; at < frames.length; ) {
-      const frame = frames.subarray(at, at + frameHead(frames, at).length);
+      const frame = frames.subarray(at, at + frameLength(frames, at));
       at += frame.length;
       if (!isChange(frame)) continue;
       const change = this.#store?.replicated ? withoutState(frame, this.#store.now) : frame;

@@ -1,7 +1,7 @@
 // Reads the merge state of a ring's key as state frames (assembly/kernel/merge/state-format.ts).
 
 import { STATE_AT, STATE_ELEMENT_AT, STATE_ELEMENT_FLAG } from "../../base/layouts/merge-states.ts";
-import { decodeWrite, frameHead } from "../../link/frame.ts";
+import { decodeWrite, frameLength } from "../../link/frame.ts";
 import type { Table } from "../table.ts";
 
 /** The size above which a state is split into several frames. */
@@ -64,7 +64,7 @@ const NO_FRAMES = new Uint8Array(0);
 export function splitFrames(frames: Uint8Array): Uint8Array[] {
   const each: Uint8Array[] = [];
   for (let at = 0; at < frames.length; at += each.at(-1)!.length) {
-    each.push(frames.subarray(at, at + frameHead(frames, at).length));
+    each.push(frames.subarray(at, at + frameLength(frames, at)));
   }
   return each;
 }

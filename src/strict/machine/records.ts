@@ -1,6 +1,6 @@
 /** The internal command that imports the records of a snapshot file through the Raft log. */
 import { LOG_VERSION } from "../../base/log-version.ts";
-import { frameHead } from "../../link/frame.ts";
+import { frameLength } from "../../link/frame.ts";
 import { type Command, NO_KEYS } from "../../store/command.ts";
 import { applyFrame } from "../../store/replication/apply.ts";
 
@@ -29,7 +29,7 @@ export const takeRecords: Command = {
     store.kernel.trustRecords(1);
     try {
       for (let at = 0; at < frames.length; ) {
-        const { length } = frameHead(frames, at);
+        const length = frameLength(frames, at);
         const outcome = applyFrame(store, frames.slice(at, at + length));
         at += length;
         if (outcome === "noMemory") throw store.outOfMemory();

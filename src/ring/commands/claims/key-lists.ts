@@ -4,6 +4,7 @@
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import { FRAME_AT } from "../../../base/layouts/frames.ts";
+import { u32At } from "../../../base/little-endian.ts";
 import { FRAME, FRAME_BYTES, frameHead, frameKey, frameLength } from "../../../link/frame.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { runKernelOf } from "../batches/run-kernel.ts";
@@ -44,7 +45,7 @@ export function appendKey(list: GrowingBytes, database: number, key: Uint8Array)
 
 /** Returns the entry at an offset, which is itself a list. */
 export const entryAt = (list: Uint8Array, offset: number): Uint8Array =>
-  list.subarray(offset, offset + frameLength(list, offset));
+  list.subarray(offset, offset + u32At(list, offset));
 
 /** Returns the key of the entry at an offset. Throws RingletError BAD_FRAME. */
 export function keyAt(list: Uint8Array, offset: number): PlacedKey {
