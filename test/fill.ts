@@ -1,6 +1,7 @@
 /**
  * Fills a node until it refuses writes, and checks later that it has every write it acknowledged.
  */
+import { unfriendlyText } from "./unfriendly-data.ts";
 import type { Decoded } from "./unit/store/decode-reply.ts";
 
 export type Command = readonly (string | number)[];
@@ -70,11 +71,12 @@ export async function fill(
   mostUnknown = 0,
 ): Promise<Proof[]> {
   const proofs: Proof[] = [];
+  const padding = unfriendlyText(shape, valueBytes);
   let unknown = 0;
   for (let next = 1; ; next += pipeline) {
     const writes = Array.from({ length: pipeline }, (_, index) => {
       const n = next + index;
-      return WRITES[shape](n, `${shape}${n % keys}`, `${n}:`.padEnd(valueBytes, "v"));
+      return WRITES[shape](n, `${shape}${n % keys}`, `${n}:`.padEnd(valueBytes, padding));
     });
     const replies = await send(writes.map(({ command }) => command));
     for (const [index, reply] of replies.entries()) {

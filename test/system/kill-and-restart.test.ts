@@ -1,13 +1,17 @@
 // Kills and restarts real processes in each mode. `npm test` runs this file, so it must stay short
 // and need only Node.js.
+
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
+import { unfriendlyBytes } from "../unfriendly-data.ts";
 import { places, startCluster } from "./cluster-harness.ts";
 import { startNode } from "./harness.ts";
 import { temporaryFolder } from "./restartable-server.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
+/** These pass through the largest, a middle and the smallest buffers. */
+const JOBS = [1024 * 1024 + 1, 64 * 1024, 100].map((size) => unfriendlyBytes(size, size));
 
 function connect({ port }: { port: number }): Redis {
   const redis = new Redis({ host: "127.0.0.1", port, retryStrategy: () => null });
@@ -20,12 +24,16 @@ function connect({ port }: { port: number }): Redis {
 it("a standalone node keeps acknowledged writes when it is killed", async () => {
   const flags = ["--data", temporaryFolder(), "--fsync", "always"];
   const node = await startNode({ flags });
-  await connect(node).multi().set("greeting", "hello").rpush("jobs", "a", "b").exec();
+  await connect(node)
+    .multi()
+    .set("greeting", "hello")
+    .rpush("jobs", ...JOBS)
+    .exec();
   await node.stop("SIGKILL");
 
   const redis = connect(await startNode({ flags }));
   expect(await redis.get("greeting")).toBe("hello");
-  expect(await redis.lrange("jobs", 0, -1)).toEqual(["a", "b"]);
+  expect(await redis.lrangeBuffer("jobs", 0, -1)).toEqual(JOBS);
 });
 
 it.each([
@@ -40,17 +48,17 @@ it.each([
   });
   await cluster.ready();
   const [first, second, third] = cluster.members;
-  expect(await connect(first).rpush("jobs", "a")).toBe(1);
+  expect(await connect(first).rpush("jobs", JOBS[0]!)).toBe(1);
 
   await first.kill();
   // A write that is sent to the killed member has an unknown outcome, so wait for the failover.
   await expect.poll(() => second.page("/ring")).toMatch(/"state": ?"(suspect|down)"/);
   await expect.poll(() => second.send(["LLEN", "jobs"])).toEqual([":1\r\n"]);
-  expect(await connect(second).rpush("jobs", "b")).toBe(2);
+  expect(await connect(second).rpush("jobs", JOBS[1]!)).toBe(2);
 
   await cluster.stop();
   await Promise.all(cluster.members.map((member) => member.start()));
   await cluster.ready();
-  expect(await connect(third).rpush("jobs", "c")).toBe(3);
-  expect(await connect(first).lrange("jobs", 0, -1)).toEqual(["a", "b", "c"]);
+  expect(await connect(third).rpush("jobs", JOBS[2]!)).toBe(3);
+  expect(await connect(first).lrangeBuffer("jobs", 0, -1)).toEqual(JOBS);
 });

@@ -1,9 +1,11 @@
 // Kills nodes with persistence under load, and checks that acknowledged writes survive the restart.
+
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
+import { unfriendlyBytes } from "../unfriendly-data.ts";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import { RawClient } from "./differential/raw-client.ts";
 import { type RunningNode, startNode } from "./harness.ts";
@@ -17,10 +19,16 @@ export async function newDirectory(): Promise<string> {
 export const connect = ({ port }: Pick<RunningNode, "port">) =>
   RawClient.connect({ host: "127.0.0.1", port, noDelay: true });
 
+/** Each value is the number of its round, and one of these. */
+const PADDINGS = Array.from(
+  { length: 50 },
+  (_, i) => `:${unfriendlyBytes(i, 2 * i).toString("latin1")}`,
+);
+
 /** Sends commands until the node is gone. Returns the last round that was acknowledged. */
 async function writeOn(client: RawClient, name: string): Promise<number> {
   for (let round = 1; ; round++) {
-    const commands = Array.from({ length: 50 }, (_, i) => ["SET", `${name}:${i}`, round]);
+    const commands = PADDINGS.map((padding, i) => ["SET", `${name}:${i}`, round + padding]);
     try {
       await client.send([...commands, ["HSET", `${name}:hash`, `field${round}`, round]]);
     } catch {
@@ -40,9 +48,11 @@ export function testKilledUnderLoad(modes: readonly string[]): void {
         const node = await startNode({ flags });
         const reader = await connect(node);
         for (const [name, round] of answered) {
-          const keys = Array.from({ length: 50 }, (_, i) => ["GET", `${name}:${i}`]);
-          const values = (await reader.send(keys)).map((reply) => Number(decodeReply(reply)));
-          expect(Math.min(...values)).toBeGreaterThanOrEqual(round);
+          const keys = PADDINGS.map((_, i) => ["GET", `${name}:${i}`]);
+          const values = (await reader.send(keys)).map((reply) => String(decodeReply(reply)));
+          const rounds = values.map((value) => Number.parseInt(value, 10));
+          expect(Math.min(...rounds)).toBeGreaterThanOrEqual(round);
+          expect(values).toEqual(PADDINGS.map((padding, i) => rounds[i] + padding));
           const [fields] = await reader.send([["HLEN", `${name}:hash`]]);
           expect(decodeReply(fields!)).toBeGreaterThanOrEqual(round);
         }

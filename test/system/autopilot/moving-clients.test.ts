@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters.ts";
 import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
 import { expectRedisFields } from "../../redis-info.ts";
+import { unfriendlyText } from "../../unfriendly-data.ts";
 import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { until } from "../until.ts";
@@ -71,7 +72,7 @@ it.for<[string, () => Promise<JoinClusterOptions[]>]>([
   };
 
   const selected = connect({ ...node.address, password, db: 3, connectionName: "moved" });
-  const large = "x".repeat(3_000_000);
+  const large = unfriendlyText("large", 3_000_000);
   await selected.set("large", large);
   const digest = (await selected.script("LOAD", "return 42")) as string;
   const caching = createClient({ url: node.url, password, RESP: 3, clientSideCache: {} });

@@ -1,6 +1,8 @@
 // Clients that write during membership changes and record the replies outside the cluster.
+
 import { Redis } from "ioredis";
 import { expect, onTestFinished } from "vitest";
+import { unfriendlyBytes, unfriendlySize } from "../../unfriendly-data.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { ClusterMember } from "../cluster-harness.ts";
 import type { Pace } from "../pace.ts";
@@ -31,7 +33,14 @@ export async function connectRedis(
   return client;
 }
 
-/** Repeatedly sets its own keys to increasing numbers. */
+/** Returns the value of a key's write: the write's number, and unfriendly bytes. One key is long. */
+function numberedValue(key: string, number: number): Buffer {
+  const seed = `${key} ${number}`;
+  const size = unfriendlySize(seed, 0, key.endsWith(":0") ? 70_000 : 200);
+  return Buffer.concat([Buffer.from(`${number}:`), unfriendlyBytes(seed, size)]);
+}
+
+/** Repeatedly sets its own keys to values that start with increasing numbers. */
 export class Writer {
   readonly #client: Redis;
   readonly #keys: readonly string[];
@@ -84,8 +93,11 @@ export class Writer {
     const values = decodeReply(reply!) as (string | null)[];
     const wrong = this.#keys.flatMap((key, i) => {
       const [sent, acknowledged] = [this.#sent.get(key) ?? 0, this.#acknowledged.get(key) ?? 0];
-      const value = Number(values[i]);
-      return value >= acknowledged && value <= sent ? [] : [{ key, value, acknowledged, sent }];
+      const value = Number.parseInt(values[i] ?? "0", 10);
+      const isIntact =
+        values[i] === null || values[i] === numberedValue(key, value).toString("latin1");
+      const isRight = isIntact && value >= acknowledged && value <= sent;
+      return isRight ? [] : [{ key, value, isIntact, acknowledged, sent }];
     });
     expect(wrong).toEqual([]);
   }
@@ -105,7 +117,7 @@ export class Writer {
   async #set(key: string, number: number): Promise<void> {
     this.#sent.set(key, number);
     try {
-      const reply = await this.#client.set(key, number);
+      const reply = await this.#client.set(key, numberedValue(key, number));
       if (reply !== "OK") throw new Error(`SET replied ${reply}`);
       this.#acknowledged.set(key, number);
       this.acknowledgements++;

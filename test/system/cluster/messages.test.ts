@@ -1,6 +1,8 @@
 // Tests PUBLISH in a ring. Subscribers at any member receive each message once, in the
 // publisher's order.
+
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { unfriendlyText } from "../../unfriendly-data.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
@@ -81,7 +83,7 @@ it("keeps the sender's order if some messages are large", async () => {
   const listener = await subscribed(two, "SUBSCRIBE", "long");
   // The reply to SUBSCRIBE does not wait until other members know the subscription.
   await until(async () => (await one.send(["PUBSUB", "NUMSUB", "long"]))[0]!.endsWith(":1\r\n"));
-  const texts = ["a".repeat(100), "b".repeat(5_000_000), "c".repeat(100), "d".repeat(2_000_000)];
+  const texts = [100, 5_000_000, 100, 2_000_000].map((size, at) => unfriendlyText(at, size));
   await one.send(...texts.map((text) => ["PUBLISH", "long", text]));
   expect(await heard(listener, 4)).toEqual(texts);
 });

@@ -1,6 +1,8 @@
 /** `ringlet migrate` against real servers under write load, with every key compared. */
+
 import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
+import { unfriendlyBytes } from "../../unfriendly-data.ts";
 import { startInProcess } from "../cluster/in-process.ts";
 import { places } from "../cluster-harness.ts";
 import { CuttableProxy } from "../proxy.ts";
@@ -36,14 +38,14 @@ describe.for(SOURCES.slice(0, breadth(2, 3)))("from %s, diskless: %s", ([name, d
       const source = await startSource(context, name, "--repl-diskless-sync", diskless);
       await source.client.config("SET", "repl-backlog-size", "100mb");
       await source.client.call("FUNCTION", "LOAD", LIBRARY);
-      await source.client.set("large", "x".repeat(3_000_000));
+      await source.client.set("large", unfriendlyBytes("start", 3_000_000));
       const target = await startStandalone();
       const proxy = await CuttableProxy.start(source.port);
       const stopLoad = startLoad(source, seed);
       const run = startMigration(proxy, target);
       await run.shows(FOLLOWING);
       await moreWrites(source);
-      await source.client.append("large", "y".repeat(2_000_000));
+      await source.client.append("large", unfriendlyBytes("end", 2_000_000));
       proxy.cut();
       await run.shows("resumed at offset");
       await moreWrites(source);

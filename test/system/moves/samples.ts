@@ -1,5 +1,5 @@
 /** The keys that do not change during a move: all types, and sizes around the thresholds in src/. */
-import { createHash } from "node:crypto";
+import { protocolText, unfriendlyBytes, unfriendlyKey } from "../../unfriendly-data.ts";
 import { FILTER_ITEMS, inGroups, keyName } from "./checker.ts";
 import { type Command, connected } from "./connection.ts";
 
@@ -16,9 +16,9 @@ export interface Sample {
 export const range = (length: number, first = 0): number[] =>
   Array.from({ length }, (_, at) => first + at);
 
-/** Returns bytes that cannot be compressed, and that are the same for the same seed. */
+/** Returns unfriendly bytes, one character for each. They can hardly be compressed. */
 export const noise = (length: number, seed: string | number): string =>
-  createHash("shake256", { outputLength: length }).update(String(seed)).digest("binary");
+  unfriendlyBytes(seed, length).toString("latin1");
 
 /** An expiry time in 2096. */
 export const LATER = 4_000_000_000_123;
@@ -120,9 +120,10 @@ const hyperLogLog = (key: string, count: number): Sample =>
 export const ALL_TYPES: readonly Sample[] = [
   ...[0, 1, 21, 20_000].map(string),
   sample("compressible", ["SET", KEY, "abc".repeat(30_000)]),
+  sample("like a protocol", ["SET", KEY, protocolText(0, 5000)]),
   sample("bitmap", `SETBIT ${KEY} 70000 1`),
   ...NUMBERS.map((number) => sample(`number ${number}`, ["SET", KEY, number])),
-  ...["", ALL_BYTES, "\r\n", "\xff\xfe", "12", "{}", "a{b}c"].map((key) =>
+  ...["", ALL_BYTES, "\r\n", "\xff\xfe", "12", "{}", "a{b}c", unfriendlyKey("key")].map((key) =>
     sample(key, ["SET", KEY, ALL_BYTES]),
   ),
   sample("counter", `INCRBY ${KEY} 9007199254740993`, `DECR ${KEY}`, `DECR ${KEY}`),

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Contents, differenceOf, type KeyState, keyName, lineOf } from "./checker.ts";
 import { type Command, Connection, connected } from "./connection.ts";
-import { adding, type CollectionType, type Feature, LATER, range } from "./samples.ts";
+import { adding, type CollectionType, type Feature, LATER, noise, range } from "./samples.ts";
 
 export interface Pattern {
   readonly key: string;
@@ -23,7 +23,8 @@ export interface Pattern {
 
 /** These collections span several pages, frames and commands, and MDUMP does not return them. */
 const SIZE = 1100;
-const element = (at: number): string => `#${at}#`.padEnd(150, ".");
+const PADDING = noise(150, "element");
+const element = (at: number): string => `#${at}#`.padEnd(150, PADDING);
 const elements = (count: number, first = 0): string[] => range(count, first).map(element);
 const numberIn = (line = ""): number => Number(/#(\d+)#/.exec(line)?.[1]);
 
@@ -184,7 +185,7 @@ const RENEWED: Pattern = {
 };
 
 const versioned = (version: number): string =>
-  JSON.stringify(range(10).map((at) => ({ version, text: element(at).repeat(50) })));
+  JSON.stringify(range(10).map((at) => ({ version, text: `#${at}#`.padEnd(7500, ".") })));
 
 const EDITED: Pattern = {
   key: "edited document",

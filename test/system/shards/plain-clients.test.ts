@@ -1,11 +1,14 @@
 // Two strict shards and a spare member, as clients that do not know Redis Cluster see them.
+
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { createConnection } from "node:net";
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { multiKeyDifferences } from "../../reference/multi-key-commands.ts";
 import { SEED } from "../../seed.ts";
+import { unfriendlyText } from "../../unfriendly-data.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
@@ -187,8 +190,8 @@ it("SCAN, KEYS, DBSIZE, RANDOMKEY, INFO and WAIT cover all shards", async () => 
 
 it("a pipeline of large values and replies keeps its order across shards", async () => {
   const client = await connect(spare);
-  const value = (letter: string) => letter.repeat(3_000_000);
-  const items = Array.from({ length: 4000 }, (_, index) => String(index).padEnd(500, "."));
+  const value = (key: string) => unfriendlyText(key, 3_000_000);
+  const items = Array.from({ length: 4000 }, (_, index) => unfriendlyText(index, 500));
   await client.send(
     ["SET", "a", value("a")],
     ["SET", "b", value("b")],
@@ -198,7 +201,7 @@ it("a pipeline of large values and replies keeps its order across shards", async
     ...["GET a", "INCR {b}n", "LRANGE {a}list 0 -1", "GET b", "GET a", "INCR {b}n", "STRLEN a"],
   );
   const expected = [value("a"), 1, items, value("b"), value("a"), 2, 3_000_000];
-  expect(JSON.stringify(replies.map(decodeReply)) === JSON.stringify(expected)).toBe(true);
+  expect(isDeepStrictEqual(replies.map(decodeReply), expected)).toBe(true);
 });
 
 it("a client that does not read its replies makes no member buffer them", async () => {

@@ -1,4 +1,5 @@
 // Plain clients of two strict shards, while members of the other shard stop or are killed.
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vit
 import { WebSocket } from "ws";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { edgeNodeMaker } from "../../../src/runtime/web/create-node.ts";
+import { unfriendlyBytes } from "../../unfriendly-data.ts";
 import { type Issuer, issuerOf } from "../../unit/server/tickets/issuer.ts";
 import { type Cluster, type ClusterMember, freePorts } from "../cluster-harness.ts";
 import { CuttableProxy } from "../proxy.ts";
@@ -47,18 +49,26 @@ beforeEach(async () => {
   await cluster.ready();
 });
 
+const VALUE = unfriendlyBytes("value", 20_000).toString("latin1");
+
 /** Sends pipelines of INCR and GET until `stop` is called, which resolves to the replies. */
 async function startLoad(key: string) {
   const [writer, reader] = [await connect(entry), await connect(entry)];
   const replies = { writes: [] as string[], reads: [] as string[] };
   let isOver = false;
-  const run = async (client: typeof writer, command: string, into: string[]) => {
-    while (!isOver) into.push(...(await client.send(command, command, command, command)));
+  await writer.send(["SET", `${key}:value`, VALUE]);
+  const [incr, get] = [`INCR ${key}`, `GET ${key}`];
+  const write = async () => {
+    while (!isOver) replies.writes.push(...(await writer.send(incr, incr, incr, incr)));
   };
-  const running = [
-    run(writer, `INCR ${key}`, replies.writes),
-    run(reader, `GET ${key}`, replies.reads),
-  ];
+  const read = async () => {
+    while (!isOver) {
+      const [value, ...counts] = await reader.send(`${get}:value`, get, get, get);
+      const isIntact = value === `$${VALUE.length}\r\n${VALUE}\r\n`;
+      replies.reads.push(isIntact ? OK : `-WRONG ${value!.slice(0, 200)}`, ...counts);
+    }
+  };
+  const running = [write(), read()];
   const progress = async () => {
     const { length } = replies.writes;
     await until(() => replies.writes.length > length + 40);

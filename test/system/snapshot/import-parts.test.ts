@@ -1,8 +1,10 @@
 // Tests that large collections arrive whole, and that an import leaves no partial value unreported.
+
 import { expect, it, vi } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { EntropyError } from "../../../src/snapshot/entropy-error.ts";
 import { withoutMarks } from "../../../src/snapshot/old-senders/unmarked-stream.ts";
+import { unfriendlyText } from "../../unfriendly-data.ts";
 import { places } from "../cluster-harness.ts";
 import { contentsOf } from "../migration/contents.ts";
 import { connect, HOST } from "../migration/servers.ts";
@@ -19,7 +21,7 @@ import {
 } from "./import-rig.ts";
 
 /** About 2.5 MB, which is more than one entry of a strict log. */
-const ITEMS = range(250).map((i) => `${i}`.padEnd(10_000, "."));
+const ITEMS = range(250).map((i) => unfriendlyText(i, 10_000));
 
 async function fill(node: Node): Promise<Node> {
   await ask(node, "RPUSH", "list", ...ITEMS);

@@ -2,12 +2,14 @@
  * Records client histories of registers, counters, locks and lists in strict databases, for a
  * linearizability check. The checker (src/sim/group/linearizable.ts) is independent of the engine.
  */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import {
   type Call,
   type Operation,
   whyNotLinearizable,
 } from "../../../src/sim/group/linearizable.ts";
+import { unfriendlySize, unfriendlyText } from "../../unfriendly-data.ts";
 import { RawClient } from "../differential/raw-client.ts";
 
 type Words = readonly string[];
@@ -22,12 +24,18 @@ interface Request extends Call {
 const request = (words: Words, run: Call["run"]): Request => ({
   commands: [words],
   run,
-  text: words.join(" "),
+  text: words.map((word) => word.split("\r\n", 1)[0]).join(" "),
 });
+
+/** Returns a unique value, whose first line names it. The model of a list splits at spaces. */
+function uniqueValue(number: number, kind: string): string {
+  const text = unfriendlyText(number, unfriendlySize(number, 0, 300));
+  return `v${number}\r\n${kind === "list" ? text.replaceAll(" ", "_") : text}.`;
+}
 
 const NOT_RUN = "-the command was not run";
 /** Matches refusals of a command, and the refusal of a connection by a member that is stopping. */
-const REFUSED = /was not run|^-MOVED |^-ERR the node is shutting down$/;
+const REFUSED = /^-.*was not run|^-MOVED |^-ERR the node is shutting down$/;
 const bulk = (value: string): string => (value === "" ? "$-1" : `$${value.length}\r\n${value}`);
 const get = (key: string): Request =>
   request(["GET", key], (state) => ({ state, answer: bulk(state) }));
@@ -197,7 +205,7 @@ export class History {
     const pending = Array.from({ length }, () => {
       const kind = anyOf(Object.keys(kinds));
       const key = `${kind}${suffix}`;
-      return { key, call: anyOf(kinds[kind]!(key, `v${++this.#values}`)) };
+      return { key, call: anyOf(kinds[kind]!(key, uniqueValue(++this.#values, kind))) };
     });
     const begin = performance.now();
     const record = (key: string, call: Request, answer: string): void => {
