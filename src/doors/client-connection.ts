@@ -1,40 +1,34 @@
 /**
- * The protocol-independent part of a client connection: byte counters, backpressure, and pausing of
+ * The protocol-independent part of a client connection: byte counters, and pausing of
  * reads. A subclass for each protocol parses and runs the commands.
  */
 import type { Logger } from "../base/logger.ts";
 import type { BufferLimit } from "../server/clients.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
+import type { ClientMemory, Holder } from "./client-memory.ts";
+import type { ClientOutput } from "./client-output.ts";
 import type { OpenConnection } from "./open-connections.ts";
-import type { PushBacklog } from "./push-backlog.ts";
 import type { WatchedStream } from "./watch/watched-stream.ts";
 
 /** The services that a connection needs from its door (listener). */
 export interface ConnectionDoor<Connection> {
   readonly log: Logger;
-  /** Maximum bytes of unsent replies per client. */
-  readonly outputLimitBytes: number;
-  /** True if the budget is exceeded, and unread replies are a cause of that. */
-  readonly delaysReplies: boolean;
+  readonly memory: ClientMemory;
   /** Returns the time in ms since the epoch. */
   now(): number;
   /** Updates the store's clock, and returns the time in ms since the epoch. */
   updateClock(): number;
-  /** Reports that a large amount of output is waiting for the client. */
-  noteReplies(connection: Connection): void;
-  /** Suspends a client until its output drains. The door then calls goOn(). */
-  hold(connection: Connection): void;
-  /** Reports that the buffered output of a client has been sent. */
-  drained(connection: Connection): void;
-  /** Adjusts the count of buffered input bytes. */
-  addPending(bytes: number): void;
   /** Reports that the connection has closed. */
   closed(connection: Connection): void;
 }
 
-/** The door counts a client's unsent output above this size, and the budget can delay the client. */
-export const MANY_REPLY_BYTES = 64 * 1024;
+/** The state of a client that every protocol has. */
+export interface BasicSession {
+  readonly facts: { readonly id: number; readonly remoteAddress: string };
+  readonly noEvict: boolean;
+}
+
 /**
  * Maximum input to buffer after a command that is waiting. Beyond it, reading pauses until the
  * command has its reply.
@@ -51,10 +45,11 @@ const IDLE_MS = 2000;
 /** How long a shutdown waits for the client of such a connection to close it, in ms. */
 const IDLE_GRACE_MS = 50;
 
-export abstract class ClientConnection<ClientState extends OpenConnection["session"]>
-  implements StreamHandler, OpenConnection
+export abstract class ClientConnection<ClientState extends BasicSession>
+  implements StreamHandler, OpenConnection, Holder
 {
   readonly session: ClientState;
+  abstract readonly output: ClientOutput;
   protected readonly stream: ByteStream;
   /** Set for a network client of a cluster member. It lies beneath `stream`. */
   origin: WatchedStream | undefined;
@@ -79,32 +74,13 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   #pausedByIndexing = false;
   #paused = false;
   #closed = false;
-  isCutOff = false;
-  /** Created when the client first lags behind its pushes. All later output follows its contents. */
-  protected backlog: PushBacklog | undefined;
-  /** True while the output that is written is a push. */
-  protected isPushing = false;
-  /** The total size of the written replies, and its value when little output was last pending. */
-  protected replyBytes = 0;
-  #readReplyBytes = 0;
   /** True if the node is shutting down. Input that arrives from now on is discarded. */
   isStopping = false;
   /** True if the shutdown has lasted so long that buffered commands are no longer started. */
   protected isHalted = false;
-  /** Bytes of output that the client had read at the last call of noteTaken(). */
-  #takenBytes = 0;
-  #writeProgress = 0;
-  /**
-   * When the client last read some of its pending output, in ms since the epoch. 0 if no output is
-   * pending.
-   */
-  takenAt = 0;
-  /** Bytes received and sent since the client connected. */
+  /** The bytes received since the client connected, and the number of reads from the stream. */
   inputBytes = 0;
-  outputBytes = 0;
-  /** The number of reads from the stream, and of writes to it. */
   reads = 0;
-  writes = 0;
   /** Set if the client is being disconnected because of a limit. */
   exceededLimit: BufferLimit | undefined;
   /** Time of the last byte received, ms since the epoch. */
@@ -138,7 +114,6 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 
   /** Bytes of commands that are incomplete or have not run yet. */
   abstract get pendingInputBytes(): number;
-  abstract get mustWait(): boolean;
   abstract ended(): void;
   /** Answers the received commands, then closes the connection. */
   abstract finish(): void;
@@ -171,32 +146,28 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     return this.isWaiting || this.#isHeld;
   }
 
-  /** Bytes of replies and pushes that the client has not read yet. */
+  get inputMemoryBytes(): number {
+    return this.pendingInputBytes;
+  }
+
+  get awaitsInput(): boolean {
+    return !this.waiting && !this.isHeldByProxy && !this.#pausedByPace && !this.#pausedByIndexing;
+  }
+
+  get stateBytes(): number {
+    return 0;
+  }
+
+  get outputBytes(): number {
+    return this.output.bytes;
+  }
+
+  get writes(): number {
+    return this.output.writes;
+  }
+
   get pendingOutputBytes(): number {
-    return this.writtenBytes;
-  }
-
-  /** The part of those bytes that has been written. */
-  protected get writtenBytes(): number {
-    return this.#closed ? 0 : this.stream.bufferedBytes + (this.backlog?.bytes ?? 0);
-  }
-
-  get heldOutputBytes(): number {
-    return this.#closed ? 0 : this.stream.bufferedBytes + (this.backlog?.overheadBytes ?? 0);
-  }
-
-  get heldReplyBytes(): number {
-    const bytes = this.replyBytes - this.#readReplyBytes;
-    return bytes === 0 ? 0 : Math.min(bytes, this.writtenBytes);
-  }
-
-  get unreadPushBytes(): number {
-    return this.heldOutputBytes + (this.backlog?.bytes ?? 0) - this.heldReplyBytes;
-  }
-
-  /** The memory of the output, with this client's part of the pushes that clients share. */
-  get outputMemoryBytes(): number {
-    return this.heldOutputBytes + (this.backlog?.proportionalBytes ?? 0);
+    return this.#closed ? 0 : this.output.pendingBytes;
   }
 
   protected get isClosed(): boolean {
@@ -241,49 +212,22 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 
   drained(): void {
     this.#lateOutputAt = this.#door.now();
-    this.backlog?.send(true);
-    this.#door.drained(this);
+    this.output.drained();
   }
 
   closed(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.backlog?.clear();
+    this.output.discard();
+    this.#door.memory.remove(this);
     this.forget();
     this.#door.closed(this);
   }
 
-  /** True if replies can still be sent to the client. */
-  protected get takesReplies(): boolean {
-    return !this.#closed && !this.isCutOff;
-  }
-
   protected write(bytes: Uint8Array): void {
-    if (!this.takesReplies) return;
-    this.outputBytes += bytes.length;
-    this.writes++;
     if (!this.#isReceiving) this.#lateOutputAt = this.#door.now();
     if (this.isStopping) this.closeGraceMs = undefined;
-    if (!this.isPushing) this.replyBytes += bytes.length;
-    this.transmit(bytes);
-    this.#noteWritten();
-  }
-
-  /** Passes output on to the stream. */
-  protected transmit(bytes: Uint8Array): void {
-    this.stream.write(bytes);
-  }
-
-  /** Notifies the door if a large amount of output is pending. */
-  #noteWritten(): void {
-    if (this.writtenBytes > MANY_REPLY_BYTES) this.#door.noteReplies(this);
-    else this.#readReplyBytes = this.replyBytes;
-  }
-
-  /** Closes the stream after all output. */
-  protected endStream(graceMs?: number): void {
-    if (this.backlog === undefined) this.stream.end(graceMs);
-    else this.backlog.end(graceMs);
+    this.output.write(bytes);
   }
 
   protected countInput(bytes: number): void {
@@ -302,22 +246,13 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
 
   /** Counts output that the backend sent to the client. */
   countRelayedOutput(bytes: number): void {
-    this.outputBytes += bytes;
-    this.writes++;
-    if (!this.isSubscribed) this.replyBytes += bytes;
-    this.#noteWritten();
-  }
-
-  /** Counts a copy of all replies that the stream now buffers, such as an HTTP response. */
-  countBufferedReplies(): void {
-    this.replyBytes = this.#readReplyBytes + this.writtenBytes;
-    this.#noteWritten();
+    this.output.countRelayed(bytes, this.isSubscribed);
   }
 
   /** Counts input that is waiting for the backend. A negative value releases it. */
   holdInput(bytes: number): void {
     this.backendInputBytes += bytes;
-    this.#door.addPending(bytes);
+    this.#door.memory.countInput(this);
   }
 
   /**
@@ -325,7 +260,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
    */
   protected hold(pendingBytes: number): void {
     this.#isHeld = true;
-    this.#door.hold(this);
+    this.#door.memory.hold(this);
     this.pauseWhileWaiting(pendingBytes);
   }
 
@@ -390,20 +325,18 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     else this.stream.resume();
   }
 
-  noteTaken(now: number): number {
-    // A stream does not report that a small amount has drained.
-    this.backlog?.send();
-    const bytes = this.pendingOutputBytes;
-    const { writtenBytes } = this;
-    const taken = this.outputBytes - writtenBytes;
-    const { writeProgress = 0 } = this.stream;
-    const hasRead =
-      writtenBytes === 0 || taken > this.#takenBytes || writeProgress !== this.#writeProgress;
-    if (bytes === 0) this.takenAt = 0;
-    else if (hasRead || this.takenAt === 0) this.takenAt = now;
-    this.#takenBytes = taken;
-    this.#writeProgress = writeProgress;
-    return bytes;
+  evict(heldBytes: number): void {
+    const budget = this.#door.memory.limits.inFlightBudgetBytes;
+    if (this.output.pausedMs !== 0) {
+      this.cutOff(`in-flight-budget of all clients: ${budget}`, "budget");
+      return;
+    }
+    this.#door.log.warn(
+      `${this.#name} at ${this.session.facts.remoteAddress} was disconnected: it held ${heldBytes} bytes while all clients held more than ${budget} (in-flight-budget)`,
+    );
+    this.output.discard();
+    this.explain("stalled");
+    this.kill(false);
   }
 
   /**
@@ -411,16 +344,15 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
    * value, for the log.
    */
   cutOff(
-    exceeded = `client-output-buffer-limit: ${this.#door.outputLimitBytes}`,
+    exceeded = `client-output-buffer-limit: ${this.#door.memory.limits.outputLimitBytes}`,
     limit: BufferLimit = "output",
   ): void {
-    if (!this.takesReplies) return;
+    if (!this.output.isOpen) return;
     this.exceededLimit = limit;
-    this.isCutOff = true;
     this.#door.log.warn(
       `${this.#name} at ${this.session.facts.remoteAddress} does not read its replies and was disconnected: ${this.pendingOutputBytes} bytes (${exceeded}) waited for it`,
     );
-    this.backlog?.clear();
+    this.output.discard();
     this.explain("unread");
     this.kill(false);
   }
@@ -430,7 +362,7 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
    * state of its input is unknown, and other connections continue. A kernel trap is rethrown,
    * because the table may be corrupt and no client may continue.
    */
-  protected giveUp(error: unknown): void {
+  giveUp(error: unknown): void {
     if (error instanceof WebAssembly.RuntimeError) throw error;
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#door.log.error(`${this.#name} was closed because of an internal error: ${detail}`);

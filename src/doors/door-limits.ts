@@ -10,6 +10,7 @@ import type { RespDoorLimits } from "./resp/door.ts";
 export class DoorLimits implements RespDoorLimits {
   readonly #settings: Settings;
   readonly #share: MemoryShare | undefined;
+  #budgetBytes = 0;
   outputLimitBytes = 0;
   commandsPerSecond = 0;
   bytesPerSecond = 0;
@@ -19,11 +20,13 @@ export class DoorLimits implements RespDoorLimits {
     this.#share = share;
     const read = (): void => {
       this.outputLimitBytes = settings.get("outputLimitBytes") || Infinity;
+      this.#budgetBytes = settings.get("inFlightBudgetBytes");
       this.commandsPerSecond = settings.get("clientCommandsPerSecond");
       this.bytesPerSecond = settings.get("clientBytesPerSecond");
     };
     read();
     settings.onChange("outputLimitBytes", read);
+    settings.onChange("inFlightBudgetBytes", read);
     settings.onChange("clientCommandsPerSecond", read);
     settings.onChange("clientBytesPerSecond", read);
   }
@@ -35,10 +38,7 @@ export class DoorLimits implements RespDoorLimits {
     return this.#settings.get("maxRequestBytes");
   }
   get inFlightBudgetBytes(): number {
-    return Math.min(
-      this.#settings.get("inFlightBudgetBytes"),
-      this.#share?.clientBudget ?? Infinity,
-    );
+    return Math.min(this.#budgetBytes, this.#share?.clientBudget ?? Infinity);
   }
   get stalledRequestMs(): number {
     return this.#settings.get("stalledRequestMs");

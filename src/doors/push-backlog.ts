@@ -29,7 +29,7 @@ export class PushBacklog {
   bytes = 0;
   readonly #stream: ByteStream;
   readonly #blocks: SharedBlocks;
-  readonly #budgetBytes: () => number;
+  readonly #limits: { readonly inFlightBudgetBytes: number };
   /** The queue starts at #first. */
   #segments: Segment[] = [];
   #first = 0;
@@ -41,10 +41,10 @@ export class PushBacklog {
   /** Ends the stream after the last queued byte. */
   #end: (() => void) | undefined;
 
-  constructor(stream: ByteStream, blocks: SharedBlocks, budgetBytes: () => number) {
+  constructor(stream: ByteStream, blocks: SharedBlocks, limits: { inFlightBudgetBytes: number }) {
     this.#stream = stream;
     this.#blocks = blocks;
-    this.#budgetBytes = budgetBytes;
+    this.#limits = limits;
   }
 
   /** The memory of the queue apart from its blocks. */
@@ -52,12 +52,9 @@ export class PushBacklog {
     return (this.#segments.length - this.#first) * SEGMENT_BYTES;
   }
 
-  /** This client's part of the blocks. The parts of all clients add up to the blocks' total size. */
-  get proportionalBytes(): number {
-    let bytes = 0;
-    for (const { block } of this.#segments.slice(this.#first))
-      bytes += block.bytes.length / block.references;
-    return Math.round(bytes);
+  /** The block of each queued segment, oldest first. */
+  get blocks(): Block[] {
+    return this.#segments.slice(this.#first).map(({ block }) => block);
   }
 
   /**
@@ -128,7 +125,7 @@ export class PushBacklog {
     const stream = this.#stream;
     if (this.#isSending || this.bytes === 0 || stream.bufferedBytes >= FULL_BYTES) return;
     // Some streams send only once per turn, so a fast client needs more than a part to catch up.
-    const share = Math.min(this.bytes, this.#budgetBytes() / this.#blocks.backlogs);
+    const share = Math.min(this.bytes, this.#limits.inFlightBudgetBytes / this.#blocks.backlogs);
     const mostBytes = Math.max(FULL_BYTES, hasDrained ? share * REFILL_SHARE : 0);
     this.#isSending = true;
     try {

@@ -32,9 +32,11 @@ import type { Tickets } from "../server/tickets/tickets.ts";
 import { HeldStream } from "../store/disk/held-stream.ts";
 import { ContainedStream } from "../store/kernel/contained-stream.ts";
 import type { TrapGuard } from "../store/kernel/trap-guard.ts";
+import type { ValueFormat } from "../store/value-format.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
 import { advertisedPort, advertisedTlsPort, readAdvertised } from "./advertised.ts";
+import { ClientMemory } from "./client-memory.ts";
 import { DoorLimits } from "./door-limits.ts";
 import type { MemberDoors } from "./member-doors.ts";
 import { logFullMemory } from "./memory-log.ts";
@@ -149,6 +151,8 @@ export class ServedNode {
    */
   #clientAddress: HostPort | undefined;
   readonly limits: RespDoorLimits;
+  /** The account of the memory that is held for clients, on all ports. */
+  readonly memory: ClientMemory;
   readonly #door: RespDoor;
   /** All doors, starting with the RESP door. */
   readonly #doors: Door[];
@@ -225,7 +229,9 @@ export class ServedNode {
         ),
       );
     });
-    this.#door = new RespDoor({ node, dispatcher, limits, serve });
+    this.memory = new ClientMemory(node, limits, () => sharedStateBytes(dispatcher));
+    dispatcher.clients.budget = this.memory;
+    this.#door = new RespDoor({ node, dispatcher, limits, memory: this.memory, serve });
     this.#doors = [this.#door];
     const { share } = node;
     this.watch = member?.watchMember?.(ring!, dispatcher, this.#door.connections, node.pauses);
@@ -239,7 +245,7 @@ export class ServedNode {
     node.onTick(
       () => {
         this.watch?.tick();
-        share?.holdForClients(this.#door.heldBytes);
+        share?.holdForClients(this.memory.bytes);
         if (rest?.isOn !== true) dispatcher.tick();
       },
       // A ticket can be revoked at any time.
@@ -594,6 +600,13 @@ class EmbeddedClient extends MemoryClient {
   protected override lost(): RingletError {
     return this.#traps.failure ?? super.lost();
   }
+}
+
+/** Returns the memory for clients that belongs to no single connection, such as that of cursors. */
+function sharedStateBytes({ channels, tracking, keyspaces, store }: Dispatcher): number {
+  let bytes = (store.valueFormat as ValueFormat | undefined)?.cursorBytes?.() ?? 0;
+  for (const keyspace of keyspaces.all) bytes += keyspace.store?.search?.cursorBytes ?? 0;
+  return bytes + channels.bytes + tracking.bytes;
 }
 
 /** Returns a required part, or throws if it is missing. */

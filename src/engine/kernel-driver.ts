@@ -117,14 +117,11 @@ export interface FeedClient {
   readonly closing: boolean;
   /** Whether the feed ends after the command that has just run, so that the caller feeds the rest. */
   readonly endsFeed?: boolean;
-  /** Whether buffered replies must be flushed before this client may get a large reply. */
-  readonly mustWait: boolean;
-  /** Returns true if a value of this size must wait for other clients to read their replies. */
-  defers?(bytes: number): boolean;
-  /** Like defers(), for the reply to a command that runs on the host. */
-  defersCommand?(args: Arguments): boolean;
-  /** Returns true if a command that runs on the host may have a large reply. */
-  mayReplyMuch(args: Arguments): boolean;
+  /**
+   * Returns true if the next reply must wait until output has drained. `next` is the size of its
+   * value, or the command that the host is about to run, if either is known.
+   */
+  mustWait?(next?: number | Arguments): boolean;
   /** Sends reply bytes. The bytes are valid only during the call. */
   send(bytes: Uint8Array): void;
 }
@@ -262,15 +259,14 @@ export class KernelDriver {
           break;
         case STATUS.outputFull:
           this.#sendOutput(client);
-          if (client.mustWait) return this.#stop(client, input);
+          if (client.mustWait?.()) return this.#stop(client, input);
           break;
         case STATUS.large:
-          if (client.mustWait || client.defers?.(this.#field(CONTEXT.largeLength)) === true)
-            return this.#stop(client, input);
+          if (client.mustWait?.(this.#field(CONTEXT.largeLength))) return this.#stop(client, input);
           this.#sendLarge(client);
           break;
         case STATUS.forward:
-          if (client.mustWait) return this.#stop(client, input);
+          if (client.mustWait?.()) return this.#stop(client, input);
           return this.#forward(client, input);
         case STATUS.ready:
           this.#store.waits.serve();
@@ -474,8 +470,7 @@ export class KernelDriver {
    */
   #holdsBack(client: FeedClient): boolean {
     const args = this.#command();
-    const waits = client.mustWait ? client.mayReplyMuch(args) : client.defersCommand?.(args);
-    if (waits !== true) return false;
+    if (client.mustWait?.(args) !== true) return false;
     this.#outcome.again = requestOf(args);
     this.#outcome.stopped = true;
     return true;

@@ -29,8 +29,6 @@ export class RequestReader {
       kernelConnection: this.#connection,
       protocol: 2,
       closing: false,
-      mustWait: false,
-      mayReplyMuch: () => false,
       execute: (args: Arguments) => {
         const copied = args.copy();
         read = { ...look(args), args: copied };

@@ -79,6 +79,9 @@ export const transactionTooLong = (limit: number): CommandError =>
     `ERR the transaction is longer than ${limit} bytes (client-query-buffer-limit); nothing of it was run`,
   );
 
+/** The estimated memory of a queued command and of a watched key, apart from their text. */
+const ENTRY_BYTES = { command: 16, key: 256 } as const;
+
 /** The commands that a client has queued since MULTI. */
 export class Transaction {
   /** The queued requests, one after the other, and the offset at which each ends. */
@@ -110,6 +113,10 @@ export class Transaction {
   /** The buffer of the requests. Reusing it invalidates all views of the commands. */
   get buffer(): GrowingBytes {
     return this.#requests;
+  }
+
+  get memoryBytes(): number {
+    return this.#requests.length + this.names.length * ENTRY_BYTES.command;
   }
 
   /** Views of the arguments of each command. They are created on first use. */
@@ -210,6 +217,8 @@ interface Seen {
  * because the kernel tracks the watched keys that do not exist, and the store the watched streams.
  */
 export class WatchedKeys {
+  /** The estimated memory of the keys. */
+  memoryBytes = 0;
   /** Watched keys in this node's table, indexed by "database:key". */
   readonly #seen = new Map<string, Seen>();
   #store: EmbeddedStore | undefined;
@@ -253,6 +262,7 @@ export class WatchedKeys {
     // Clearing a Map allocates, and most transactions watch nothing.
     if (this.#seen.size > 0) this.#seen.clear();
     if (this.#remote.size > 0) this.#remote.clear();
+    this.memoryBytes = 0;
     this.#owner = undefined;
     this.#isInvalid = false;
     const release = this.#release;
@@ -265,7 +275,7 @@ export class WatchedKeys {
     this.#isInvalid ||= this.remote.some((key) => key.database === database);
   }
 
-  /** Makes EXEC fail, because the client has watched keys on another node. */
+  /** Makes EXEC fail, because the client believes that it watches keys that this node does not. */
   invalidateAll(): void {
     this.#isInvalid = true;
   }
@@ -281,7 +291,9 @@ export class WatchedKeys {
     for (const watched of keys) {
       const { database, key } = watched;
       const name = `${database}:${latin1(key)}`;
-      if (!this.#remote.has(name)) this.#remote.set(name, watched);
+      if (this.#remote.has(name)) continue;
+      this.#remote.set(name, watched);
+      this.memoryBytes += ENTRY_BYTES.key + 2 * key.length;
     }
   }
 
@@ -304,6 +316,7 @@ export class WatchedKeys {
       version === undefined ? store.kernel.hostWatch(database, key.pointer, key.length, 1) : 0;
     if (made < 0) throw store.outOfMemory();
     this.#seen.set(name, { database, key: text, version, made, stream });
+    this.memoryBytes += ENTRY_BYTES.key + 2 * text.length;
   }
 
   /**

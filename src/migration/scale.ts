@@ -78,8 +78,6 @@ export class Scale {
       kernelConnection,
       protocol: 2,
       closing: false,
-      mustWait: false,
-      mayReplyMuch: () => false,
       send: () => {},
       execute: (args, reply) => {
         const { database } = session;

@@ -18,6 +18,7 @@ export function withBatches(
   format: ValueFormat,
   load: () => WebAssembly.Module,
   runtime: PartsRuntime,
+  admits: (bytes: number) => boolean = () => true,
 ): ValueFormat {
   let batch: ValueBatch | undefined;
   let parts: ValueParts | undefined;
@@ -39,8 +40,9 @@ export function withBatches(
       if (loaded === undefined) format.dumpSeveral(call, hasDigests);
       else new BatchedReply(call, loaded, hasDigests).write();
     },
+    cursorBytes: () => parts?.bytes ?? 0,
     dumpPart(call) {
-      parts ??= new ValueParts(runtime);
+      parts ??= new ValueParts(runtime, admits);
       parts.run(call, loadBatch());
     },
   };

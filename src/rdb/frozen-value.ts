@@ -29,6 +29,8 @@ export interface FreezeOptions {
   readonly hasDigest?: boolean | undefined;
   /** The encoding of streams. The default is TYPE.stream2. */
   readonly streamType?: number | undefined;
+  /** Called with the size of the copy that the value needs, if any. It may throw. */
+  readonly beforeCopy?: ((bytes: number) => void) | undefined;
   /** Serializes ordinary elements faster. See ValueBatch. */
   readonly batch?: ElementEncoder | undefined;
 }
@@ -58,6 +60,8 @@ export class FrozenValue {
   isMisread = false;
   /** With `hasDigest`, the logical digest of the value. It is valid after the last step. */
   digest = 0n;
+  /** The memory that the value holds outside the kernel, until its last step. */
+  heldBytes = 0;
   readonly #store: EmbeddedStore;
   readonly #options: FreezeOptions;
   readonly #output = new RdbOutput();
@@ -95,6 +99,9 @@ export class FrozenValue {
     this.expiry = database.expiry(entry);
     this.version = versionOf(type);
     this.#output.u8(type);
+    const isCopied = kind === KIND.string || !(options.isAtOnce || store.types.streamIsLarge());
+    if (isCopied) this.heldBytes = database.length(entry) + database.objectBytes(entry);
+    options.beforeCopy?.(this.heldBytes);
     try {
       if (kind === KIND.string) {
         if (options.hasDigest) this.digest = digestOfString(store, entry).digest;
@@ -109,6 +116,7 @@ export class FrozenValue {
         const bytes = this.#step();
         if (bytes === undefined) break;
         this.#ready.push(bytes);
+        if (options.isAtOnce) this.heldBytes += bytes.length;
       } while (options.isAtOnce);
       this.#ready.reverse();
     } catch (error) {
@@ -128,6 +136,7 @@ export class FrozenValue {
   /** Lets the kernel free the blocks that have changed. It may be called repeatedly. */
   release(): void {
     this.#elements?.release();
+    this.#elements = undefined;
   }
 
   #step(): Uint8Array | undefined {

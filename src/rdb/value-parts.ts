@@ -19,18 +19,32 @@ export const IDLE_READER_MS = 30_000;
 /** Beyond this number of values, the one whose reader has been silent for longest is released. */
 export const MAX_FROZEN_VALUES = 16;
 
+/** After an error with this code, the export of any release reads the key with DUMP instead. */
+const NO_BUDGET =
+  "ERR the cursors and other state of all clients fill their budget (in-flight-budget); nothing was read. Read open cursors to the end, or use DUMP";
+
 export type PartsRuntime = Pick<Runtime, "after" | "monotonic" | "randomBytes">;
 
 export class ValueParts {
   readonly #runtime: PartsRuntime;
+  readonly #admits: (bytes: number) => boolean;
   /** By the position in their cursors, the least recently read first. */
   readonly #readings = new Map<number, { readonly reading: Reading; readonly timer: Timer }>();
   #lastPlace: number;
 
-  constructor(runtime: PartsRuntime) {
+  /** `admits` returns true if the budget of the clients has space for a copy of that size. */
+  constructor(runtime: PartsRuntime, admits: (bytes: number) => boolean) {
+    this.#admits = admits;
     this.#runtime = runtime;
     // A cursor of another member, or of an earlier run, must not name a value here.
     this.#lastPlace = new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0);
+  }
+
+  /** The memory that the values hold outside the kernel. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { reading } of this.#readings.values()) bytes += reading.heldBytes;
+    return bytes;
   }
 
   run(call: Call, batch: FreezeOptions["batch"]): void {
@@ -48,6 +62,9 @@ export class ValueParts {
         hasDigest: true,
         isForRedis: args.length === 5,
         isAtOnce: this.#wasLost(database, key),
+        beforeCopy: (bytes: number) => {
+          if (bytes > PART_BYTES && !this.#admits(bytes)) throw new CommandError(NO_BUDGET);
+        },
       };
       const value = FrozenValue.of(store, database, key, options);
       if (value === undefined) {
@@ -124,6 +141,11 @@ class Reading {
 
   get isComplete(): boolean {
     return this.#part?.isLast === true;
+  }
+
+  get heldBytes(): number {
+    const valueBytes = this.isComplete || this.isLost ? 0 : this.#value.heldBytes;
+    return valueBytes + this.#key.length + (this.#part?.bytes.length ?? 0);
   }
 
   isOf(database: Database, key: Uint8Array): boolean {

@@ -139,6 +139,10 @@ export class SearchEngine implements SearchRunner {
     return this.#cursors.size !== 0;
   }
 
+  get cursorBytes(): number {
+    return this.#cursors.bytes;
+  }
+
   counters(): SearchCounters {
     return this.indexes.counters();
   }

@@ -16,6 +16,7 @@ import type { Clustering } from "./clustering/clustering.ts";
 import { isOpenCommand } from "./clustering/open-sentinel.ts";
 import type { DatabaseFence } from "./conversion/fence.ts";
 import { isHidden } from "./own-connections.ts";
+import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { ServerRow } from "./session-command.ts";
 
@@ -23,10 +24,11 @@ import type { ServerRow } from "./session-command.ts";
 export interface AdmittingNode {
   readonly settings: Settings;
   readonly access: Access;
-  readonly clients: Pick<ClientRegistry, "get">;
+  readonly clients: Pick<ClientRegistry, "get" | "budget">;
   readonly table: Pick<CommandTable, "get">;
   readonly state: ServingState;
   readonly keyspaces: Keyspaces<ClientState>;
+  readonly ring: Pick<RingKeyspace, "commands"> | undefined;
   readonly backend: Backend | undefined;
   readonly scripts: Scripts | undefined;
   /** True while EXEC is running its queued commands. */
@@ -58,6 +60,7 @@ export function requireAdmission(
     throw notWhileSubscribed(row.fullName);
   }
   requireState(node, session, row);
+  requireBudget(node, session, row, args);
   const { transaction } = session;
   if (transaction !== undefined && row.noMulti) {
     throw new CommandError("ERR Command not allowed inside a transaction");
@@ -112,6 +115,44 @@ function requirePermission(
   for (const [index, words] of transaction?.commands.entries() ?? []) {
     access.require(session, table.get(transaction!.names[index]!)!, new ListedArguments(words));
   }
+}
+
+/** The commands that leave their arguments on the connection, and whether their calls add up. */
+const LEAVES_STATE: ReadonlyMap<string, boolean> = new Map([
+  ["subscribe", true],
+  ["psubscribe", true],
+  ["ssubscribe", true],
+  ["watch", true],
+  ["client|tracking", true],
+  ["client|setname", false],
+  ["client|setinfo", false],
+  ["hello", false],
+]);
+/** The state that any connection may have, and the estimated memory of an argument as state. */
+const SMALL_STATE_BYTES = 16 * 1024;
+const ARGUMENT_BYTES = 256;
+
+/** Throws CommandError if a command would add to a large state while the budget is exceeded. */
+function requireBudget(
+  { clients, ring }: AdmittingNode,
+  session: ClientState,
+  row: CommandRow,
+  args: Arguments,
+): void {
+  const addsUp = row.keyspace === undefined ? LEAVES_STATE.get(row.fullName) : undefined;
+  if (addsUp === undefined && !row.facts.flags.includes("blocking")) return;
+  const bytes = args.totalBytes + args.length * ARGUMENT_BYTES;
+  if (bytes + (addsUp ? session.stateBytes : 0) <= SMALL_STATE_BYTES) return;
+  if (clients.budget?.admitsState(bytes) !== false) return;
+  if (row.fullName === "client|tracking" && args.word(2) === "off") return;
+  if (row.fullName === "watch") {
+    // The transaction may follow in the same pipeline, and must not run unguarded.
+    session.watched.invalidateAll();
+    ring?.commands.runs.noteWatching(session.kernelConnection, session.watched);
+  }
+  throw new CommandError(
+    "OOM the subscriptions, watched keys and cursors of all clients fill their budget (in-flight-budget); nothing was run. Try again later, or raise the budget",
+  );
 }
 
 /** The commands that a RESP2 client may send while it is subscribed. */

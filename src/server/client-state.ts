@@ -94,6 +94,8 @@ export class ClientState implements Client {
   #watched: WatchedKeys | undefined;
   /** The watched keys in a ring with Redis backends, whose transactions the proxy runs. */
   watchedInProxy: WatchedKeys | undefined;
+  /** The size of the commands that such a proxy has queued. */
+  queuedInProxyBytes = 0;
   /** Undefined if there are no strict databases. */
   #strict: StrictDatabases | undefined;
   #fenced: ReadonlySet<number> | undefined;
@@ -181,6 +183,18 @@ export class ClientState implements Client {
   get watched(): WatchedKeys {
     this.#watched ??= new WatchedKeys();
     return this.#watched;
+  }
+
+  /** The memory of the open transaction. */
+  get transactionBytes(): number {
+    return this.transaction?.memoryBytes ?? this.queuedInProxyBytes;
+  }
+
+  /** The estimated memory of the names, subscriptions, watched keys and tracked prefixes. */
+  get stateBytes(): number {
+    const names = this.name.length + this.library.length + this.libraryVersion.length;
+    const watched = (this.watchedInProxy ?? this.#watched)?.memoryBytes ?? 0;
+    return names + watched + (this.subscriber?.bytes ?? 0) + (this.tracker?.prefixBytes ?? 0);
   }
 
   /** The watched keys for INFO. Unlike `watched`, this allocates nothing for the connection. */

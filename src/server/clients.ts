@@ -13,6 +13,14 @@ import { isHidden, type OwnRole } from "./own-connections.ts";
  */
 export type BufferLimit = "input" | "output" | "budget";
 
+/** The node's account of the memory that it holds for clients. */
+export interface ClientBudget {
+  /** Returns the current totals, in bytes. */
+  measure(): Record<"input" | "output" | "state", number>;
+  /** Returns true if a command may leave this many more bytes behind. */
+  admitsState(bytes: number): boolean;
+}
+
 /** A connected client, as exposed by its listener. */
 export interface ClientHandle extends SubscribedClient {
   readonly session: ClientState;
@@ -30,8 +38,6 @@ export interface ClientHandle extends SubscribedClient {
   readonly pendingInputBytes: number;
   /** Bytes of replies that the client has not read yet. */
   readonly pendingOutputBytes: number;
-  /** The memory of that output. Pushes that clients share are divided among them. */
-  readonly outputMemoryBytes: number;
   /** Time of the last byte received, in ms since the epoch. */
   readonly lastInputAt: number;
   /** True if a backend pushes messages to the client. */
@@ -77,6 +83,8 @@ export class ClientRegistry {
   };
   /** The total number of clients that were disconnected because of each limit. */
   readonly disconnected: Record<BufferLimit, number> = { input: 0, output: 0, budget: 0 };
+  /** Undefined on a node without listeners. */
+  budget: ClientBudget | undefined;
   /** Added to the ID of each new client, on a node that is not a member of `--members`. */
   idBase = 0;
   /** The total number of accepted connections. */

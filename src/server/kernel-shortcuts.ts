@@ -46,7 +46,8 @@ export class KernelShortcuts {
     const { session } = client;
     if (session.tracker !== undefined || this.#host.timings.timesQueued) return false;
     const commands = driver.scanTransaction((args) => this.#wouldQueue(session, args));
-    if (commands === 0 || client.mustWait || !allowsTransactions(session.fastRules)) return false;
+    if (commands === 0 || client.mustWait?.() || !allowsTransactions(session.fastRules))
+      return false;
     const { store, settings, table, statistics } = this.#host;
     // The rows are missing until the dispatcher has loaded all commands.
     this.#multi ??= table.get("multi");

@@ -54,8 +54,6 @@ export class QueuedCommands {
       protocol: session.protocol,
       fastRules: session.fastRules,
       closing: false,
-      mustWait: false,
-      mayReplyMuch: () => false,
       execute,
       send: (bytes: Uint8Array) => reply.raw(bytes),
     };

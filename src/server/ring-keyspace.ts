@@ -101,7 +101,7 @@ export interface ClientsRing extends VotingRing, HoldersRing, Pick<RingLinks, "t
 
 /** The client state that affects commands on keys. */
 export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels"> &
-  Partial<Pick<ClientState, "scriptPermissions" | "watchedInProxy">>;
+  Partial<Pick<ClientState, "scriptPermissions" | "watchedInProxy" | "queuedInProxyBytes">>;
 
 /** The parts that the dispatcher provides for the keyspace of the node's own table. */
 export interface KeyspaceParts extends LocalKeyspaceParts {

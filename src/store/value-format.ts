@@ -11,6 +11,8 @@ export interface ValueFormat {
   dumpSeveral(call: Call, hasDigests?: boolean): void;
   /** Runs DUMPPART. Only servers have it. */
   dumpPart?(call: Call): void;
+  /** Returns the memory that the cursors of DUMPPART hold outside the kernel. */
+  cursorBytes?(): number;
   /** Runs MDIGEST. */
   digestSeveral(call: Call): void;
   /**

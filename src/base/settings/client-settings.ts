@@ -250,7 +250,7 @@ export const CLIENT_SETTINGS = {
     flag: "tracking-table-max-keys",
     atRunTime: true,
     description:
-      "Maximum number of keys that are tracked for client-side caching. Above it, the oldest keys are invalidated. With 0, only the size limit of 128 MiB applies.",
+      "Maximum number of keys that are tracked for client-side caching. Above it, the oldest keys are invalidated. With 0, only the size limit applies, which is half of --in-flight-budget.",
   },
   keyspaceEvents: {
     type: "text",
@@ -268,9 +268,9 @@ export const CLIENT_SETTINGS = {
     min: MIB,
     max: MOST,
     flag: "in-flight-budget",
-    atRunTime: false,
+    atRunTime: true,
     description:
-      "Total memory for the incomplete commands, unsent replies and unsent messages of all clients. Above it, the node pauses the clients that use the most, delays large replies and disconnects stalled subscribers.",
+      "Total memory that the node holds for the clients of all ports: commands that have not run, unsent replies and messages, subscriptions, watched keys and cursors. Above it, the node pauses long commands, delays large replies, refuses more such state and disconnects stalled clients.",
   },
   stalledRequestMs: {
     type: "integer",
@@ -281,7 +281,7 @@ export const CLIENT_SETTINGS = {
     flag: "stalled-request-ms",
     atRunTime: true,
     description:
-      "How long a client that exceeds --output-limit or --in-flight-budget can go without reading replies before it is disconnected. While the budget is exceeded, this timeout also applies to the client that uses the most memory and makes no progress.",
+      "How long a client that exceeds --output-limit or --in-flight-budget can go without reading replies before it is disconnected. While the budget is exceeded, this timeout also applies to clients that stop in the middle of a long command or transaction.",
   },
   idleTimeoutSeconds: {
     type: "integer",

@@ -6,9 +6,8 @@ import { concat } from "../../codec/concat.ts";
 import type { MemcachedRequests } from "../../codec/memcached.ts";
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { ClientConnection, type ConnectionDoor, MANY_REPLY_BYTES } from "../client-connection.ts";
-import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
-import type { OpenConnection } from "../open-connections.ts";
+import { type BasicSession, ClientConnection, type ConnectionDoor } from "../client-connection.ts";
+import { ClientOutput } from "../client-output.ts";
 import { BINARY_HEADER_BYTES, isBinary, refuseBinary } from "./binary.ts";
 import type { MemcachedCommands } from "./commands.ts";
 import { ReplyBuffer } from "./reply-buffer.ts";
@@ -21,10 +20,9 @@ export interface MemcachedOwner extends ConnectionDoor<MemcachedConnection> {
   parse(bytes: Uint8Array): MemcachedRequests;
 }
 
-type ClientState = OpenConnection["session"];
-
-export class MemcachedConnection extends ClientConnection<ClientState> implements Requester {
+export class MemcachedConnection extends ClientConnection<BasicSession> implements Requester {
   readonly replies: ReplyBuffer;
+  readonly output: ClientOutput;
   readonly #door: MemcachedOwner;
   /** Unparsed input. It is not parsed again until it has #neededBytes bytes. */
   #pending: Uint8Array[] = [];
@@ -39,21 +37,21 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
   /** True until the first bytes have been parsed. */
   #isNew = true;
   keysDone = 0;
-  /** True if the next value is large, and waits for the budget. */
-  #wantsLarge = false;
   /** True if no more requests will run. The connection closes once its replies are sent. */
   #ending = false;
   /** True if the client has closed its side of the connection. */
   #ended = false;
 
-  constructor(door: MemcachedOwner, stream: ByteStream, facts: ClientState["facts"]) {
+  constructor(door: MemcachedOwner, stream: ByteStream, facts: BasicSession["facts"]) {
     super(door, stream, { facts, noEvict: false }, "memcached client");
     this.#door = door;
+    this.output = new ClientOutput(door.memory, stream, this);
     this.replies = new ReplyBuffer((bytes) => this.write(bytes));
   }
 
   get pendingInputBytes(): number {
-    return this.#pendingBytes + this.#queuedBytes + this.backendInputBytes;
+    const heldBytes = this.backendInputBytes + (this.stream.heldBytes ?? 0);
+    return this.#pendingBytes + this.#queuedBytes + heldBytes;
   }
 
   /** True if the connection will close once the received requests are answered. */
@@ -61,15 +59,10 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
     return this.#ended;
   }
 
-  get mustWait(): boolean {
-    const bytes = this.stream.bufferedBytes + this.replies.length;
-    if (bytes > this.#door.outputLimitBytes) return true;
-    return this.#door.delaysReplies && (this.#wantsLarge || this.heldReplyBytes > MANY_REPLY_BYTES);
-  }
-
-  defers(bytes: number): boolean {
-    this.#wantsLarge = bytes >= LARGE_REPLY_BYTES && this.#door.delaysReplies;
-    return this.#wantsLarge;
+  mustWait(bytes?: number): boolean {
+    const { output, replies } = this;
+    const limitBytes = this.#door.memory.limits.outputLimitBytes;
+    return output.mustWait(bytes) || output.unsentBytes + replies.length > limitBytes;
   }
 
   protected get isEnding(): boolean {
@@ -183,11 +176,10 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
         this.#end();
         break;
       }
-      if (this.mustWait) {
+      if (this.mustWait()) {
         this.hold(this.#pendingBytes);
         break;
       }
-      this.#wantsLarge = false;
       const ran = this.#door.commands.run(request, this);
       if (ran instanceof Promise) this.#waitFor(ran);
       else this.#done(ran);
@@ -201,7 +193,7 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
         this.#next++;
         return;
       case "held":
-        if (this.mustWait) this.hold(this.#pendingBytes);
+        if (this.mustWait()) this.hold(this.#pendingBytes);
         return;
       case "quit":
         this.#ending = true;
@@ -255,16 +247,15 @@ export class MemcachedConnection extends ClientConnection<ClientState> implement
   }
 
   #setPending(parts: Uint8Array[], bytes: number): void {
-    const more = bytes - this.#pendingBytes;
     this.#pending = parts;
     this.#pendingBytes = bytes;
-    if (more !== 0) this.#door.addPending(more);
+    this.#door.memory.countInput(this);
   }
 
   #setQueued(bytes: number): void {
-    const more = bytes - this.#queuedBytes;
+    if (bytes === this.#queuedBytes) return;
     this.#queuedBytes = bytes;
-    if (more !== 0) this.#door.addPending(more);
+    this.#door.memory.countInput(this);
   }
 }
 

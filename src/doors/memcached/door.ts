@@ -9,6 +9,7 @@ import type { RingletNode } from "../../node/node.ts";
 import { BackendStream } from "../../proxy/backend-stream.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { ByteStream } from "../../transport/stream.ts";
+import type { ClientMemory } from "../client-memory.ts";
 import { isLoopback, OpenConnections, refuseClient } from "../open-connections.ts";
 import type { RespDoorLimits } from "../resp/door.ts";
 import type { WatchedStream } from "../watch/watched-stream.ts";
@@ -25,12 +26,14 @@ export interface MemcachedDoorParts {
   readonly dispatcher: Dispatcher;
   readonly codec: Pick<MemcachedFace, "parseMemcachedRequests"> & Pick<RespReplyFace, "parseReply">;
   readonly limits: RespDoorLimits;
+  readonly memory: ClientMemory;
   /** The port that clients connect to. */
   readonly port: () => number;
 }
 
 export class MemcachedDoor implements MemcachedOwner {
   readonly log: Logger;
+  readonly memory: ClientMemory;
   readonly commands: MemcachedCommands;
   readonly statistics = new MemcachedStatistics();
   readonly #parts: MemcachedDoorParts;
@@ -45,6 +48,7 @@ export class MemcachedDoor implements MemcachedOwner {
     const { store, runtime, log } = node;
     this.#parts = parts;
     this.log = log;
+    this.memory = parts.memory;
     dispatcher.statistics.memcachedWrites = () => this.statistics.writes;
     const { ring } = dispatcher;
     this.#items = new Items(
@@ -80,20 +84,12 @@ export class MemcachedDoor implements MemcachedOwner {
       const ofPeers = new PeerItems({ node, clients: ring, codec, commandsOn });
       node.ring.onPeerItem = (request, isForwarded) => ofPeers.run(request, isForwarded);
     }
-    this.#open = new OpenConnections(limits, log, node.pauses);
+    this.#open = new OpenConnections(limits);
     const mayIdle = ({ waiting }: MemcachedConnection) => waiting;
     node.onTick(
       () => this.#open.tick(store.now, mayIdle),
       () => this.#open.idleMs(store.now, mayIdle),
     );
-  }
-
-  get outputLimitBytes(): number {
-    return this.#parts.limits.outputLimitBytes;
-  }
-
-  get delaysReplies(): boolean {
-    return this.#open.output.delaysReplies;
   }
 
   /** The open connections. */
@@ -119,6 +115,7 @@ export class MemcachedDoor implements MemcachedOwner {
     const connection = new MemcachedConnection(this, served, { id: this.#nextId++, remoteAddress });
     connection.watchThrough(origin);
     this.#open.add(connection);
+    this.memory.add(connection);
     this.#parts.node.wake();
     served.start(connection);
   }
@@ -201,27 +198,11 @@ export class MemcachedDoor implements MemcachedOwner {
     return this.#parts.node.updateClock();
   }
 
-  noteReplies(connection: MemcachedConnection): void {
-    this.#open.output.note(connection, this.now());
-    this.#parts.node.wake();
-  }
-
-  hold(connection: MemcachedConnection): void {
-    this.#open.hold(connection);
-  }
-
-  drained(connection: MemcachedConnection): void {
-    this.#open.output.drained(connection);
-    this.#open.resumeHeld();
-  }
-
-  addPending(bytes: number): void {
-    this.#open.addPending(bytes, this.now());
-  }
-
   closed(connection: MemcachedConnection): void {
     this.#closedInputBytes += connection.inputBytes;
     this.#closedOutputBytes += connection.outputBytes;
+    const { exceededLimit } = connection;
+    if (exceededLimit !== undefined) this.#parts.dispatcher.clients.disconnected[exceededLimit]++;
     this.#open.remove(connection);
   }
 

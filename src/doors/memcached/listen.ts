@@ -19,7 +19,7 @@ export async function listenMemcached(
   listen: Listen,
   codec: MemcachedDoorParts["codec"],
 ): Promise<Listener> {
-  const { node, dispatcher, limits, metrics, hasMemcachedBackend: isRelayed } = served;
+  const { node, dispatcher, limits, memory, metrics, hasMemcachedBackend: isRelayed } = served;
   if (node.backend?.options.kind === "redis") {
     throw new RingletError(
       "MEMCACHED_NEEDS_EMBEDDED_STORE",
@@ -28,7 +28,7 @@ export async function listenMemcached(
   }
   enforcePasswordRule(dispatcher, isRelayed ? "data_store: 1" : "--memcached-listen");
   let port = 0;
-  const door = new MemcachedDoor({ node, dispatcher, codec, limits, port: () => port });
+  const door = new MemcachedDoor({ node, dispatcher, codec, limits, memory, port: () => port });
   served.addDoor(door);
   dispatcher.access.onUsers.push(() => door.disconnectAll());
   addMemcachedMetrics(metrics, door);

@@ -62,7 +62,7 @@ export class PeerItems {
   ): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     const replies = new ReplyBuffer((bytes) => parts.push(bytes.slice()));
-    const client: Requester = { replies, keysDone: 0, mustWait: false };
+    const client: Requester = { replies, keysDone: 0 };
     this.#parts.node.updateClock();
     while ((await commands.run(request, client)) === "held") replies.flush();
     replies.flush();

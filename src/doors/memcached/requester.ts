@@ -7,10 +7,8 @@ export interface Requester {
   readonly replies: ReplyBuffer;
   /** Number of keys of the current request that have been answered. */
   keysDone: number;
-  /** True if output must drain before more replies are written. */
-  readonly mustWait: boolean;
-  /** Returns true if a value of this size must wait for other clients to read their replies. */
-  defers?(bytes: number): boolean;
+  /** Returns true if the next reply, or a value of this size, must wait until output has drained. */
+  mustWait?(bytes?: number): boolean;
 }
 
 /**

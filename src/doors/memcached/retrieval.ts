@@ -27,14 +27,14 @@ export class Retrieval {
     client: Requester,
   ): Ran | Promise<Ran> {
     while (client.keysDone < keys.length) {
-      if (client.mustWait) return "held";
+      if (client.mustWait?.()) return "held";
       const key = keys[client.keysDone]!;
       const outcome = this.#items.run(key, operation, cas);
       if (outcome instanceof Promise) {
         const all = keys.slice(client.keysDone).map((each) => each.slice());
         return this.#getElsewhere(all, outcome, operation, cas, client);
       }
-      if (client.defers?.(outcome.item?.value.length ?? 0) === true) return "held";
+      if (client.mustWait?.(outcome.item?.value.length)) return "held";
       this.#value(key, outcome, operation, cas, client);
     }
     client.keysDone = 0;

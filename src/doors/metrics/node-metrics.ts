@@ -105,19 +105,12 @@ export function addNodeMetrics(
     name: "ringlet_client_pending_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Buffered incomplete commands (input) and unsent replies (output).",
-    read: () => {
-      let input = 0;
-      let output = 0;
-      for (const connection of door.connections) {
-        input += connection.pendingInputBytes;
-        output += connection.outputMemoryBytes;
-      }
-      return [
-        { labels: { direction: "input" }, value: input },
-        { labels: { direction: "output" }, value: output },
-      ];
-    },
+    help: "The memory that counts against --in-flight-budget, on all ports: commands that have not run (input), unsent replies and messages (output), and subscriptions, watched keys, names and cursors (state).",
+    read: () =>
+      Object.entries(door.memory.measure()).map(([direction, value]) => ({
+        labels: { direction },
+        value,
+      })),
   });
 
   metrics.add({

@@ -14,20 +14,17 @@ import type { Tracking } from "../../server/tracking/tracking.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ChangeFeed } from "../../store/changes/feed.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { ByteStream } from "../../transport/stream.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
-import type { PushBacklog } from "../push-backlog.ts";
 import type { ChunkMeter } from "./chunk-meter.ts";
-import type { InputOwner } from "./pending-input.ts";
-import type { AdmissionOwner } from "./reply-admission.ts";
+import type { InputBlocks } from "./input-blocks.ts";
 import type { ReplyGate } from "./reply-gate.ts";
+import type { ReplySizes } from "./reply-sizes.ts";
 
 /** The services that a connection needs from the RESP door. */
-export interface ConnectionOwner<Connection>
-  extends ConnectionDoor<Connection>,
-    InputOwner,
-    AdmissionOwner {
+export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection> {
+  readonly inputBlocks: InputBlocks;
+  readonly replySizes: ReplySizes;
   readonly driver: RequestDriver;
   /** Maximum size of a command, in bytes. */
   readonly maxRequestBytes: number;
@@ -62,10 +59,6 @@ export interface ConnectionOwner<Connection>
   untilServed(isHidden: boolean): Promise<void> | undefined;
   /** Calls `run` without the limit that the output limit of clients puts on a single reply. */
   withoutReplyLimit<T>(run: () => T): T;
-  /** Creates the queue of a client that lags behind its pushes. */
-  newBacklog(stream: ByteStream): PushBacklog;
-  /** Reports that a client's output may take less memory. */
-  recount(connection: Connection): void;
   /** Registers a throttled client. The door calls its keepPace() until reading resumes. */
   noteThrottled(connection: Connection): void;
   /**

@@ -1,5 +1,5 @@
 // A RESP client connection. It buffers incomplete commands, feeds complete ones to the kernel, and
-// sends the replies in order.
+// passes the replies to its RespOutput in order.
 
 import { nextTurn } from "../../base/next-turn.ts";
 import { joined } from "../../codec/concat.ts";
@@ -14,7 +14,6 @@ import type {
   LateWrite,
   Outcome,
   Pipeline,
-  RestOfReply,
 } from "../../engine/kernel-driver.ts";
 import { ComesAgain, lateBytes } from "../../engine/kernel-driver.ts";
 import { markRefusal } from "../../engine/refusals.ts";
@@ -24,27 +23,22 @@ import type { ClientState } from "../../server/client-state.ts";
 import type { ClientHandle } from "../../server/clients.ts";
 import { setReplies } from "../../server/commands/client/reply.ts";
 import { isHidden, type OwnRole } from "../../server/own-connections.ts";
-import { ClientPushes } from "../../server/pushes/client-pushes.ts";
 import type { Pusher } from "../../server/pushes/pushes.ts";
 import type { Arguments } from "../../store/arguments.ts";
-import type { ChangeFeed } from "../../store/changes/feed.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { ClientConnection, MANY_REPLY_BYTES } from "../client-connection.ts";
+import { ClientConnection } from "../client-connection.ts";
 import type { Sent } from "../pace.ts";
-import { startsBacklog } from "../push-backlog.ts";
 import { refuseAbandoned } from "./abandoned-input.ts";
 import { ChunkRequests } from "./chunk-requests.ts";
 import { ConnectionMeter } from "./connection-meter.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import type { DeferredMessages } from "./deferred-messages.ts";
-import { HeldOutput } from "./held-output.ts";
 import { MessageFinder } from "./message-finder.ts";
+import { MAX_AHEAD_BYTES, RespOutput } from "./output.ts";
 import { PendingInput, splitParts } from "./pending-input.ts";
 import { PipelineSlice } from "./pipeline-slice.ts";
-import { ReplyAdmission } from "./reply-admission.ts";
 import { SkippedReplies } from "./skipped-replies.ts";
-import { SubscriptionChanges } from "./subscription-changes.ts";
 
 /** Text encoder for the few replies that do not come from a writer. */
 const TEXT = new TextEncoder();
@@ -55,32 +49,25 @@ export class RespConnection
 {
   readonly kernelConnection: number;
   readonly role: OwnRole | undefined;
+  readonly output: RespOutput<RespConnection>;
   readonly #isHidden: boolean;
   readonly #door: ConnectionOwner<RespConnection>;
   readonly #pending: PendingInput;
   readonly #single: Uint8Array[] = [EMPTY];
-  /** True while messages wait for the reply to a script, which may have published them. */
-  #awaitsScript = false;
+  /** The size of the commands on the host whose replies are outstanding. */
+  #runningBytes = 0;
+  /** The size of the transaction and the state when the account last counted them. */
+  #countedBytes = 0;
   /** True if the running feed waits for a command of the host, and not for a fast path. */
   #waitsOnHost = false;
   /** True if that command has not begun its reply, which may therefore be a refusal. */
   #awaitsWholeReply = false;
-  /** True while pushes wait for the end of any client's script, whose writes they could reveal. */
-  #awaitsScriptWrites = false;
   /**
    * True if the client has closed its side. The connection closes once every command is answered.
    */
   #ended = false;
   /** True if the connection must close once no reply is waiting for other nodes. */
   #endsWhenReleased = false;
-  readonly #pushes = new ClientPushes();
-  /** The unsent remainder of a reply that is sent in parts, if any. */
-  #rest: RestOfReply | undefined;
-  /** The most memory that this remainder has held. A reply is freed only after its last part. */
-  #restBytes = 0;
-  /** The push that is being written, if other clients may receive the same array. */
-  #sharedPush: Uint8Array | undefined;
-  readonly #admission: ReplyAdmission;
   /** Set in proxy mode. */
   readonly relayBudget: RelayBudget | undefined;
   /** Passes the deferred requests on to the backend. */
@@ -106,10 +93,6 @@ export class RespConnection
   #deferred: DeferredMessages | undefined;
   /** Undefined on a standalone node and in proxy mode. */
   readonly #finder: MessageFinder | undefined;
-  /** Created on first use. */
-  #heldOutput: HeldOutput | undefined;
-  /** Created when a client of a cluster member has subscribed. */
-  #subscriptions: SubscriptionChanges | undefined;
   /** The number of feeds for the input that is running. */
   #feeds = 0;
   endsFeed = false;
@@ -133,8 +116,8 @@ export class RespConnection
     this.#door = door;
     this.#hasPace = hasPace;
     this.#meter = new ConnectionMeter(door.meter, session);
-    this.#pending = new PendingInput(door);
-    this.#admission = new ReplyAdmission(door, session);
+    this.#pending = new PendingInput(door.inputBlocks, () => door.memory.countInput(this));
+    this.output = new RespOutput(door, stream, this);
     this.#slice = new PipelineSlice(door.dispatcher, session);
     this.kernelConnection = session.kernelConnection;
     const { ring, strict, backend } = door.dispatcher;
@@ -142,8 +125,8 @@ export class RespConnection
     this.#finder = isReplicated ? new MessageFinder(door.dispatcher, session) : undefined;
     if (backend === undefined || this.#isHidden) return;
     this.relayBudget = {
-      defers: (requests, hasEarlier, goOn) => this.#defersRelayed(requests, hasEarlier, goOn),
-      answered: () => this.#admission.hasForecast && this.#endForecast(),
+      defers: (requests, hasEarlier, goOn) => !this.#beginRelayed(requests, hasEarlier, goOn),
+      answered: () => this.output.endReply(),
     };
   }
 
@@ -164,6 +147,26 @@ export class RespConnection
     return unrunBytes + this.backendInputBytes + (this.stream.heldBytes ?? 0);
   }
 
+  override get inputMemoryBytes(): number {
+    return this.pendingInputBytes + this.#pending.spareBytes + this.session.transactionBytes;
+  }
+
+  /** An open transaction waits for its client, also between two slices of its input. */
+  override get awaitsInput(): boolean {
+    return super.awaitsInput || (this.#isPausing && this.session.transaction !== undefined);
+  }
+
+  override get stateBytes(): number {
+    return this.session.stateBytes + this.#runningBytes;
+  }
+
+  #countState(): void {
+    const bytes = this.stateBytes + this.session.transactionBytes;
+    if (bytes === this.#countedBytes) return;
+    this.#countedBytes = bytes;
+    this.#door.memory.countInput(this);
+  }
+
   /** Returns true if replies are waiting for other nodes. */
   #isGated(): boolean {
     return this.#door.gate?.isGated(this.kernelConnection) === true;
@@ -171,12 +174,12 @@ export class RespConnection
 
   /** True if the client receives push messages. */
   get isPushedTo(): boolean {
-    return this.#pushes.count !== 0;
+    return this.output.pushes.count !== 0;
   }
 
   /** The number of sources of push messages. */
   get pusherCount(): number {
-    return this.#pushes.count;
+    return this.output.pushes.count;
   }
 
   /** True if the connection is open, and has no command or reply in progress. */
@@ -187,7 +190,7 @@ export class RespConnection
 
   get awaitsReply(): boolean {
     // In a ring, the remainder of a reply may belong to commands that have not been sent yet.
-    return this.isWaiting || this.#rest !== undefined || this.#isGated();
+    return this.isWaiting || this.output.rest !== undefined || this.#isGated();
   }
 
   /** True if a command has failed because this member lacks a majority. */
@@ -207,101 +210,27 @@ export class RespConnection
     return this.#ended;
   }
 
-  get mustWait(): boolean {
-    if (this.#rest !== undefined) {
-      const aheadBytes = this.#door.delaysReplies ? MANY_REPLY_BYTES : MAX_AHEAD_BYTES;
-      return this.writtenBytes > aheadBytes && !this.#rest.isPressed;
-    }
-    if (this.#isHidden) return false;
-    if (this.#isFull() || this.#admission.mustWait) return true;
-    return this.#door.delaysReplies && this.#unsentReplyBytes > MANY_REPLY_BYTES;
+  mustWait(next?: number | Arguments): boolean {
+    return this.output.mustWait(next);
   }
 
-  defers(bytes: number): boolean {
-    return !this.#isHidden && this.#admission.defers(bytes);
-  }
-
-  /** Counts the part of an HTTP reply that is not encoded yet. A negative size ends that. */
-  countUnencodedReply(bytes: number): void {
-    this.#admission.countUnencoded(bytes, this.#restBytes);
-  }
-
-  defersCommand(args: Arguments): boolean {
-    return !this.#isHidden && this.#admission.defersCommand(args);
-  }
-
-  #defersRelayed(requests: Uint8Array, hasEarlier: boolean, goOn: () => void): boolean {
-    const admission = this.#admission;
-    if (admission.defersRelayed(requests, this.replyBytes)) {
+  /** Returns false if requests for the backend must wait, and then calls `goOn` later. */
+  #beginRelayed(requests: Uint8Array, hasEarlier: boolean, goOn: () => void): boolean {
+    const mayRun = this.output.beginReply(this.#door.replySizes.ofRelayed(requests), hasEarlier);
+    if (mayRun) this.output.awaitReply();
+    else {
       this.#resumeRelay = goOn;
       this.hold(0);
-      return true;
     }
-    if (!admission.hasForecast) return false;
-    if (hasEarlier) admission.ignoreSize();
-    this.#awaitForecastReply();
-    return false;
-  }
-
-  get #unsentReplyBytes(): number {
-    return super.heldReplyBytes + (this.#door.gate?.waitingBytes(this.kernelConnection) ?? 0);
-  }
-
-  /** Returns true if the unsent replies exceed the output limit. */
-  #isFull(): boolean {
-    return this.unsentBytes > this.#door.outputLimitBytes && !this.#isHidden;
+    return mayRun;
   }
 
   get unsentBytes(): number {
-    const gatedBytes = this.#door.gate?.waitingBytes(this.kernelConnection) ?? 0;
-    const heldBytes = (this.#heldOutput?.bytes ?? 0) + (this.#subscriptions?.heldBytes ?? 0);
-    return this.pendingOutputBytes + gatedBytes + heldBytes;
+    return this.isClosed ? 0 : this.output.unsentBytes;
   }
 
-  override get pendingOutputBytes(): number {
-    return super.pendingOutputBytes + (this.#rest?.heldBytes ?? 0) + this.#pushes.heldBytes;
-  }
-
-  override get heldOutputBytes(): number {
-    return super.heldOutputBytes + this.#unwrittenReplyBytes + this.#pushes.memoryBytes;
-  }
-
-  override get heldReplyBytes(): number {
-    return super.heldReplyBytes + this.#unwrittenReplyBytes;
-  }
-
-  get #unwrittenReplyBytes(): number {
-    return this.#restBytes + this.#admission.reservedBytes;
-  }
-
-  /** True if pushes are queued, so that a further push causes no write. */
   get hasBacklog(): boolean {
-    return this.backlog !== undefined && this.backlog.bytes !== 0;
-  }
-
-  override noteTaken(now: number): number {
-    this.#admission.expire(now);
-    if (this.#rest !== undefined) this.#restBytes = Math.max(this.#restBytes, this.#rest.heldBytes);
-    return super.noteTaken(now);
-  }
-
-  /** Reports a change of the output that has not been written. */
-  #noteUnwritten(): void {
-    if (this.isClosed) return;
-    if (this.heldOutputBytes > MANY_REPLY_BYTES) this.#door.noteReplies(this);
-    else this.#door.recount(this);
-  }
-
-  /** Reserves the memory for a reply that arrives later. */
-  #awaitForecastReply(): void {
-    this.#admission.awaitReply(this.replyBytes);
-    if (this.#admission.reservedBytes !== 0) this.#noteUnwritten();
-  }
-
-  /** Ends the reservation for a reply that has arrived. */
-  #endForecast(): void {
-    this.#admission.answered(this.replyBytes + (this.#rest?.heldBytes ?? 0));
-    this.#noteUnwritten();
+    return this.output.hasBacklog;
   }
 
   protected get isEnding(): boolean {
@@ -312,7 +241,7 @@ export class RespConnection
     const pending = this.#pending;
     this.#slice.begin();
     if (this.#deferred !== undefined) this.#deferred.laterBytes += bytes.length;
-    if (!this.waiting && this.#isFull()) this.hold(pending.bytes);
+    if (!this.waiting && this.output.isFull) this.hold(pending.bytes);
     if (!this.waiting && pending.isWholeWith(bytes)) {
       const total = pending.bytes + bytes.length;
       this.#single[0] = bytes;
@@ -337,14 +266,12 @@ export class RespConnection
 
   protected forget(): void {
     this.#meter.closed(this.isWaiting);
-    this.#admission.answered(0);
     this.#pending.take();
     this.session.watched.clear();
-    this.#door.addPending(-(this.#deferred?.bytes ?? 0));
-    if (this.#deferred === undefined || !this.waiting) this.#rest?.abandon();
-    else if (this.#rest !== undefined && !this.isWaiting) this.#drain(this.#rest.next());
-    this.#pushes.closed();
-    this.#heldOutput?.flush();
+    const { rest } = this.output;
+    if (this.#deferred === undefined || !this.waiting) rest?.abandon();
+    else if (rest !== undefined && !this.isWaiting) this.#drain(rest.next());
+    this.output.forget();
   }
 
   /** Publishes the messages after the commands that a closing connection has started. */
@@ -352,99 +279,25 @@ export class RespConnection
     this.#deferred!.drain(reply).catch((error: unknown) => this.giveUp(error));
   }
 
-  override drained(): void {
-    super.drained();
-    this.#pushes.drained();
-  }
-
   push(write: (push: RespWriter) => void): void {
-    if (this.isClosed) return;
-    const { isPushing } = this;
-    this.isPushing = true;
-    try {
-      if (this.#rest === undefined && !this.#awaitsScriptWrites && !this.#isMuted) {
-        this.#door.writeLate(this, write);
-        return;
-      }
-      this.#pushes.hold(this.protocol, write);
-      this.#sendHeldPushes();
-      this.#noteUnwritten();
-    } catch (error) {
-      this.giveUp(error);
-    } finally {
-      this.isPushing = isPushing;
-    }
+    this.output.push(write, this.#isMuted);
   }
 
   pushBytes(bytes: Uint8Array): void {
-    if (this.isClosed) return;
-    const changes = this.#door.dispatcher.unstoredScriptChanges;
-    if (changes !== undefined && !this.#awaitsScriptWrites) void this.#holdUntilScriptEnds(changes);
-    if (this.#holdsMessages) {
-      this.#pushes.holdBytes(bytes.slice());
-      this.#noteUnwritten();
-    } else this.#sendPush(bytes);
+    this.output.pushBytes(bytes);
   }
 
-  #sendPush(bytes: Uint8Array): void {
-    const { isPushing } = this;
-    this.isPushing = true;
-    this.#sharedPush = bytes;
-    try {
-      if (this.#isMuted) this.write(bytes);
-      else this.send(bytes);
-    } finally {
-      this.isPushing = isPushing;
-      this.#sharedPush = undefined;
-    }
-  }
-
-  protected override transmit(bytes: Uint8Array): void {
-    const { stream } = this;
-    const isShared = bytes === this.#sharedPush;
-    if (this.hasBacklog) {
-      this.backlog!.add(bytes, isShared);
-      return;
-    }
-    // The replies of a backend bypass this connection, and must not get into a queued push.
-    if (isShared && startsBacklog(stream, bytes) && this.#door.dispatcher.backend === undefined) {
-      this.backlog ??= this.#door.newBacklog(stream);
-      this.backlog.add(bytes, true);
-      this.backlog.send();
-    } else stream.write(bytes);
-  }
-
-  get #holdsMessages(): boolean {
-    return this.#rest !== undefined || this.#awaitsScript || this.#awaitsScriptWrites;
-  }
-
-  #sendHeldPushes(): void {
-    if (this.#holdsMessages) return;
-    const pushes = this.#pushes.take();
-    // A write can cause new pushes, which must not get between these.
-    if (pushes.length > 0) this.#sendPush(joined(pushes));
-  }
-
-  /** The stream lets output pass while a script is suspended, so that BUSY errors can leave. */
-  async #holdUntilScriptEnds(changes: ChangeFeed): Promise<void> {
-    this.#awaitsScriptWrites = true;
-    // By the next microtask, the script has either ended or been suspended.
-    await Promise.resolve();
-    while (changes.isHeld) await changes.released();
-    this.#awaitsScriptWrites = false;
-    try {
-      this.#sendHeldPushes();
-    } catch (error) {
-      this.giveUp(error);
-    }
+  sendPush(bytes: Uint8Array): void {
+    if (this.#isMuted) this.write(bytes);
+    else this.send(bytes);
   }
 
   addPusher(pusher: Pusher): () => void {
-    return this.#pushes.add(pusher);
+    return this.output.pushes.add(pusher);
   }
 
   addQueue(size: () => number): () => void {
-    return this.#pushes.addQueue(size);
+    return this.output.pushes.addQueue(size);
   }
 
   execute(args: Arguments, reply: RespWriter): Outcome {
@@ -454,7 +307,7 @@ export class RespConnection
       this.#slice.admit(isInTransaction) ??
       this.#door.untilServed(this.#isHidden) ??
       this.#untilGateOpens(args, isInTransaction) ??
-      this.#subscriptionChanges?.before(args, this.inputBytes, driver.bytesAfterCommand);
+      this.output.subscriptions?.before(args, this.inputBytes, driver.bytesAfterCommand);
     if (turn !== undefined) return new ComesAgain(turn);
     const before = reply.length;
     const { bytesAfterCommand } = driver;
@@ -464,8 +317,9 @@ export class RespConnection
     const outcome = dispatcher.execute(this.session, args, reply);
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
     this.#finder?.ranOnHost();
-    if (mayRunScript && outcome instanceof Promise) this.#awaitsScript = true;
+    if (mayRunScript && outcome instanceof Promise) this.output.awaitsScript = true;
     this.#waitsOnHost = outcome !== undefined;
+    if (outcome instanceof Promise) this.#runningBytes += args.totalBytes;
     if (isInTransaction) return outcome;
     if (outcome !== undefined) this.#awaitsWholeReply = !hasBegunReply(reply, before);
     else if (this.origin?.mayBeRefused) markRefusal(this.origin, reply.view(), before);
@@ -476,17 +330,6 @@ export class RespConnection
     }
     if (bytesAfterCommand !== 0) this.#planRest(outcome === undefined, bytesAfterCommand);
     return outcome;
-  }
-
-  get #subscriptionChanges(): SubscriptionChanges | undefined {
-    if (this.session.subscriber === undefined || this.#finder === undefined) return undefined;
-    this.#subscriptions ??= new SubscriptionChanges(
-      this.#door.dispatcher.clustering.channelsOf(this.session),
-      this.session,
-      (bytes) => this.#writeOut(bytes),
-      () => this.#pushes.drained(),
-    );
-    return this.#subscriptions;
   }
 
   /**
@@ -504,7 +347,7 @@ export class RespConnection
   /** Decides how the input after a command on the host runs, and whether output is held for it. */
   #planRest(isAnswered: boolean, restBytes: number): void {
     const { session } = this;
-    const { ring, strict, backend, runtime } = this.#door.dispatcher;
+    const { ring, strict, backend } = this.#door.dispatcher;
     // WATCH has a connection to itself, so holding replies delays no other caller of the client.
     const isWatch =
       session.lastCommand === "watch" && (ring ?? strict) !== undefined && backend === undefined;
@@ -514,9 +357,7 @@ export class RespConnection
     const allowsFastPath = changesMuting || this.#maySkip || (isWatch && session.isPlainAndStrict);
     const mustEnd = changesMuting && this.#isMuted;
     this.endsFeed = isAnswered && (mustEnd || (mayEnd && allowsFastPath));
-    if (!isWatch && !this.endsFeed) return;
-    this.#heldOutput ??= new HeldOutput(runtime, (bytes) => super.write(bytes));
-    this.#heldOutput.begin(isWatch);
+    if (isWatch || this.endsFeed) this.output.gather(isWatch);
   }
 
   /** The fast paths append a client's invalidations to its replies, and a proxy has its own path. */
@@ -564,16 +405,15 @@ export class RespConnection
     if (deferred === undefined) return undefined;
     const { commands, count, bytes, laterBytes } = deferred;
     this.#deferred = deferred;
-    this.#door.addPending(bytes);
+    this.#door.memory.countInput(this);
     this.#hasMoreCommands = true;
     if (this.#hasPace && this.#door.pace.isLimited) this.#spend({ commands: count, bytes });
     return [commands, ...splitParts(parts, total - laterBytes)[1]];
   }
 
   #endDeferring(): void {
-    if (this.#deferred !== undefined && !this.isClosed)
-      this.#door.addPending(-this.#deferred.bytes);
     this.#deferred = undefined;
+    this.#door.memory.countInput(this);
   }
 
   giveBack(driver: KernelDriver): boolean {
@@ -594,19 +434,13 @@ export class RespConnection
     return pipeline;
   }
 
-  mayReplyMuch(args: Arguments): boolean {
-    // Writes such as GETEX have large replies too, which shows in the client's unsent bytes.
-    const hasManyUnsent = this.#isFull() || this.#unsentReplyBytes > MAX_AHEAD_BYTES;
-    return hasManyUnsent || this.#door.dispatcher.mayReplyMuch(args);
-  }
-
   send(bytes: Uint8Array): void {
     const isGated = this.#isGated();
     this.#meter.sending(isGated ? 0 : bytes.length);
     this.session.observer?.sending(bytes);
     if (this.#isMuted) return;
     if (!isGated) this.write(bytes);
-    else if (this.takesReplies) this.#door.gate!.append(this.kernelConnection, bytes);
+    else if (this.output.isOpen) this.#door.gate!.append(this.kernelConnection, bytes);
   }
 
   protected override write(output: Uint8Array): void {
@@ -620,14 +454,7 @@ export class RespConnection
       if (this.#skipped.isDone) this.#skipped = undefined;
       if (bytes.length === 0) return;
     }
-    const subscriptions = this.#subscriptionChanges;
-    if (subscriptions === undefined) this.#writeOut(bytes);
-    else subscriptions.write(bytes);
-  }
-
-  #writeOut(bytes: Uint8Array): void {
-    if (this.#heldOutput === undefined) super.write(bytes);
-    else this.#heldOutput.write(bytes, this.#door.outputLimitBytes);
+    super.write(bytes);
   }
 
   /** Sends replies that were waiting for other nodes. */
@@ -639,10 +466,10 @@ export class RespConnection
   /** Called when no reply is waiting for other nodes any longer. */
   released(): void {
     this.#meter.released();
-    this.#pushes.drained();
-    if (this.#admission.hasForecast && !this.isWaiting) this.#endForecast();
-    if (this.waiting && !this.isWaiting) this.#door.largeReplies.resumeSoon();
-    if (this.#endsWhenReleased && !this.isClosed) this.endStream();
+    this.output.pushes.drained();
+    if (!this.isWaiting) this.output.endReply();
+    if (this.waiting && !this.isWaiting) this.#door.memory.resumeSoon();
+    if (this.#endsWhenReleased && !this.isClosed) this.output.end();
   }
 
   /** Counts input that bypasses this connection on its way to the backend. */
@@ -701,19 +528,19 @@ export class RespConnection
   kill(afterReplies: boolean): void {
     if (this.isClosed) return;
     this.session.closing = true;
-    this.#heldOutput?.flush();
+    this.output.endStep(false);
     if (afterReplies) this.#endAfterReplies();
     else this.stream.destroy();
   }
 
   /** Closes the connection once the pending replies are sent. */
   #endAfterReplies(): void {
-    this.#subscriptions?.flush();
+    this.output.subscriptions?.flush();
     if (this.origin?.isGone && !this.session.closing)
       refuseAbandoned([this.takeInput()], (replies) => this.send(replies));
-    this.#heldOutput?.flush();
+    this.output.endStep(false);
     if (this.#isGated()) this.#endsWhenReleased = true;
-    else this.endStream(this.closeGraceMs);
+    else this.output.end(this.closeGraceMs);
   }
 
   /** Runs the buffered input, after an asynchronous reply or at the end of a client pause. */
@@ -749,7 +576,7 @@ export class RespConnection
       parts = [joined(parts).subarray(consumed)];
       total -= consumed;
     }
-    this.#heldOutput?.endStep(this.isWaiting);
+    this.output.endStep(this.isWaiting);
   }
 
   /** Like #runFeed(), but the input after the section waits until the messages are published. */
@@ -790,6 +617,7 @@ export class RespConnection
   /** Feeds the input once. Returns the bytes consumed if the caller must feed the rest. */
   #runFeed(parts: readonly Uint8Array[], total: number): number | undefined {
     const door = this.#door;
+    const { output } = this;
     const { subscriber } = this.session;
     if (subscriber !== undefined) {
       // As in Redis, messages that were published earlier precede the replies to these commands.
@@ -821,13 +649,14 @@ export class RespConnection
       return undefined;
     }
     const { later, stopped, again } = outcome;
-    if (this.#admission.hasForecast) {
-      if (later !== undefined || this.awaitsReply) this.#awaitForecastReply();
-      else this.#endForecast();
+    this.#countState();
+    if (output.isForeseen) {
+      if (later !== undefined || this.awaitsReply) output.awaitReply();
+      else output.endReply();
     }
     // A subscriber with RESP3 can run scripts on the fast paths, which bypass execute().
     if (this.session.subscriber?.isActive && (later || this.isWaiting) && !this.#waitsOnHost) {
-      this.#awaitsScript ||= hasScript(new ChunkRequests(parts, outcome.consumed));
+      this.output.awaitsScript ||= hasScript(new ChunkRequests(parts, outcome.consumed));
     }
     if (this.#isMuted || (later === undefined && !this.isWaiting)) this.#updateMuting();
     if (this.endsFeed && later === undefined && outcome.consumed !== total) return outcome.consumed;
@@ -843,9 +672,11 @@ export class RespConnection
   }
 
   #feed(parts: readonly Uint8Array[], total: number): FeedOutcome {
-    const admission = this.#admission;
-    if (!this.#isHidden && admission.defersInput(parts, total, this.replyBytes)) return DEFERRED;
-    if (admission.hasForecast && this.#isGated()) admission.ignoreSize();
+    if (!this.#isHidden) {
+      const forecast = this.#door.replySizes.forecast(this.session, parts, total);
+      if (!this.output.beginReply(forecast, forecast !== undefined && this.#isGated()))
+        return DEFERRED;
+    }
     if (total >= BULK_BYTES) return this.#feedBulk(parts, total);
     return this.#door.driver.feed(this, parts, total);
   }
@@ -933,7 +764,7 @@ export class RespConnection
     this.isWaiting = true;
     later
       .catch((error: unknown): LateWrite => {
-        if (this.#rest !== undefined || this.#awaitsSeveral) throw error;
+        if (this.output.rest !== undefined || this.#awaitsSeveral) throw error;
         return (reply) => reply.error(`ERR internal error: ${String(error)}`);
       })
       .then((write) => this.#replyLate(write))
@@ -964,7 +795,7 @@ export class RespConnection
     this.session.awaited?.replied(replies.length);
     try {
       this.send(replies);
-      if (this.#admission.hasForecast) this.#endForecast();
+      this.output.endReply();
       this.#isAnswered();
     } catch (error) {
       this.giveUp(error);
@@ -972,8 +803,14 @@ export class RespConnection
   }
 
   protected resume(): void {
-    if (this.#rest !== undefined) {
-      this.#replyOn(this.#rest);
+    const { rest } = this.output;
+    if (rest !== undefined) {
+      // The next part of a reply is requested once the client has read most of the earlier parts.
+      if (this.mustWait()) this.hold(this.#pending.bytes);
+      else {
+        this.session.awaited?.resume();
+        this.#waitFor(rest.next());
+      }
       return;
     }
     const resumeRelay = this.#resumeRelay;
@@ -984,7 +821,7 @@ export class RespConnection
     }
     const next = this.#nextAnswer;
     if (next === undefined) this.#runPending();
-    else if (this.mustWait) this.hold(this.#pending.bytes);
+    else if (this.mustWait()) this.hold(this.#pending.bytes);
     else {
       this.#nextAnswer = undefined;
       this.awaitAnswer();
@@ -995,21 +832,12 @@ export class RespConnection
     if (this.#ended) this.#endAfterReplies();
   }
 
-  /** Requests the next part of a reply as soon as the client has read most of the earlier parts. */
-  #replyOn(rest: RestOfReply): void {
-    if (this.mustWait) this.hold(this.#pending.bytes);
-    else {
-      this.session.awaited?.resume();
-      this.#waitFor(rest.next());
-    }
-  }
-
   #replyLate(write: LateWrite): void {
     this.isWaiting = false;
     if (this.isClosed && this.#deferred !== undefined) this.#drain(write);
     else if (this.closing) write.rest?.abandon();
     if (this.isClosed) return;
-    const before = this.replyBytes;
+    const before = this.output.replyBytes;
     this.#door.writeLate(this, (reply) => {
       if (!this.#discardsReply) write(reply);
       if (this.#awaitsWholeReply && this.origin?.mayBeRefused)
@@ -1018,29 +846,21 @@ export class RespConnection
       this.session.awaited?.replied(reply.length);
     });
     if (write.unrun !== undefined) this.#pending.begin(write.unrun());
-    this.#rest = this.session.closing ? undefined : write.rest;
-    const restBytes = this.#restBytes;
-    this.#restBytes =
-      this.#rest === undefined
-        ? 0
-        : Math.max(restBytes, this.#rest.heldBytes + this.replyBytes - before);
-    if (this.#admission.hasForecast) this.#endForecast();
-    else if (this.#restBytes !== restBytes) this.#noteUnwritten();
-    if (this.#rest !== undefined) {
-      this.#replyOn(this.#rest);
-      return;
-    }
-    this.#isAnswered();
+    this.output.wrotePart(this.session.closing ? undefined : write.rest, before);
+    if (this.output.rest === undefined) this.#isAnswered();
+    else this.resume();
   }
 
   /** Continues after an asynchronous reply has been sent completely. */
   #isAnswered(): void {
     this.#awaitsSeveral = false;
+    this.#runningBytes = 0;
+    this.#countState();
     if (!this.#isPausing) this.origin?.noteAnswer();
     this.#isPausing = false;
-    if (this.#nextAnswer === undefined) this.#awaitsScript = false;
+    if (this.#nextAnswer === undefined) this.output.awaitsScript = false;
     this.#meter.answered();
-    this.#sendHeldPushes();
+    this.output.sendHeldPushes();
     if (this.session.closing) {
       this.#endAfterReplies();
       return;
@@ -1048,7 +868,7 @@ export class RespConnection
     this.#updateMuting();
     this.#pending.forgetProgress();
     this.resume();
-    this.#heldOutput?.endStep(this.isWaiting);
+    this.output.endStep(this.isWaiting);
   }
 
   /** Refuses input that does not fit into linear memory. Rethrows any other error. */
@@ -1103,5 +923,3 @@ const MAX_REFED_BYTES = 256 * 1024;
 const MAX_LONG_FEEDS = 16;
 /** Input of at least this size counts as a bulk load. */
 const BULK_BYTES = 16 * 1024;
-/** The next part of a reply waits while more than this many bytes are unread. */
-const MAX_AHEAD_BYTES = 1024 * 1024;

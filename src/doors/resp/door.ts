@@ -15,15 +15,20 @@ import type { Dispatcher } from "../../server/dispatcher.ts";
 import { isHidden, type OwnRole } from "../../server/own-connections.ts";
 import { MAX_REPLY_BYTES } from "../../store/reply.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
+import type { ClientMemory, MemoryLimits } from "../client-memory.ts";
+import {
+  type ConnectionLimits,
+  isLoopback,
+  OpenConnections,
+  type Refusal,
+  refuseClient,
+} from "../open-connections.ts";
 import { Pace, type PaceLimits } from "../pace.ts";
-import { PushBacklog } from "../push-backlog.ts";
 import type { WatchedStream } from "../watch/watched-stream.ts";
 import { ChunkMeter } from "./chunk-meter.ts";
 import { RespConnection } from "./connection.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { InputBlocks } from "./input-blocks.ts";
-import { LargeReplies } from "./large-replies.ts";
 import type { ReplyGate } from "./reply-gate.ts";
 import { ReplySizes } from "./reply-sizes.ts";
 
@@ -32,6 +37,7 @@ export interface RespDoorParts {
   readonly node: RingletNode;
   readonly dispatcher: Dispatcher;
   readonly limits: RespDoorLimits;
+  readonly memory: ClientMemory;
   /**
    * Returns the stream that the connection reads. In proxy mode, commands that are relayed to the
    * backend bypass it.
@@ -40,27 +46,13 @@ export interface RespDoorParts {
 }
 
 /** The limits of a door. They are read on every use, so they can change at run time. */
-export interface RespDoorLimits extends PaceLimits {
+export interface RespDoorLimits extends PaceLimits, MemoryLimits, ConnectionLimits {
   /** Maximum number of clients. Further clients are refused with an error. */
   readonly maxClients: number;
   /** Maximum number of clients from one address. */
   readonly clientsPerAddress: number;
-  /** Maximum bytes of unsent replies per client. Beyond it, the client's commands are suspended. */
-  readonly outputLimitBytes: number;
   /** Maximum size of a command including all arguments, in bytes. */
   readonly maxRequestBytes: number;
-  /**
-   * Maximum total bytes of incomplete commands, unread replies and unread pushes. Beyond it, reading
-   * from the largest clients pauses, large replies wait, and stalled subscribers are disconnected.
-   */
-  readonly inFlightBudgetBytes: number;
-  /**
-   * While the budget is exceeded, a client with large buffers is disconnected after this many ms
-   * without progress.
-   */
-  readonly stalledRequestMs: number;
-  /** A client that sends nothing for this many ms is disconnected. 0 disables the timeout. */
-  readonly idleTimeoutMs: number;
   /** Whether remote clients are refused while no authentication is configured. */
   readonly protectedMode: boolean;
 }
@@ -82,7 +74,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly meter: ChunkMeter;
   readonly inputBlocks: InputBlocks;
   readonly replySizes: ReplySizes;
-  readonly largeReplies: LargeReplies;
+  readonly memory: ClientMemory;
   readonly log: Logger;
   readonly #node: RingletNode;
   readonly #limits: RespDoorLimits;
@@ -104,7 +96,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.#node = parts.node;
     this.#limits = parts.limits;
     this.#serve = parts.serve;
-    this.inputBlocks = new InputBlocks(parts.node.runtime.buffers);
+    this.memory = parts.memory;
+    this.inputBlocks = new InputBlocks(parts.memory, parts.node.runtime.buffers);
     this.#late = new RespWriter(parts.node.runtime.buffers);
     const { ring } = parts.node;
     this.gate = ring?.replies;
@@ -114,15 +107,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       this.driver = (parts.dispatcher.forwarding ?? strict).inFrontOf(driver);
     });
     ring?.replies.onRelease(this);
-    const { pauses, runtime } = parts.node;
-    this.#open = new OpenConnections(parts.limits, this.log, pauses, runtime.buffers);
-    this.replySizes = new ReplySizes(parts.dispatcher, this.#open.output);
-    this.largeReplies = new LargeReplies({
-      runtime: parts.node.runtime,
-      limits: parts.limits,
-      output: this.#open.output,
-      resumeHeld: () => this.#resumeHeld(),
-    });
+    this.#open = new OpenConnections(parts.limits);
+    this.replySizes = new ReplySizes(parts.dispatcher, parts.memory);
     this.pace = new Pace(parts.limits, parts.node.runtime, this.log);
     this.meter = new ChunkMeter(parts.dispatcher);
     const { store } = parts.node;
@@ -138,21 +124,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     );
   }
 
-  get outputLimitBytes(): number {
-    return this.#limits.outputLimitBytes;
-  }
-
   get maxRequestBytes(): number {
     return this.#limits.maxRequestBytes;
-  }
-
-  get delaysReplies(): boolean {
-    return this.#open.output.delaysReplies;
-  }
-
-  /** Total bytes buffered for clients. */
-  get heldBytes(): number {
-    return this.#open.heldBytes;
   }
 
   /** The open connections, except the hidden ones. */
@@ -207,6 +180,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     const connection = new RespConnection(this, served, session, !isTrusted, role);
     connection.watchThrough(origin);
     if (!isHidden(role)) this.#open.add(connection);
+    this.memory.add(connection);
     if (role === "embedded") this.#embeddedCount++;
     this.#node.wake();
     this.#byAddress.set(kernelConnection, connection);
@@ -348,41 +322,6 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       // The writer is shared, so none of these bytes may leak into the next client's reply.
       this.#late.clear();
     }
-  }
-
-  noteReplies(connection: RespConnection): void {
-    this.#open.output.note(connection, this.now());
-    this.#node.wake();
-  }
-
-  recount(connection: RespConnection): void {
-    this.#open.output.recount(connection);
-  }
-
-  newBacklog(stream: ByteStream): PushBacklog {
-    const budgetBytes = () => this.#limits.inFlightBudgetBytes;
-    return new PushBacklog(stream, this.#open.output.blocks, budgetBytes);
-  }
-
-  hold(connection: RespConnection): void {
-    this.#open.hold(connection);
-  }
-
-  drained(connection: RespConnection): void {
-    this.#open.output.drained(connection);
-    this.#open.resumeHeld();
-  }
-
-  #resumeHeld(): void {
-    try {
-      this.#open.resumeHeld();
-    } catch (error) {
-      this.#node.traps.absorb(error);
-    }
-  }
-
-  addPending(bytes: number): void {
-    this.#open.addPending(bytes, this.now());
   }
 
   release(kernelConnection: number, bytes: Uint8Array): void {

@@ -4,6 +4,7 @@
  * every few MB, which stalls all clients.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
+import type { ClientMemory } from "../client-memory.ts";
 
 const BLOCK_BYTES = 256 * 1024;
 /**
@@ -11,21 +12,19 @@ const BLOCK_BYTES = 256 * 1024;
  * than most clients need.
  */
 const MAX_BLOCKS = 8;
-/**
- * The limit for all long blocks together. A long block is lent before its input has arrived, so
- * the budget for buffered input does not cover it.
- */
-const MAX_LONG_BYTES = 64 * 1024 * 1024;
+/** A long block is lent before its input has arrived, so only up to this share of the budget. */
+const LONG_SHARE = 1 / 4;
 
 export class InputBlocks {
   readonly #free: Uint8Array[] = [];
   #made = 0;
   readonly #pool: BufferPool | undefined;
-  /** The long blocks that are lent out, and their total size. */
+  readonly #memory: ClientMemory;
+  /** The long blocks that are lent out. */
   readonly #long = new Set<Uint8Array>();
-  #longBytes = 0;
 
-  constructor(pool?: BufferPool) {
+  constructor(memory: ClientMemory, pool?: BufferPool) {
+    this.#memory = memory;
     this.#pool = pool;
   }
 
@@ -39,19 +38,16 @@ export class InputBlocks {
 
   /** Like lend(), for a block of about the given size. */
   lendLong(bytes: number): Uint8Array | undefined {
-    if (this.#pool === undefined || this.#longBytes + bytes > MAX_LONG_BYTES) return undefined;
+    const { inputBytes, limits } = this.#memory;
+    if (!this.#pool || inputBytes + bytes > limits.inFlightBudgetBytes * LONG_SHARE)
+      return undefined;
     const block = this.#pool.take(bytes);
     this.#long.add(block);
-    this.#longBytes += block.length;
     return block;
   }
 
   takeBack(block: Uint8Array): void {
-    if (!this.#long.delete(block)) {
-      this.#free.push(block);
-      return;
-    }
-    this.#longBytes -= block.length;
-    this.#pool!.give(block);
+    if (this.#long.delete(block)) this.#pool!.give(block);
+    else this.#free.push(block);
   }
 }

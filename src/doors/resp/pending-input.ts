@@ -9,31 +9,33 @@ const LONG_BYTES = 16 * 1024;
 /** The space in such a block for the arguments that follow a long value. */
 const TRAILER_BYTES = 1024;
 
-/** The services that the buffer needs from the door. */
-export interface InputOwner {
-  readonly inputBlocks: InputBlocks;
-  /** Reports a change in the number of buffered bytes, which may be negative. */
-  addPending(bytes: number): void;
-}
-
 export class PendingInput {
-  readonly #door: InputOwner;
+  readonly #blocks: InputBlocks;
+  readonly #changed: () => void;
   #parts: Uint8Array[] = [];
   /** The block borrowed from the pool. #inBlock is the part of it that is in use. */
   #block: Uint8Array | undefined;
   #inBlock: Uint8Array = EMPTY;
   #bytes = 0;
+  #isBlockLong = false;
   /** The minimum number of buffered bytes at which parsing is worth another attempt. */
   neededBytes = 0;
   /** Bytes of a long command that the kernel has already scanned. */
   scannedBytes = 0;
 
-  constructor(door: InputOwner) {
-    this.#door = door;
+  /** `changed` is called whenever the size changes. */
+  constructor(blocks: InputBlocks, changed: () => void) {
+    this.#blocks = blocks;
+    this.#changed = changed;
   }
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The unused part of a block that was borrowed for a long command. */
+  get spareBytes(): number {
+    return this.#isBlockLong ? this.#block!.length - this.#inBlock.length : 0;
   }
 
   /**
@@ -48,13 +50,13 @@ export class PendingInput {
   push(bytes: Uint8Array): void {
     if (!this.#putInBlock(bytes) && !this.#putInLongerBlock(bytes)) this.#parts.push(bytes.slice());
     this.#bytes += bytes.length;
-    this.#door.addPending(bytes.length);
+    this.#changed();
   }
 
   #putInBlock(bytes: Uint8Array): boolean {
     const at = this.#inBlock.length;
     if (at !== 0 && this.#parts.at(-1) !== this.#inBlock) return false;
-    this.#block ??= this.#door.inputBlocks.lend(bytes.length);
+    this.#block ??= this.#blocks.lend(bytes.length);
     if (this.#block === undefined || at + bytes.length > this.#block.length) return false;
     this.#block.set(bytes, at);
     this.#inBlock = this.#block.subarray(0, at + bytes.length);
@@ -73,12 +75,12 @@ export class PendingInput {
 
   /** Replaces #parts with a copy of the end of `parts`, if a block of `size` bytes is available. */
   #gather(parts: readonly Uint8Array[], offset: number, length: number, size: number): boolean {
-    const { inputBlocks } = this.#door;
-    const block = inputBlocks.lendLong(size);
+    const block = this.#blocks.lendLong(size);
     if (block === undefined) return false;
     copyTail(parts, offset, block);
-    if (this.#block !== undefined) inputBlocks.takeBack(this.#block);
+    if (this.#block !== undefined) this.#blocks.takeBack(this.#block);
     this.#block = block;
+    this.#isBlockLong = true;
     this.#inBlock = block.subarray(0, length);
     this.#parts = [this.#inBlock];
     return true;
@@ -105,12 +107,13 @@ export class PendingInput {
   take(use?: (parts: readonly Uint8Array[]) => void): void {
     const [parts, block] = [this.#parts, this.#block];
     this.#block = undefined;
+    this.#isBlockLong = false;
     this.#inBlock = EMPTY;
     this.#set([], 0);
     try {
       use?.(parts);
     } finally {
-      if (block !== undefined) this.#door.inputBlocks.takeBack(block);
+      if (block !== undefined) this.#blocks.takeBack(block);
     }
   }
 
@@ -137,11 +140,10 @@ export class PendingInput {
   }
 
   #set(parts: Uint8Array[], bytes: number): void {
-    const more = bytes - this.#bytes;
     this.#parts = parts;
     this.#bytes = bytes;
     this.forgetProgress();
-    this.#door.addPending(more);
+    this.#changed();
   }
 }
 

@@ -11,7 +11,8 @@ import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
+import type { ClientMemory } from "../client-memory.ts";
+import { LARGE_REPLY_BYTES } from "../client-output.ts";
 import { splitParts } from "./pending-input.ts";
 import { RequestWalker } from "./request-walker.ts";
 
@@ -47,7 +48,7 @@ const MAX_PROBES = { member: 1, proxy: 4 } as const;
 
 export class ReplySizes {
   readonly #node: Dispatcher;
-  readonly #output: { readonly replyBytes: number; readonly delaysReplies: boolean };
+  readonly #memory: ClientMemory;
   readonly #remembered = new Map<RequestKey, number>();
   /** The number of unanswered probes, by request. */
   readonly #probes = new Map<RequestKey, number>();
@@ -57,12 +58,9 @@ export class ReplySizes {
   /** Whether the ring's latest replica sets include one without this member. */
   #placement: { readonly sets: object; readonly forwards: boolean } | undefined;
 
-  constructor(
-    node: Dispatcher,
-    output: { readonly replyBytes: number; readonly delaysReplies: boolean },
-  ) {
+  constructor(node: Dispatcher, memory: ClientMemory) {
     this.#node = node;
-    this.#output = output;
+    this.#memory = memory;
   }
 
   /** Returns undefined if the input was not examined, or has only small replies. */
@@ -72,13 +70,12 @@ export class ReplySizes {
     total: number,
   ): Forecast | undefined {
     const node = this.#node;
-    const output = this.#output;
     if (this.#isCalm && !this.#samples()) return undefined;
     if (!session.authenticated || node.backend !== undefined) return undefined;
     const input = joined(total <= MAX_INPUT_BYTES ? parts : splitParts(parts, MAX_INPUT_BYTES)[0]);
     const requests = new RequestWalker(input);
     let forecast: Forecast | undefined;
-    for (let at = 0, left = output.delaysReplies ? MAX_REQUESTS : 1; left > 0; left--) {
+    for (let at = 0, left = this.#memory.delaysReplies ? MAX_REQUESTS : 1; left > 0; left--) {
       const end = requests.endOf(at);
       if (end < 0) break;
       const { name } = requests;
@@ -97,7 +94,7 @@ export class ReplySizes {
 
   /** True if no large replies are unread or expected, and no request in #repeated is unanswered. */
   get #isCalm(): boolean {
-    return this.#output.replyBytes === 0 && this.#repeated.size === 0;
+    return this.#memory.replyBytes === 0 && this.#repeated.size === 0;
   }
 
   /** Decides whether to examine the next chunk of input while #isCalm is true. */
@@ -184,9 +181,10 @@ export class ReplySizes {
     return (this.#probes.get(request) ?? 0) >= most && !this.#remembered.has(request);
   }
 
-  /** Records that a probe has arrived, whether it runs or waits. */
-  noteProbe(request: RequestKey): void {
+  /** Records that a probe has arrived, and returns true if it must wait. */
+  noteProbe(request: RequestKey): boolean {
     if (this.#probes.has(request)) this.#repeated.add(request);
+    return this.hasEnoughProbes(request);
   }
 
   beginProbe(request: RequestKey): void {

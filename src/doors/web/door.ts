@@ -18,7 +18,7 @@ import { hostOf } from "../../link/failure.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
 import { CLOSINGS, type ClosingReason } from "../../transport/closing.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { LARGE_REPLY_BYTES } from "../flight-budget.ts";
+import { LARGE_REPLY_BYTES } from "../client-output.ts";
 import type { HttpClient, HttpRefusal } from "../http/stats.ts";
 import { readBody } from "./body.ts";
 import { failure, pageAt, reply, takesJson, type WebAnswer, type WebPage } from "./commands.ts";
@@ -48,8 +48,7 @@ export interface WebDoorParts {
     | {
         readonly session: { readonly isRestricted: boolean };
         readonly isRefused?: boolean;
-        countBufferedReplies?(): void;
-        countUnencodedReply?(bytes: number): void;
+        readonly output?: { countBufferedReplies(): void; countUnencoded(bytes: number): void };
       }
     | undefined;
   /** Returns true if a refused client's HTTP connection of this age should be closed. */
@@ -220,7 +219,7 @@ export class WebDoor {
     if (request.signal.aborted) hangUp();
     let accepted: ReturnType<WebDoorParts["accept"]>;
     if (socket !== undefined) {
-      const countWaiting = (bytes: number) => accepted?.countUnencodedReply?.(bytes);
+      const countWaiting = (bytes: number) => accepted?.output?.countUnencoded(bytes);
       connection.pacing = { budget: this.#encoding, pool: runtime.buffers, countWaiting };
     }
     const end = (body: WebAnswer["body"] = ""): void => {
@@ -232,7 +231,7 @@ export class WebDoor {
       }
       if (socket !== undefined && body.length >= LARGE_REPLY_BYTES) {
         connection.holdResponse(socket, body.length);
-        accepted?.countBufferedReplies?.();
+        accepted?.output?.countBufferedReplies();
         return;
       }
       request.signal.removeEventListener("abort", hangUp);

@@ -36,6 +36,8 @@ const ATTEMPTS = 5;
 const MAX_OPEN_KEYS = 8;
 /** Matches the errors of older releases, of clusters before their format switch, and of ACL rules. */
 const UNSUPPORTED = /^(ERR|NOPERM) /;
+/** The node cannot hold a copy of the value beside those of other cursors. */
+const NO_BUDGET = /\(in-flight-budget\)/;
 const LOST = /^LOST /;
 
 export class PartReader {
@@ -62,8 +64,13 @@ export class PartReader {
       for (const [at, key] of some.entries()) {
         const error = errorOf(replies[at]!);
         if (error === undefined) yield* this.#readValue(key, replies[at]!);
-        else refused.push(key);
-        this.refusal = error ?? this.refusal;
+        else if (some.length > 1 && NO_BUDGET.test(error)) {
+          unread.unshift(key);
+          this.#openKeys = 1;
+        } else {
+          refused.push(key);
+          this.refusal = error;
+        }
       }
     }
     return refused.concat(unread);

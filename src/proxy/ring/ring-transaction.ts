@@ -70,7 +70,7 @@ export class RingTransaction {
     this.#isBroken = true;
     this.#commands = [];
     this.#messages = [];
-    this.#bytes = 0;
+    this.#bytes = this.#parts.session.queuedInProxyBytes = 0;
   }
 
   /** Discards the queued commands and the watched keys. */
@@ -79,7 +79,7 @@ export class RingTransaction {
     this.#messages = [];
     this.#keys = [];
     this.#set = undefined;
-    this.#bytes = 0;
+    this.#bytes = this.#parts.session.queuedInProxyBytes = 0;
     this.#isBroken = false;
     this.#watched = new WatchedKeys();
     this.#parts.session.watchedInProxy = undefined;
@@ -188,6 +188,7 @@ export class RingTransaction {
     const { ring, maxTransactionBytes } = this.#parts;
     const limit = maxTransactionBytes();
     for (const argument of args) this.#bytes += argument.length;
+    this.#parts.session.queuedInProxyBytes = this.#bytes;
     try {
       this.#set = ring.commands.join(this.#set, { name, args });
     } catch (error) {

@@ -22,8 +22,8 @@ const after = (delayMs: number, task: () => void) =>
   timerOf(real.setTimeout(task, delayMs).unref(), real.clearTimeout);
 
 /** Returns a value format with DUMPPART and a faster MDUMP. It has a state, so each node needs its own. */
-export const nodeValues = (): ValueFormat =>
-  withBatches(redisValues, loadRdbModule, { ...nodeRuntime, after });
+export const nodeValues = (admits?: (bytes: number) => boolean): ValueFormat =>
+  withBatches(redisValues, loadRdbModule, { ...nodeRuntime, after }, admits);
 
 export const nodeCommands: CommandSet = {
   ...allCommands,

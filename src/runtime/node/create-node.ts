@@ -216,7 +216,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       import("../../conf/startup-parameters.ts"),
     ]);
     findStartupParameter = startupParameter;
-    node!.store.valueFormat = nodeValues();
+    node!.store.valueFormat = nodeValues((bytes) => served.memory.admitsState(bytes));
     return nodeCommands;
   };
   let forwardingModule: { readonly Forwarding: typeof Forwarding } | undefined;

@@ -31,7 +31,7 @@ export class Cursors {
   readonly #runtime: Pick<Runtime, "after" | "randomBytes">;
   readonly #open = new Map<number, { readonly cursor: Cursor; timer: Timer }>();
   readonly #maxBytes: number;
-  #bytes = 0;
+  bytes = 0;
 
   constructor(runtime: Pick<Runtime, "after" | "randomBytes">, memory = new QueryMemoryPool()) {
     this.#maxBytes = memory.maxRowsBytes;
@@ -51,7 +51,7 @@ export class Cursors {
 
   /** Stores a cursor, and returns its ID. Throws if the node has too many. */
   add(cursor: Cursor): number {
-    if (this.#open.size >= MAX_CURSORS || this.#bytes + cursor.bytes > this.#maxBytes) {
+    if (this.#open.size >= MAX_CURSORS || this.bytes + cursor.bytes > this.#maxBytes) {
       throw new CommandError(
         `ERR Too many cursors (the limits are ${MAX_CURSORS} cursors and ${this.#maxBytes} bytes): read cursors to the end, or close them with FT.CURSOR DEL`,
       );
@@ -59,7 +59,7 @@ export class Cursors {
     let id = 1 + this.#runtime.randomBytes(ID_BYTES).reduce((sum, byte) => sum * 256 + byte, 0);
     while (this.#open.has(id)) id++;
     this.#open.set(id, { cursor, timer: this.#expire(id, cursor) });
-    this.#bytes += cursor.bytes;
+    this.bytes += cursor.bytes;
     return id;
   }
 
@@ -76,7 +76,7 @@ export class Cursors {
     const open = this.#open.get(id);
     if (open === undefined) return;
     open.timer.cancel();
-    this.#bytes -= open.cursor.bytes;
+    this.bytes -= open.cursor.bytes;
     this.#open.delete(id);
   }
 

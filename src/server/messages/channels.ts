@@ -45,6 +45,8 @@ const REST = 4;
 const FEW_CLIENTS = 8;
 /** Shorter delays are not worth a timer. */
 const MIN_REST_MS = 0.3;
+/** The estimated memory of a channel or pattern and of each of its subscribers, without the name. */
+const ENTRY_BYTES = { channel: 400, subscriber: 80 } as const;
 /** The message type for each kind of subscription. */
 const MESSAGE_TYPES = { channel: "message", pattern: "pmessage", shard: "smessage" } as const;
 
@@ -69,6 +71,8 @@ export class Channels {
   #isFlushing = false;
   /** The monotonic time until which messages are buffered. */
   #restsUntil = 0;
+  /** The estimated memory of the channels and patterns. Subscribers count their own. */
+  bytes = 0;
   readonly eventAudience = new EventAudience();
   readonly counters = { published: 0, delivered: 0, subscribers: 0 };
 
@@ -104,12 +108,14 @@ export class Channels {
       subscriber.leave = subscriber.client.addPusher({ drained: () => {}, closed });
     }
     names.add(name);
+    subscriber.bytes += ENTRY_BYTES.subscriber + name.length;
     subscriber.hasChanged = true;
     const all = this.#all[kind];
     let subscription = all.get(name);
     if (subscription === undefined) {
       subscription = { name: fromLatin1(name), subscribers: new Set() };
       all.set(name, subscription);
+      this.bytes += ENTRY_BYTES.channel + name.length;
       this.eventAudience.count(kind, name, 1);
     }
     subscription.subscribers.add(subscriber);
@@ -123,6 +129,7 @@ export class Channels {
 
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     if (!subscriber.names[kind].delete(name)) return;
+    subscriber.bytes -= ENTRY_BYTES.subscriber + name.length;
     // Buffered messages must arrive before the unsubscribe confirmation.
     this.sendBuffered(subscriber);
     subscriber.hasChanged = true;
@@ -130,6 +137,7 @@ export class Channels {
     subscription.subscribers.delete(subscriber);
     if (subscription.subscribers.size === 0) {
       this.#all[kind].delete(name);
+      this.bytes -= ENTRY_BYTES.channel + name.length;
       this.eventAudience.count(kind, name, -1);
     }
     this.#note(kind, subscription);

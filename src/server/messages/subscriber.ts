@@ -45,6 +45,8 @@ export class Subscriber {
     pattern: new Set(),
     shard: new Set(),
   };
+  /** The estimated memory of `names`. */
+  bytes = 0;
   /** Ends the client's exemption from the idle timeout. */
   leave: (() => void) | undefined;
   /** True from a change of `names` until the connection waits for other members to learn of it. */

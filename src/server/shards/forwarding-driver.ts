@@ -89,7 +89,7 @@ export class ForwardingDriver implements RequestDriver {
   #forward(client: SessionClient, parts: readonly Uint8Array[], total: number): FeedOutcome {
     const { host, strict, router } = this.#parts;
     const session = client.session as ClientState;
-    if (!session.isPlainAndStrict || client.mustWait)
+    if (!session.isPlainAndStrict || client.mustWait?.())
       return this.#kernel.feed(client, parts, total);
     const input = joined(parts);
     const ends: number[] = [];

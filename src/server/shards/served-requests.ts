@@ -46,7 +46,7 @@ export class ServedRequests implements SessionClient {
     return this.session.protocol;
   }
 
-  get mustWait(): boolean {
+  mustWait(): boolean {
     return this.#bytes >= PART_BYTES;
   }
 
@@ -62,7 +62,7 @@ export class ServedRequests implements SessionClient {
     this.#hasSkipped = false;
     const { body } = served.call;
     let at = 0;
-    while (at < body.length && !this.mustWait && !this.#hasSkipped && !this.#isAbandoned) {
+    while (at < body.length && !this.mustWait() && !this.#hasSkipped && !this.#isAbandoned) {
       const rest = at === 0 ? body : body.subarray(at);
       const { consumed, later } = driver.feed(this, [rest], rest.length);
       if (consumed === 0 && later === undefined) break;
@@ -105,10 +105,6 @@ export class ServedRequests implements SessionClient {
     throw new Error("forwarded requests are not dispatched");
   }
 
-  mayReplyMuch(): boolean {
-    return true;
-  }
-
   get #isAbandoned(): boolean {
     return this.#served?.cancelledBy === "caller";
   }
@@ -122,7 +118,7 @@ export class ServedRequests implements SessionClient {
   async #continue({ part, next }: NonNullable<Delivery>): Promise<void> {
     await this.#write(part);
     // `next` only ever has reads left, and the caller sends those again.
-    if (next === undefined || this.mustWait || this.#isAbandoned) {
+    if (next === undefined || this.mustWait() || this.#isAbandoned) {
       this.#hasSkipped ||= next !== undefined;
       return;
     }
@@ -141,7 +137,7 @@ export class ServedRequests implements SessionClient {
       const { rest, unrun } = write;
       if (unrun !== undefined) this.#hasSkipped = true;
       if (rest === undefined) return;
-      if (this.mustWait) await this.#sendPart(rest);
+      if (this.mustWait()) await this.#sendPart(rest);
       if (this.#isAbandoned) return rest.abandon();
       next = rest.next();
     }

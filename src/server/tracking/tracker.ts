@@ -39,6 +39,7 @@ export class Tracker implements ScriptReads, KeyTracker {
   isChosen = false;
   readonly keys = new Set<string>();
   readonly prefixes = new Set<string>();
+  prefixBytes = 0;
   readonly pending: Invalidations;
   readonly #host: TrackerHost;
   readonly #client: TrackedClient;

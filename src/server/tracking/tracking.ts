@@ -7,8 +7,8 @@ import type { Visibility } from "../../ring/changes/visibility.ts";
 import { ChangedKeys, type ChangedKeysHost, type ChangeListener } from "./changed-keys.ts";
 import type { Invalidations } from "./invalidations.ts";
 
-/** The limit of the table's estimated size, which also bounds long keys and many clients. */
-const MAX_TABLE_BYTES = 128 * 1024 * 1024;
+/** The table may take this share of --in-flight-budget, which bounds long keys and many clients. */
+const BUDGET_SHARE = 1 / 2;
 /** The estimated memory of a key apart from its name, and of each client that has cached it. */
 const KEY_BYTES = 220;
 const ITEM_BYTES = 60;
@@ -35,6 +35,8 @@ interface Tracker {
   readonly needed: Visibility;
   readonly keys: Set<string>;
   readonly prefixes: Set<string>;
+  /** The estimated memory of `prefixes`. */
+  prefixBytes: number;
   readonly pending: Invalidations;
 }
 
@@ -45,7 +47,8 @@ export class Tracking implements ChangeListener {
   readonly #keys = new Map<string, Set<Tracker>>();
   readonly #prefixes = new Map<string, Set<Tracker>>();
   #items = 0;
-  #bytes = 0;
+  /** The estimated memory of the table of keys. */
+  bytes = 0;
   /** Undefined while no client uses tracking. */
   #changes: ChangedKeys | undefined;
   #idleTicks = 0;
@@ -55,6 +58,7 @@ export class Tracking implements ChangeListener {
   constructor(host: TrackingHost) {
     this.#host = host;
     host.settings.onChange("trackingMaxKeys", () => this.#trim());
+    host.settings.onChange("inFlightBudgetBytes", () => this.#trim());
   }
 
   get counts() {
@@ -102,6 +106,7 @@ export class Tracking implements ChangeListener {
   }
 
   addPrefix(tracker: Tracker, prefix: string): void {
+    if (!tracker.prefixes.has(prefix)) tracker.prefixBytes += KEY_BYTES + prefix.length;
     tracker.prefixes.add(prefix);
     this.#prefixes.set(prefix, (this.#prefixes.get(prefix) ?? new Set()).add(tracker));
   }
@@ -115,12 +120,12 @@ export class Tracking implements ChangeListener {
     if (trackers === undefined) {
       trackers = new Set();
       this.#keys.set(key, trackers);
-      this.#bytes += KEY_BYTES + key.length;
+      this.bytes += KEY_BYTES + key.length;
     }
     trackers.add(tracker);
     tracker.keys.add(key);
     this.#items++;
-    this.#bytes += ITEM_BYTES + key.length;
+    this.bytes += ITEM_BYTES + key.length;
     this.#trim();
   }
 
@@ -158,7 +163,7 @@ export class Tracking implements ChangeListener {
     }
     this.#keys.clear();
     this.#items = 0;
-    this.#bytes = 0;
+    this.bytes = 0;
   }
 
   broadcast(key: string | undefined, isDue: (needed: Visibility) => boolean): void {
@@ -203,17 +208,18 @@ export class Tracking implements ChangeListener {
     trackers.delete(tracker);
     tracker.keys.delete(key);
     this.#items--;
-    this.#bytes -= ITEM_BYTES + key.length;
+    this.bytes -= ITEM_BYTES + key.length;
     if (trackers.size !== 0) return;
     this.#keys.delete(key);
-    this.#bytes -= KEY_BYTES + key.length;
+    this.bytes -= KEY_BYTES + key.length;
   }
 
   /** Invalidates the oldest keys if the table exceeds a limit. */
   #trim(): void {
     const maxKeys = this.#host.settings.get("trackingMaxKeys") || Number.POSITIVE_INFINITY;
+    const maxBytes = this.#host.settings.get("inFlightBudgetBytes") * BUDGET_SHARE;
     const fits = (share: number) =>
-      this.#keys.size <= Math.ceil(share * maxKeys) && this.#bytes <= share * MAX_TABLE_BYTES;
+      this.#keys.size <= Math.ceil(share * maxKeys) && this.bytes <= share * maxBytes;
     if (fits(1)) return;
     for (const key of this.#keys.keys()) {
       if (fits(TRIMMED_SHARE)) return;

@@ -14,6 +14,7 @@ export interface SearchHooks {
   };
   /** True if a cursor of FT.AGGREGATE or FT.HYBRID is open. */
   readonly hasCursors: boolean;
+  readonly cursorBytes: number;
   counters(): SearchCounters;
   /** Stops all indexing. */
   close(): void;

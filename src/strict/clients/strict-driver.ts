@@ -171,7 +171,7 @@ export class StrictDriver implements RequestDriver {
     const bytes = joined(parts);
     const mode = scanModeOf(session);
     let at = 0;
-    while (!client.mustWait) {
+    while (!client.mustWait?.()) {
       const { slots } = databases;
       if (slots === "none") break;
       const filter = slots && (this.#narrow?.(slots) ?? slots);
@@ -241,7 +241,7 @@ export class StrictDriver implements RequestDriver {
     const mayServe =
       slots === undefined && session.reads !== "logged" && this.#framed?.declines(client) === false;
     let at = 0;
-    while (mayServe && !client.mustWait) {
+    while (mayServe && !client.mustWait?.()) {
       const tracker = session.strictTracker;
       if (tracker === undefined) break;
       const { units, readKeys } = this.#units.scanTracked(session, tracker, bytes, at);

@@ -127,8 +127,9 @@ export class ProposalRunner {
       readableKeys: undefined as Proposal["readableKeys"],
       permissions: undefined as StrictTransaction["permissions"],
       closing: false,
-      mustWait: false,
-      mayReplyMuch: () => false,
+      isSliceFull: false,
+      mustWait: (next?: number | Arguments): boolean =>
+        typeof next !== "object" && this.#client.isSliceFull,
       execute: (args: Arguments, reply: RespWriter) =>
         this.#executeTimed(args, reply) ?? this.#interruption(reply),
       giveBack: () => this.#runsObserved(),
@@ -199,12 +200,12 @@ export class ProposalRunner {
     try {
       const outcome = this.#feed(proposal, proposal.database, proposal.bytes, (bytes) => {
         take(bytes);
-        client.mustWait = slice?.isFull(0) === true;
+        client.isSliceFull = slice?.isFull(0) === true;
       });
       if (outcome.later === INTERRUPTED) outcome.later = undefined;
       return outcome;
     } finally {
-      client.mustWait = false;
+      client.isSliceFull = false;
       this.#slice = undefined;
       this.#client.readableKeys = undefined;
     }

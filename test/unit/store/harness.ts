@@ -120,8 +120,6 @@ export class Harness {
         kernelConnection: this.#kernelConnection,
         protocol: this.protocol,
         closing: false,
-        mustWait: false,
-        mayReplyMuch: () => false,
         execute: (args, reply) => this.#execute(args, reply),
         send: (bytes) => {
           this.#sent += textOf(bytes);

@@ -41,6 +41,7 @@ export function listenForWeb(
       ...webOptions(door, settings, tls),
       keepAlive,
       responses,
+      memory: served.memory,
       admission: { ...admission, protocol: tls === undefined ? "web" : undefined },
     });
   return listenWeb(served, listen, codec);
@@ -58,7 +59,7 @@ export function listenForOperators(
   const { settings } = served.node;
   const secured = statsTls(settings, tls);
   const listen = (handler: HttpHandler) =>
-    listenWithStatsSettings(address, handler, settings, secured);
+    listenWithStatsSettings(address, handler, settings, secured, served.memory);
   return listenStats(served, listen, loadClientCodec);
 }
 
@@ -68,9 +69,11 @@ export function listenWithStatsSettings(
   handler: HttpHandler,
   settings: Settings,
   tls: TlsOptions | undefined,
+  memory?: HttpOptions["memory"],
 ): Promise<Listener> {
   return listenHttp(address, handler, {
     tls,
+    memory,
     createExtension: tls === undefined ? statsExtension().create : undefined,
     nextRequestMs: nextRequestMs(settings),
     // Only the console's commands have a body.

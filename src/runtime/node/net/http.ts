@@ -5,6 +5,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { isLoopback } from "../../../base/host-port.ts";
+import type { ClientMemory } from "../../../doors/client-memory.ts";
 import type { HttpHandler, HttpRefusal } from "../../../doors/http/stats.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { PeerAddress } from "../../../transport/transport.ts";
@@ -28,12 +29,8 @@ export const MAX_CONNECTIONS = 256;
 /** The timeout for receiving a request with a body, in ms. */
 export const BODY_TIMEOUT_MS = 30_000;
 
-/**
- * Bodies arrive before their client is authenticated. Beyond the first SMALL_BODY_BYTES of each,
- * all incomplete bodies of a server may use LARGE_BODIES_BYTES together.
- */
-const SMALL_BODY_BYTES = 1024 ** 2;
-const LARGE_BODIES_BYTES = 256 * 1024 ** 2;
+/** The limit for the incomplete bodies of a server that has no node, and so no budget. */
+const OWN_BODIES_BYTES = 256 * 1024 ** 2;
 const NO_MEMORY: HttpRefusal = {
   status: 503,
   reason: "too many large request bodies are arriving at once; try again",
@@ -50,6 +47,8 @@ const LIMITS = {
   connectionsCheckingInterval: HEAD_TIMEOUT_MS / 5,
 } as const;
 
+type BodyMemory = Pick<ClientMemory, "admitsBody" | "countBody">;
+
 export interface HttpOptions {
   /** The keep-alive timeout, in ms. */
   readonly nextRequestMs: number;
@@ -57,6 +56,8 @@ export interface HttpOptions {
   readonly tls?: TlsOptions | undefined;
   /** The maximum size of a request body. The default of 0 rejects all bodies. */
   readonly maxBodyBytes?: number;
+  /** Counts the bodies while they arrive, which is before their clients are authenticated. */
+  readonly memory?: BodyMemory | undefined;
   /** The connection limit. Defaults to MAX_CONNECTIONS. */
   readonly maxConnections?: number;
   /** Set for a listener for clients. Other listeners use the descriptors reserved for operators. */
@@ -82,7 +83,11 @@ export async function listenHttp(
   const server = makeServer(options);
   const extension = await options.createExtension?.(server);
   const extended = extension?.wrap(handler) ?? handler;
-  const budget = { freeBytes: Math.max(LARGE_BODIES_BYTES, 2 * maxBodyBytes) };
+  let ownBytes = 0;
+  const budget = options.memory ?? {
+    admitsBody: (bytes: number) => ownBytes - bytes <= OWN_BODIES_BYTES,
+    countBody: (before: number, bytes: number) => void (ownBytes += bytes - before),
+  };
   const firstRequestAt = new WeakMap<Socket, number>();
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse) => {
     const now = performance.now();
@@ -280,8 +285,7 @@ interface AnswerParts {
   readonly refuse: Refuse;
   readonly responses: OpenResponses | undefined;
   readonly connectionAgeMs: number;
-  /** The memory that the large bodies of all requests may still use while they arrive. */
-  readonly budget: { freeBytes: number };
+  readonly budget: BodyMemory;
 }
 
 /**
@@ -291,29 +295,23 @@ interface AnswerParts {
 function bodyOf(
   incoming: IncomingMessage,
   maxBytes: number,
-  budget: AnswerParts["budget"],
+  budget: BodyMemory,
 ): Promise<Uint8Array<ArrayBuffer> | HttpRefusal> {
   return new Promise((resolve, reject) => {
     let chunks: Buffer[] | undefined = [];
     let length = 0;
-    let charged = 0;
     const release = () => {
-      budget.freeBytes += charged;
-      charged = 0;
+      if (chunks !== undefined) budget.countBody(length, 0);
       chunks = undefined;
     };
     incoming.on("data", (chunk: Buffer) => {
       if (chunks === undefined) return;
-      length += chunk.length;
-      const charge = length > SMALL_BODY_BYTES ? chunk.length : 0;
-      if (length > maxBytes || charge > budget.freeBytes) {
-        resolve(length > maxBytes ? tooLong(maxBytes) : NO_MEMORY);
-        release();
-        return;
-      }
-      budget.freeBytes -= charge;
-      charged += charge;
       chunks.push(chunk);
+      budget.countBody(length, length + chunk.length);
+      length += chunk.length;
+      if (length <= maxBytes && budget.admitsBody(length)) return;
+      resolve(length > maxBytes ? tooLong(maxBytes) : NO_MEMORY);
+      release();
     });
     incoming.on("end", () => {
       resolve(Buffer.concat(chunks ?? []));

@@ -289,7 +289,10 @@ function handleOf(socket: Socket): SocketHandle | undefined {
 
 /** Returns the bytes of a socket's current write that the OS has not accepted, or 0 if unknown. */
 export function queuedInHandle(socket: object): number {
-  return (socket as { _handle?: Partial<SocketHandle> | null })._handle?.writeQueueSize ?? 0;
+  type Handle = Partial<SocketHandle> & { _parent?: Partial<SocketHandle> };
+  const handle = (socket as { _handle?: Handle | null })._handle;
+  // The handle of a TLS socket shows progress only at the end of a write, unlike the one beneath it.
+  return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
 }
 
 type SocketKind = "accepted" | "dialled" | "secured";

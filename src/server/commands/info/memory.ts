@@ -18,8 +18,7 @@ export const memory: Section = {
     const index = statistics.counter("indexBytes") + searchBytes;
     const peak = Math.max(used, statistics.peakBytes);
     const limit = settings.get("maxMemoryBytes");
-    let buffered = 0;
-    for (const handle of clients) buffered += handle.pendingInputBytes + handle.outputMemoryBytes;
+    const { input = 0, output = 0, state = 0 } = clients.budget?.measure() ?? {};
     let forLinks = 0;
     for (const link of ring?.ring.hub?.sessions() ?? []) forLinks += link.bufferedBytes;
     // The allocator is the kernel's: its pages that hold data, and all of its linear memory.
@@ -68,7 +67,8 @@ export const memory: Section = {
       ...fragmentationLines((name) => sizes[name]),
       ...zeros("mem_not_counted_for_evict", "mem_replication_backlog"),
       ...zeros("mem_total_replication_buffers", "mem_clients_slaves"),
-      ["mem_clients_normal", buffered],
+      ["mem_clients_normal", input + output + state],
+      ["mem_clients_state", state],
       ["mem_cluster_links", forLinks],
       ["mem_aof_buffer", 0],
       ["mem_allocator", "ringlet"],

@@ -83,7 +83,7 @@ describe("stalled subscribers", () => {
       client.send(["PING"]);
       expect(readAll(client) === expected).toBe(true);
     }
-    expect(node.number("mem_clients_normal")).toBe(0);
+    expect(node.number("mem_clients_normal")).toBe(node.number("mem_clients_state"));
   });
 
   it("get an intact message after a fast subscriber has released its block", async () => {
@@ -158,6 +158,9 @@ describe("stalled subscribers", () => {
     const exempt = node.stalled(["CLIENT", "NO-EVICT", "on"], ["SUBSCRIBE", "0"]);
     const clients = times(4, (index) => node.stalled(["SUBSCRIBE", String(index)]));
     const text = data(50 * KIB);
+    for (const channel of ["0", "0", "1", "1", "2", "2", "3", "3"])
+      await node.publish(channel, text);
+    await node.runtime.advance(3000);
     for (let round = 0; round < 12; round++) {
       for (const channel of ["steady", "steady", "steady", "0", "1", "2", "3"])
         await node.publish(channel, text);
@@ -194,7 +197,7 @@ describe("stalled subscribers", () => {
     await node.publish("x", data(3 * MIB));
     const publishers = times(60, () => node.connect()).slice(0, 2);
     for (const [index, one] of publishers.entries())
-      one.sendBytes(`*3\r\n$7\r\nPUBLISH\r\n$1\r\nx\r\n$99999\r\n${data(65_000 - index)}`);
+      one.sendBytes(`*3\r\n$7\r\nPUBLISH\r\n$1\r\nx\r\n$56000\r\n${data(55_000 - index)}`);
     await node.runtime.advance(300);
     expect(publishers.map(({ paused }) => paused)).toEqual([false, false]);
     expect(node.other.run("GET", "large") === value).toBe(true);
@@ -207,7 +210,7 @@ describe("stalled subscribers", () => {
     );
     for (let round = 0; round < 10; round++) {
       node.other.run("MSET", ...times(100, (n) => [`${round}:${n}`.padEnd(1000), 1]).flat());
-      await node.runtime.advance(100);
+      await node.runtime.advance(400);
     }
     expect(clients.filter(({ closed }) => closed).length).toBeGreaterThan(1);
     expect(node.warnings[0]).toContain(BUDGET_TEXT);
@@ -302,8 +305,10 @@ describe("while unread replies exceed the budget,", () => {
     const node = new BudgetNode();
     node.other.run("SET", "large", data(800 * KIB));
     const clients = times(10, (index) => node.unread(...GET_BY_SCRIPT, index));
-    await node.runtime.advance(1300);
-    expect(clients.filter(({ closed }) => !closed)).toHaveLength(4);
+    await node.runtime.advance(2500);
+    expect(node.warnings).toEqual([]);
+    await node.runtime.advance(800);
+    expect(clients.filter(({ closed }) => !closed)).toHaveLength(2);
     expect(node.warnings[0]).toContain(BUDGET_TEXT);
   });
 });
@@ -357,11 +362,11 @@ it("large replies wait while most of a reply in parts has yet to be encoded for 
   encoded.awaitAnswer();
   encoded.answer(new Uint8Array(8 * MIB));
   await settle();
-  encoded.countUnencodedReply(KIB);
+  encoded.output.countUnencoded(KIB);
   const next = node.unread("GET", "large");
   await settle();
   expect(next.bufferedBytes).toBe(0);
-  encoded.countUnencodedReply(-KIB);
+  encoded.output.countUnencoded(-KIB);
   await settle();
   expect(next.bufferedBytes).toBeGreaterThan(MIB);
 });

@@ -118,8 +118,6 @@ class RingClient {
         kernelConnection: this.#toHost,
         protocol: this.session.protocol,
         closing: false,
-        mustWait: false,
-        mayReplyMuch: () => false,
         execute: (args, writer) => this.dispatcher.execute(this.session, args, writer),
         send: (bytes) => reply.raw(bytes),
       },

@@ -396,7 +396,6 @@ export class WiredClient implements FeedClient {
   readonly kernelConnection: number;
   readonly protocol: 2 | 3;
   readonly closing = false;
-  readonly mustWait = false;
   readonly #node: WiredNode;
   #received = "";
   #unread = Buffer.alloc(0);
@@ -459,10 +458,6 @@ export class WiredClient implements FeedClient {
   }
 
   // ---- FeedClient ----
-
-  mayReplyMuch(): boolean {
-    return false;
-  }
 
   execute(args: Arguments, reply: RespWriter): LaterReply | undefined {
     const words = Array.from({ length: args.length }, (_, i) =>
