@@ -10,6 +10,8 @@ export interface Call {
   readonly began: number;
   readonly ended: number;
   readonly error?: string;
+  /** The call may take effect once more until this time, because an attempt had no reply. */
+  readonly lateUntil?: number | undefined;
 }
 
 export interface Violation {
@@ -20,32 +22,43 @@ export interface Violation {
 /**
  * Returns the violations of two rules: a key keeps its last acknowledged value, and every
  * acknowledged job is received. A call that was running when a fault began may take effect once
- * more, at any later time. The calls on each key must be sequential, and every list must have been
- * emptied at the end.
+ * more, at any later time. The calls on each register must be sequential, and every list must have
+ * been emptied at the end. Without `hasMonotonicReads`, a failed write may be read and disappear.
  */
-export function findViolations(calls: readonly Call[], faults: readonly number[]): Violation[] {
+export function findViolations(
+  calls: readonly Call[],
+  faults: readonly number[],
+  { hasMonotonicReads = true } = {},
+): Violation[] {
   const wasRunning = ({ began, ended }: Call) => faults.some((at) => began <= at && at <= ended);
+  const all = calls.map((call) => (wasRunning(call) ? { ...call, lateUntil: Infinity } : call));
   return [...new Set(calls.map(({ key }) => key))].flatMap((key) => {
-    const own = calls.filter((call) => call.key === key);
-    return [...undoneWrites(own, wasRunning), ...lostJobs(own, wasRunning)];
+    const own = all.filter((call) => call.key === key);
+    return [...undoneWrites(own, hasMonotonicReads), ...lostJobs(own)];
   });
 }
 
-function undoneWrites(calls: readonly Call[], wasRunning: (call: Call) => boolean): Violation[] {
+function undoneWrites(calls: readonly Call[], hasMonotonicReads: boolean): Violation[] {
   const violations: Violation[] = [];
   let current: string | null = null;
   /** The values of the writes that have failed since the last acknowledged write. */
   let failed: (string | null)[] = [];
-  /** The values of the writes that may still take effect late. */
-  const late: (string | null)[] = [];
+  /** The writes that may still take effect after the last acknowledged write. */
+  let late: Call[] = [];
   for (const call of calls) {
     const { command, key, value, error } = call;
     if (command === "SET" || command === "DEL") {
-      if (wasRunning(call)) late.push(value);
-      if (error === undefined) [current, failed] = [value, []];
-      else failed.push(value);
+      if (error === undefined) {
+        [current, failed] = [value, []];
+        late = late.filter(({ lateUntil }) => lateUntil! >= call.began);
+      } else {
+        failed.push(value);
+      }
+      if (call.lateUntil !== undefined) late.push(call);
     } else if (command === "GET" && error === undefined && value !== current) {
-      if (!take(failed, value) && !take(late, value)) {
+      if (take(failed, (each) => each === value)) {
+        if (!hasMonotonicReads) failed.push(current);
+      } else if (!take(late, (each) => each.value === value)) {
         violations.push({ kind: "undone write", text: `${key} is ${value}, and not ${current}` });
       }
       current = value;
@@ -54,18 +67,18 @@ function undoneWrites(calls: readonly Call[], wasRunning: (call: Call) => boolea
   return violations;
 }
 
-function lostJobs(calls: readonly Call[], wasRunning: (call: Call) => boolean): Violation[] {
+function lostJobs(calls: readonly Call[]): Violation[] {
   const pops = calls.filter(({ command }) => command === "RPOP" || command === "BRPOP");
   const received = new Set(pops.map(({ value }) => value));
   return calls
     .filter(({ command, error }) => command === "LPUSH" && error === undefined)
     .filter(({ value }) => !received.has(value))
-    .slice(pops.filter(wasRunning).length)
+    .slice(pops.filter(({ lateUntil }) => lateUntil !== undefined).length)
     .map(({ key, value }) => ({ kind: "lost job", text: `nobody received ${value} of ${key}` }));
 }
 
-/** Removes one occurrence of a value. Returns false if there is none. */
-function take<Value>(values: Value[], value: Value): boolean {
-  const at = values.indexOf(value);
-  return at >= 0 && values.splice(at, 1).length === 1;
+/** Removes the first item that matches. Returns false if there is none. */
+function take<Item>(items: Item[], matches: (item: Item) => boolean): boolean {
+  const at = items.findIndex(matches);
+  return at >= 0 && items.splice(at, 1).length === 1;
 }
