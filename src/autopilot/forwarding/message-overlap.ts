@@ -63,7 +63,7 @@ export class MessageOverlap {
 
 const MAX_REMEMBERED_BYTES = 32 * 1024 * 1024;
 
-/** Splits a stream into pushes. Those of a tracking client have nested arrays and nulls. */
+/** Splits a stream into pushes. Besides strings, they can have integers, nulls and nested arrays. */
 class MessageCutter {
   /** The bytes of an incomplete message. */
   readonly parts: Uint8Array[] = [];

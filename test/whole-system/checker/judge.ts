@@ -1,0 +1,27 @@
+// Applies all rules to the history of a round.
+import type { History } from "../history.ts";
+import { checkBounds } from "./bounds.ts";
+import { checkProgress, checkRecovery } from "./progress.ts";
+import { checkSafety } from "./safety.ts";
+import { checkTruth } from "./truth.ts";
+import type { Rule, Violation } from "./violation.ts";
+
+export interface Judgement {
+  /** A round is inconclusive if the machine stalled, because clients and members then miss limits. */
+  readonly result: "passed" | "failed" | "inconclusive";
+  readonly violations: readonly Violation[];
+}
+
+/** No stall of the machine can explain a violation of these rules. */
+const UNTIMED: readonly Rule[] = ["wrong bytes", "message order", "memory"];
+
+export function judge(history: History): Judgement {
+  const checks = [checkProgress, checkRecovery, checkTruth, checkSafety, checkBounds];
+  const violations = checks.flatMap((check) => check(history));
+  if (violations.length === 0 && !history.isReadBack) {
+    violations.push({ rule: "recovery", text: "the users could not read their data back" });
+  }
+  const isCertain = history.stalls.length === 0 || violations.some((v) => UNTIMED.includes(v.rule));
+  if (!isCertain) return { result: "inconclusive", violations };
+  return { result: violations.length === 0 ? "passed" : "failed", violations };
+}

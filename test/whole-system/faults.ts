@@ -1,0 +1,128 @@
+// Causes and repairs the faults of a plan, and records them in the history.
+import { setTimeout as sleep } from "node:timers/promises";
+import { stallClients, vanishClients } from "./clients/misbehaving.ts";
+import type { SlowCommand } from "./clients/slow-command.ts";
+import type { Users } from "./clients/users.ts";
+import type { Cluster } from "./cluster.ts";
+import type { History } from "./history.ts";
+import type { Member } from "./member.ts";
+import type { Plan, PlannedFault } from "./plan.ts";
+
+/** Twice the default of --drain-timeout-ms. */
+const STOP_TIMEOUT_MS = 20_000;
+const [MIN_LINK_KBIT, MAX_LINK_KBIT] = [64, 400];
+const [MIN_SYNC_MS, MAX_SYNC_MS] = [1000, 4000];
+/** From this severity on, a hung disk also blocks writes, and with them the whole process. */
+const BLOCKING_SEVERITY = 0.7;
+
+export interface Stage {
+  readonly plan: Plan;
+  readonly cluster: Cluster;
+  readonly history: History;
+  /** The members in the order of the plan's roles. */
+  readonly byRole: readonly Member[];
+  readonly users: Users;
+  readonly slowCommand: SlowCommand | undefined;
+}
+
+type Repair = () => unknown;
+
+/** Resolves when the fault has been repaired. */
+export async function causeFault(stage: Stage, planned: PlannedFault): Promise<void> {
+  const { kind, afterMs, durationMs } = planned;
+  const member = stage.byRole[planned.role]!;
+  const peers = planned.peers.map((role) => stage.byRole[role]!);
+  await sleep(afterMs);
+  const timedBegin = async () => {
+    const announced = performance.now();
+    const repair = await begin(stage, planned, member, peers);
+    return { announced, repair, began: performance.now() };
+  };
+  const holdsCalls = kind === "outage" || kind === "freeze";
+  const { announced, began, repair } = await (holdsCalls
+    ? stage.users.betweenCalls(timedBegin)
+    : timedBegin());
+  await (kind === "slow-command" ? stage.slowCommand!.run() : sleep(durationMs));
+  stage.history.faults.push({
+    kind,
+    announced,
+    began,
+    ended: performance.now(),
+    member: member.index,
+    peers: peers.map(({ index }) => index),
+    isolates: isolates(planned),
+    costsRedundancy: costsRedundancy(stage.plan, planned),
+  });
+  await repair();
+}
+
+async function begin(
+  { cluster: { network }, history, plan }: Stage,
+  planned: PlannedFault,
+  member: Member,
+  peers: readonly Member[],
+): Promise<Repair> {
+  const { host, volume, index } = member;
+  const scaled = (mild: number, severe: number) =>
+    Math.round(mild + planned.severity * (severe - mild));
+  const fromPeers = peers.map((peer) => ({ from: peer.host, to: host }));
+  switch (planned.kind) {
+    case "kill":
+      await member.kill();
+      return () => member.start();
+    case "restart":
+      // Another fault, such as a hung disk, may rightly keep the member from finishing.
+      if (!(await member.stop(STOP_TIMEOUT_MS)) && plan.faults.length === 1) {
+        const text = `did not exit within ${STOP_TIMEOUT_MS / 1000} s after SIGTERM`;
+        history.members[index]!.incidents.push({ at: performance.now(), text });
+      }
+      return () => member.start();
+    case "freeze":
+      member.signal("SIGSTOP");
+      return () => member.signal("SIGCONT");
+    case "outage":
+      return network.drop([{ from: host }, { to: host }]);
+    case "broken-link":
+      return network.drop([...fromPeers, ...peers.map((peer) => ({ from: host, to: peer.host }))]);
+    case "one-way-link":
+      return network.drop(fromPeers);
+    case "slow-link": {
+      const others = peers.map((peer) => peer.index);
+      return network.throttle(index, others, scaled(MAX_LINK_KBIT, MIN_LINK_KBIT));
+    }
+    case "slow-disk":
+      return volume.delay(scaled(MIN_SYNC_MS, MAX_SYNC_MS));
+    case "hung-disk":
+      return volume.delay(isolates(planned) ? "writes hang" : "syncs hang");
+    case "full-disk":
+      return volume.fill();
+    case "slow-command":
+      return () => {};
+    case "stalled-clients":
+      return stallClients(host);
+    case "vanished-clients":
+      return vanishClients(network, host);
+  }
+}
+
+function isolates({ kind, severity }: PlannedFault): boolean {
+  if (kind === "hung-disk") return severity >= BLOCKING_SEVERITY;
+  return kind === "kill" || kind === "restart" || kind === "freeze" || kind === "outage";
+}
+
+function costsRedundancy({ mode }: Plan, { kind, role, peers }: PlannedFault): boolean {
+  switch (kind) {
+    case "slow-command":
+    case "stalled-clients":
+    case "vanished-clients":
+      return false;
+    // No write passes between two followers, so their link is not saturated.
+    case "slow-link":
+      return mode === "ring" || role === 0 || peers.includes(0);
+    // A ring acknowledges writes before it syncs them.
+    case "slow-disk":
+      return mode === "strict";
+    default:
+      return true;
+  }
+}
