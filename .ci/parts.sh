@@ -10,9 +10,9 @@ SUITE_NODE=24 OLDEST_NODE=20
 # minutes on two slow cores.
 if $full; then
   kinds=(quick:1 node20:1 unit:2 system:1 serial:1 long:1 simulated:2 simulator:2 breadth:4 moves:2
-    stalls:2 valkey:1 firefox:1 restricted:1 wine:1)
+    whole:1 planted:1 stalls:2 valkey:1 firefox:1 restricted:1 wine:1)
 else
-  kinds=(quick:1 node20:1 unit:1 system:1 serial:1 long:1 simulated:1 simulator:1)
+  kinds=(quick:1 node20:1 unit:1 system:1 serial:1 long:1 whole:1 simulated:1 simulator:1)
 fi
 
 # Each function below runs part number `index` of `count`.
@@ -66,6 +66,22 @@ part_serial() {
 }
 
 part_long() { suite long "${vitest[@]}" --project long --shard="$index/$count"; }
+
+# The randomized test of the whole system. Before you add a fixed seed, see it pass ten times in a
+# row beside other work. Together, the fixed seeds must take less than three minutes.
+part_whole() {
+  local rounds=(--seed 8,3,14)
+  if $full; then rounds=(--seed "$seed" --minutes 25); fi
+  whole_system "${rounds[@]}"
+}
+
+# Requires that the test of the whole system finds each of its planted bugs.
+part_planted() { whole_system --plant all; }
+
+whole_system() {
+  step rounds env -u NODE_EXTRA_CA_CERTS timeout --foreground --kill-after=30s "$limit" \
+    node tools/whole-system.mjs "$@"
+}
 
 # These workers lower their own priority once they have started (test/long/lowest-priority.ts).
 part_simulated() {

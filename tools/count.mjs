@@ -10,6 +10,8 @@ import { stripVTControlCharacters } from "node:util";
 import { printCosts, printTotal } from "./costs.mjs";
 
 const REASON_LINES = 30;
+/** The step that tests the whole system, and its exit code if the machine has stalled. */
+const INCONCLUSIVE = { step: ".rounds", code: 3 };
 
 const [folder, runSeconds, flag] = process.argv.slice(2);
 const count = { passed: 0, failed: 0, skipped: 0 };
@@ -33,6 +35,11 @@ function readStep(line) {
 }
 
 function countStep({ name, code, files }) {
+  if (name.endsWith(INCONCLUSIVE.step) && code === INCONCLUSIVE.code) {
+    count.skipped++;
+    console.log(`inconclusive: ${name}, because the machine stalled. Run that part again.`);
+    return;
+  }
   const failedBefore = count.failed;
   for (const file of files ?? []) {
     for (const test of file.assertionResults) {

@@ -49,8 +49,8 @@ jobs:
     container:
       image: node:20-bookworm
       # Tests kill processes, which an init process must reap. Chromium needs shared memory. The
-      # part "restricted" creates namespaces.
-      options: --init --shm-size 1g ${{ matrix.part == 'restricted' && '--privileged' || '' }}
+      # parts "whole", "planted" and "restricted" create namespaces.
+      options: --init --shm-size 1g ${{ contains(fromJSON('["whole", "planted", "restricted"]'), matrix.part) && '--privileged' || '' }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5

@@ -53,10 +53,23 @@ it.for([
   expect(status).toBe(0);
 });
 
-it("gives a run with --full three hours", () => {
+it("gives a run with --full 205 minutes", () => {
   const verdict = (seconds: string) => summarize(9000, seconds, "--full").closing[1];
-  expect(verdict("10000")).toContain("is within the budget of 180 minutes.");
-  expect(verdict("12000")).toContain("OVER BUDGET: the run took 200.0 minutes, which exceeds");
+  expect(verdict("10000")).toContain("is within the budget of 205 minutes.");
+  expect(verdict("12600")).toContain("OVER BUDGET: the run took 210.0 minutes, which exceeds");
+});
+
+it.for([
+  [0, "1 passed, 0 failed"],
+  [1, "0 passed, 1 failed"],
+  [2, "0 passed, 1 failed"],
+  [3, "0 passed, 0 failed"],
+] as const)("counts the exit code %i of the whole-system test as '%s'", ([code, lastLine]) => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, "steps.tsv"), `whole\trounds\t${code}\t100\t80\n`);
+  const { stdout } = spawnSync(process.execPath, ["tools/count.mjs", folder], { encoding: "utf8" });
+  expect(stdout.trim().split("\n").at(-1)).toBe(lastLine);
+  expect(stdout.includes("inconclusive: whole.rounds")).toBe(code === 3);
 });
 
 it("applies no budget to a partial run", () => {
