@@ -59,6 +59,13 @@ export interface Loading {
   blocks(row: CommandRow): boolean;
 }
 
+/** Whether a member has stepped aside. See src/doors/verdict/. */
+export interface ServingVerdict {
+  readonly isAside: boolean;
+  /** Returns why the member has stepped aside, if that concerns `databases`, or by default any. */
+  reason(databases?: "ring" | "strict"): string | undefined;
+}
+
 export class ServingState {
   /** Undefined without `--members`. */
   machine: Machine | undefined;
@@ -70,6 +77,8 @@ export class ServingState {
   highestMaxClients: (() => number) | undefined;
   /** Undefined on a standalone node without a disk or strict databases, and in Durable Objects. */
   writeFindings: (() => WriteFindings) | undefined;
+  /** Set on a cluster member. */
+  verdict: ServingVerdict | undefined;
   /** Implements REPLICAOF. Undefined if the node cannot be a replica. */
   replicaOf: ((address: HostPort | undefined) => Promise<void>) | undefined;
   /** Undefined unless the node has Redis's `dir` or `dbfilename`. */

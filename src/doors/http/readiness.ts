@@ -7,6 +7,11 @@ import { USERS_PENDING } from "../../server/access.ts";
 import type { StatsSource } from "./page.ts";
 import { text } from "./responses.ts";
 
+type ReadinessSource = Pick<
+  StatsSource,
+  "isDraining" | "settings" | "ring" | "backend" | "groups" | "strict" | "state" | "access"
+>;
+
 /** Responds with 200, or with 503 and the reason. */
 export async function reportReadiness(source: StatsSource): Promise<Response> {
   return responseFor(source, await whyNotReady(source));
@@ -21,7 +26,10 @@ export async function reportRingReadiness(source: StatsSource): Promise<Response
     return text(503, "no ring databases: all databases are strict, so use /readyz\n");
   }
   const reason = (await whyNotReady(source, true)) ?? whyRingIsNotReady(source);
-  return responseFor(source, reason ?? whyNoQuorum(source, true));
+  return responseFor(
+    source,
+    reason ?? whyNoQuorum(source, true) ?? source.state.verdict?.reason("ring"),
+  );
 }
 
 function responseFor({ ring }: StatsSource, reason: string | undefined): Response {
@@ -63,8 +71,17 @@ export async function whyNotReady(
   );
 }
 
+/** Like whyNotReady(), without asking the backend. */
+export const whyNotReadyNow = (source: ReadinessSource): string | undefined =>
+  whyNotReadyLocally(source) ?? whyNotReadyInCluster(source, true);
+
 /** Checks the conditions that do not depend on other members. */
-function whyNotReadyLocally({ isDraining, ring, backend, state }: StatsSource): string | undefined {
+function whyNotReadyLocally({
+  isDraining,
+  ring,
+  backend,
+  state,
+}: ReadinessSource): string | undefined {
   if (isDraining()) return "draining";
   if (backend?.isUp === false) {
     return `no backend: the server at ${backend.address} does not answer (${backend.error.message})`;
@@ -76,17 +93,23 @@ function whyNotReadyLocally({ isDraining, ring, backend, state }: StatsSource): 
 /** Prefix of the refusal of a node that has not yet reached a majority of its datacenter. */
 const STARTS = "LOADING ";
 
-const whyNotReadyInCluster = (source: StatsSource, countsRemote: boolean): string | undefined =>
-  whyRingIsNotReady(source) ?? whyNoQuorum(source, countsRemote) ?? whyRaftIsNotReady(source);
+const whyNotReadyInCluster = (source: ReadinessSource, countsRemote: boolean): string | undefined =>
+  whyRingIsNotReady(source) ??
+  whyNoQuorum(source, countsRemote) ??
+  whyRaftIsNotReady(source) ??
+  source.state.verdict?.reason();
 
-function whyNoQuorum({ ring, settings }: StatsSource, countsRemote: boolean): string | undefined {
+function whyNoQuorum(
+  { ring, settings }: ReadinessSource,
+  countsRemote: boolean,
+): string | undefined {
   if (ring === undefined || settings.get("strictDatabases") === "all") return undefined;
   return new RequestQuorums(ring.placement, ring.members()).lacksEveryQuorum(countsRemote)
     ? "no quorum: in every range, too many replicas are down, fenced or without their backend, so requests at the node's consistency levels fail"
     : undefined;
 }
 
-function whyRingIsNotReady(source: StatsSource): string | undefined {
+function whyRingIsNotReady(source: ReadinessSource): string | undefined {
   const { ring, settings } = source;
   if (ring?.refusal !== undefined) return ring.refusal;
   if (source.access?.isPending) return `users: ${USERS_PENDING}`;
@@ -114,7 +137,7 @@ function whyRingIsNotReady(source: StatsSource): string | undefined {
   return undefined;
 }
 
-function whyRaftIsNotReady(source: StatsSource): string | undefined {
+function whyRaftIsNotReady(source: ReadinessSource): string | undefined {
   if (source.strict?.isReady === false) {
     return `strict databases: ${source.strict.unavailableReason ?? "the node is copying their state"}`;
   }
@@ -136,7 +159,7 @@ const refusing = ({ says, isOutdone }: TroubledServer): string =>
  * Returns the name of a group in which this node is about to regain its vote. Groups without a
  * majority are skipped, because they cannot restore the vote.
  */
-function groupWithoutVote({ groups }: StatsSource): string | undefined {
+function groupWithoutVote({ groups }: ReadinessSource): string | undefined {
   return [...(groups?.all ?? [])].find(([, { status }]) => {
     if (status?.role !== "returns") return false;
     return status.votes.present >= status.votes.needed;

@@ -1,7 +1,7 @@
 /**
- * Closes the connections that a member without a majority cannot serve. Clients reconnect after a
- * closed connection, and a load balancer or a Sentinel then gives them another member. After an
- * error reply, they stay.
+ * Closes the connections that a member cannot serve, because it lacks a majority or has stepped
+ * aside. Clients reconnect after a closed connection, and a load balancer or a Sentinel then gives
+ * them another member. After an error reply, they stay.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -17,6 +17,13 @@ export interface Majorities {
   readonly isCutOff: boolean;
   /** Returns true if the client's commands on its selected database cannot be served. */
   affects(session: ClientState): boolean;
+}
+
+/** The verdict on this member's commands. See ../verdict/. */
+export interface SteppingAside extends Pick<Majorities, "isInDoubt" | "affects"> {
+  readonly isAside: boolean;
+  /** Returns true if a connection has got no reply, not even an error, long after the timeout. */
+  isOverdue(connection: RespConnection): boolean;
 }
 
 export interface CutOffClientsParts {
@@ -41,6 +48,7 @@ const MAX_AGE_MS = 60_000;
 const MAX_CLOSED_PER_TICK = 200;
 
 export class CutOffClients {
+  verdict: SteppingAside | undefined;
   readonly #parts: CutOffClientsParts;
   /** The start of the outage in ms of Runtime.monotonic(). Undefined while there is none. */
   #since: number | undefined;
@@ -50,11 +58,15 @@ export class CutOffClients {
     this.#parts = parts;
   }
 
+  get connections(): Iterable<RespConnection> {
+    return this.#parts.connections;
+  }
+
   /** Must be called several times a second. */
   tick(): void {
     const { runtime, watch, majorities, connections } = this.#parts;
-    const { isCutOff } = majorities;
-    const mayRefuse = isCutOff || majorities.isInDoubt;
+    const isCutOff = majorities.isCutOff || this.verdict?.isAside === true;
+    const mayRefuse = isCutOff || majorities.isInDoubt || this.verdict?.isInDoubt === true;
     // The kernel also marks refusals between outages, and those do not count.
     if (mayRefuse !== watch.mayRefuse) for (const one of connections) one.forgetRefusal();
     watch.mayRefuse = mayRefuse;
@@ -66,9 +78,13 @@ export class CutOffClients {
     this.#since ??= runtime.monotonic();
     let closed = 0;
     for (const connection of [...connections]) {
-      if (!this.#mustLeave(connection)) continue;
+      if (!this.#mayClose(connection)) continue;
+      const isOverdue = this.verdict?.isOverdue(connection) && this.#isAffected(connection);
+      if (isOverdue ? this.#isOperator(connection) : !this.#mustLeave(connection)) continue;
       connection.explain("cutOff");
-      connection.finish();
+      // An orderly close would wait for the reply, or for the disk.
+      if (isOverdue) connection.kill(false);
+      else connection.finish();
       if (++closed === MAX_CLOSED_PER_TICK) break;
     }
     if (closed !== 0) this.#logOnce();
@@ -81,16 +97,22 @@ export class CutOffClients {
     return this.#parts.runtime.monotonic() - acceptedAt >= ageMs;
   }
 
-  #mustLeave(connection: RespConnection): boolean {
-    const { origin, session } = connection;
-    if (origin === undefined || !connection.canReconnect) return false;
-    if (connection.isFinishing || connection.closing || origin.isBeingChecked) return false;
+  #mayClose({ origin, session, canReconnect }: RespConnection): boolean {
+    if (origin === undefined || !canReconnect || origin.isBeingChecked) return false;
     if (session.transaction !== undefined || session.watched.size !== 0) return false;
-    if (!this.isDue(origin.acceptedAt) || this.#parts.isOfTool(session)) return false;
-    const isAffected = () => this.#parts.majorities.affects(session);
+    return this.isDue(origin.acceptedAt) && !this.#parts.isOfTool(session);
+  }
+
+  #isAffected({ session }: RespConnection): boolean {
+    return this.#parts.majorities.affects(session) || this.verdict?.affects(session) === true;
+  }
+
+  #mustLeave(connection: RespConnection): boolean {
+    const { session } = connection;
+    if (connection.isFinishing || connection.closing) return false;
     if (connection.waiting || connection.awaitsReply)
-      return session.isBlockedOnKeys && isAffected();
-    if (session.subscriber?.isActive === true && isAffected()) return true;
+      return session.isBlockedOnKeys && this.#isAffected(connection);
+    if (session.subscriber?.isActive === true && this.#isAffected(connection)) return true;
     if (connection.isRefused && this.#isOperator(connection)) connection.forgetRefusal();
     return connection.isRefused;
   }

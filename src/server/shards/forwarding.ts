@@ -16,7 +16,7 @@ import { ClientState } from "../client-state.ts";
 import { countsOf } from "../commands/info/keyspace.ts";
 import type { Notifier } from "../messages/notifier.ts";
 import type { CommandHost } from "../session-command.ts";
-import { commandCall } from "./all-shards.ts";
+import { CHEAP_READ, commandCall } from "./all-shards.ts";
 import { CallLinks } from "./call-links.ts";
 import { NOBODY, NOTHING } from "./calls.ts";
 import { ClusterHosts } from "./cluster-hosts.ts";
@@ -144,6 +144,12 @@ export class Forwarding implements ShardForwarding {
       noteForeignKey: this.#noteForeignKey,
     };
     return new ForwardingDriver({ ...parts, router: this.#router, scripts: this.#scripts }, driver);
+  }
+
+  /** Runs a cheap read through the log of a shard, and resolves to its reply. */
+  async readThroughLog(shard: number): Promise<Uint8Array> {
+    const call = commandCall({ ...NOBODY, reads: "logged" }, CHEAP_READ, false);
+    return (await this.#router.callWhole(this.#router.map.all[shard]!, call, true))[0]!.bytes;
   }
 
   /** A Cluster client sends a key of another shard only if it has not learned of a split. */

@@ -1,0 +1,158 @@
+/**
+ * Runs a member's Verdict, and offers it to readiness, the closing of clients, status and metrics.
+ * Probes run only while there is a sign of trouble, so an idle cluster stays idle.
+ */
+import type { ClientState } from "../../server/client-state.ts";
+import type { ServingVerdict } from "../../server/serving-state.ts";
+import { whyNotReadyNow } from "../http/readiness.ts";
+import { addVerdictMetrics } from "../metrics/verdict-metrics.ts";
+import type { ServedNode } from "../served-node.ts";
+import type { SteppingAside } from "../watch/cut-off-clients.ts";
+import { CommandPaths } from "./command-paths.ts";
+import { PROMPT_MS } from "./probes.ts";
+import { Reports } from "./reports.ts";
+import { RunningClock } from "./running-clock.ts";
+import { Verdict } from "./verdict.ts";
+import { WaitingClients } from "./waiting-clients.ts";
+
+/**
+ * A client that has waited for this many ms is a sign of trouble. The other members must learn of
+ * it early, because their reports take longer and longer on a link that is filling up.
+ */
+const WAITING_MS = 180;
+/** One tick counts as at most this many ms of a client's wait. */
+const MAX_TICK_MS = 150;
+/** The probes continue for this many ms after the last sign, or for longer while they are stalled. */
+const PROBING_MS = 1000;
+const DOUBTING_MS = 10_000;
+/** A command that has no reply this many ms after its timeout will not get one soon. */
+const OVERDUE_MS = 1000;
+
+/** Starts the verdict of a cluster member. */
+export function watchVerdict(served: ServedNode): void {
+  const { node, dispatcher, metrics, watch } = served;
+  if (watch === undefined) return;
+  const verdict = new MemberVerdict(served, watch.cutOff.connections);
+  dispatcher.state.verdict = verdict;
+  watch.cutOff.verdict = verdict;
+  addVerdictMetrics(metrics, verdict);
+  node.onTick(() => verdict.tick());
+}
+
+class MemberVerdict implements ServingVerdict, SteppingAside {
+  readonly #served: ServedNode;
+  readonly #clock: RunningClock;
+  readonly #paths: CommandPaths;
+  readonly #waiting: WaitingClients;
+  readonly #reports: Reports;
+  readonly #verdict: Verdict;
+  #troubledAt = Number.NEGATIVE_INFINITY;
+  /** The ring's failed commands without the probes, at the last tick. */
+  #ringFailures = 0;
+
+  constructor(served: ServedNode, connections: ConstructorParameters<typeof WaitingClients>[0]) {
+    const { node, dispatcher } = served;
+    this.#served = served;
+    this.#clock = new RunningClock(node, dispatcher);
+    this.#paths = new CommandPaths(node, dispatcher);
+    this.#waiting = new WaitingClients(connections, dispatcher.clients);
+    this.#reports = new Reports(node.ring!, node.runtime, (member, report) =>
+      this.#verdict.heard(member, report),
+    );
+    this.#verdict = new Verdict({
+      now: this.#clock.now,
+      isAlive: (member) => this.#reports.isAlive(member),
+    });
+  }
+
+  get isAside(): boolean {
+    return this.#verdict.aside !== undefined;
+  }
+
+  get isInDoubt(): boolean {
+    return this.#verdict.isInDoubt;
+  }
+
+  get count(): number {
+    return this.#verdict.count;
+  }
+
+  reason(databases?: "ring" | "strict"): string | undefined {
+    if (!this.#fails(databases)) return undefined;
+    return `stepped aside: commands have not completed at this member for seconds, while ${this.#verdict.aside!.witness} completed them. The member returns by itself when its commands complete again`;
+  }
+
+  affects({ database, reads, levels }: ClientState): boolean {
+    const { strict, ring } = this.#served.dispatcher;
+    if (strict?.covers(database)) return this.#fails("strict") && reads !== "here";
+    const isWeakest = levels?.read === "DC_ONE" && levels.write === "DC_ONE";
+    return this.#fails("ring") && (!isWeakest || ring!.defaultLevels.write === "DC_ONE");
+  }
+
+  isOverdue(connection: Parameters<SteppingAside["isOverdue"]>[0]): boolean {
+    const timeoutMs = this.#served.node.settings.get("requestTimeoutMs");
+    return this.#waiting.waitedMs(connection) >= timeoutMs + OVERDUE_MS;
+  }
+
+  tick(): void {
+    const verdict = this.#verdict;
+    const now = this.#served.node.runtime.monotonic();
+    const isWanted = this.#reports.areWanted();
+    if (this.#hasTrouble()) this.#troubledAt = now;
+    // A member that probes only for others must not ask them in turn, or none would ever stop.
+    const calmMs = now - this.#troubledAt;
+    const isDoubting = verdict.isInDoubt && (calmMs < DOUBTING_MS || this.#reports.hasLag);
+    const asks = calmMs < PROBING_MS || isDoubting || this.isAside;
+    const isProbing = (asks || isWanted) && !this.#served.isDraining;
+    this.#clock.tick(isProbing);
+    if (!isProbing) {
+      if (!this.isAside) verdict.rest();
+      return;
+    }
+    const wasAside = this.isAside;
+    verdict.tick(this.#paths.list());
+    this.#reports.send(asks, () => verdict.report(this.#canTakeClients(now)));
+    if (this.isAside !== wasAside) this.#log();
+  }
+
+  #fails(databases: "ring" | "strict" | undefined): boolean {
+    const paths = this.#verdict.aside?.paths ?? [];
+    return paths.some((path) => path.databases === (databases ?? path.databases));
+  }
+
+  /** Returns true if commands wait or fail here, or would if a client sent any. */
+  #hasTrouble(): boolean {
+    const { node, ring } = this.#served;
+    const areStrictOut = this.#paths.areStrictOut();
+    if (node.ring!.rest.isOn && this.#waiting.longestMs === 0) return areStrictOut;
+    this.#waiting.sample(node.pauses.runningMs(MAX_TICK_MS));
+    const failures =
+      ring!.counter("quorumsRefused") + ring!.counter("slotsFailed") - this.#paths.ringFailures;
+    const hasFailures = failures > this.#ringFailures;
+    this.#ringFailures = failures;
+    return areStrictOut || hasFailures || this.#waiting.longestMs >= WAITING_MS;
+  }
+
+  #canTakeClients(now: number): boolean {
+    const { node, dispatcher, ring, isDraining } = this.#served;
+    const { state, access, strict, pause } = dispatcher;
+    // Between two long commands, probes complete here although they wait everywhere else.
+    if (pause.mode !== undefined || now - this.#clock.resumedAt < PROMPT_MS) return false;
+    const { settings, groups, backend } = node;
+    const source = { settings, groups, backend, ring, state, access, strict: strict?.group };
+    return whyNotReadyNow({ ...source, isDraining: () => isDraining }) === undefined;
+  }
+
+  #log(): void {
+    const { log } = this.#served.node;
+    const { aside } = this.#verdict;
+    if (aside === undefined)
+      log.info("Commands complete at this member again, so it has returned.");
+    else {
+      log.warn(
+        "This member steps aside, because its commands have not completed for seconds, while they complete at another member. It is not ready, and closes the connections of the affected clients. Check its disk, its processor and its links to the other members.",
+        { servedBy: aside.witness },
+      );
+    }
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * The clock by which a member's probes are late. It stands still while they wait for a pause, a long
+ * command or a large value, because stepping aside would only move that work to another member.
+ */
+import type { RingletNode } from "../../node/node.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
+import type { Moment } from "./probes.ts";
+
+/** The part of a gap between two ticks beyond this many ms is a pause of the process. */
+const PAUSE_MS = 500;
+/** A frame of this size delays probes noticeably even on a link that is fast enough. */
+const LARGE_FRAME_BYTES = 8 * 1024 * 1024;
+/** The clock stands still for as long as a large value takes at this speed, which is 32 Mbit/s. */
+const BYTES_PER_MS = 4000;
+
+export class RunningClock {
+  /** The Runtime.monotonic() time at which the process has last resumed after a pause. */
+  resumedAt = Number.NEGATIVE_INFINITY;
+  readonly #node: RingletNode;
+  readonly #host: Dispatcher;
+  #runningMs = 0;
+  #linkBytes = 0;
+  #transferEndsAt = 0;
+
+  constructor(node: RingletNode, host: Dispatcher) {
+    this.#node = node;
+    this.#host = host;
+  }
+
+  readonly now = (): Moment => ({ real: this.#node.runtime.monotonic(), running: this.#runningMs });
+
+  /** Must be called on each tick. The clock needs to advance only while `isProbing`. */
+  tick(isProbing: boolean): void {
+    const { runtime, pauses, ring } = this.#node;
+    const now = runtime.monotonic();
+    const { bytesIn, bytesOut } = ring!.hub.counters;
+    const movedBytes = bytesIn + bytesOut - this.#linkBytes;
+    this.#linkBytes += movedBytes;
+    const sinceTransferMs = Math.max(0, now - this.#transferEndsAt);
+    if (movedBytes > BYTES_PER_MS && this.#movesLargeValue())
+      this.#transferEndsAt = Math.max(this.#transferEndsAt, now + movedBytes / BYTES_PER_MS);
+    if (pauses.gapMs > PAUSE_MS) this.resumedAt = now;
+    if (!isProbing || this.#isHeldUp(now - pauses.gapMs)) return;
+    this.#runningMs += Math.min(pauses.runningMs(PAUSE_MS), sinceTransferMs);
+  }
+
+  #isHeldUp(since: number): boolean {
+    const { strict, pause, state } = this.#host;
+    if (pause.mode !== undefined || state.busyText !== undefined) return true;
+    if (strict?.group.isHeldUp === true) return true;
+    return this.#node.ring!.peers.some(({ session }) => (session?.workedAt ?? since) > since);
+  }
+
+  #movesLargeValue(): boolean {
+    const ring = this.#node.ring!;
+    if (this.#host.strict?.group.own.longWork.isDelaying === true) return true;
+    return ring.peers.some(({ member, session }) => {
+      if (session === undefined) return false;
+      const sentBytes = session.bufferedBytes - session.queuedBytes;
+      return Math.max(sentBytes, ring.awaitedBytes(member)) >= LARGE_FRAME_BYTES;
+    });
+  }
+}

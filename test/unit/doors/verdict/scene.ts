@@ -1,0 +1,114 @@
+// A cluster in virtual time whose members have verdicts, and a record of what a load balancer sees.
+import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import { whyNotReadyNow } from "../../../../src/doors/http/readiness.ts";
+import { watchVerdict } from "../../../../src/doors/verdict/member-verdict.ts";
+import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
+import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
+import type { SimulatedRing } from "../../ring/simulated-ring.ts";
+import { leadersFirst, type Mode, RawClient, startCluster } from "../watch/watched-cluster.ts";
+
+const STEP_MS = 250;
+
+export const isAside = ({ served }: SimNode): boolean =>
+  served?.dispatcher.state.verdict?.isAside === true;
+
+export function whyNotReady({ served }: SimNode): string | undefined {
+  const { node, dispatcher, ring } = served!;
+  const { state, access, strict } = dispatcher;
+  const { settings, groups } = node;
+  const source = { settings, groups, ring, state, access, strict: strict?.group };
+  return whyNotReadyNow({ ...source, isDraining: () => false });
+}
+
+export class Scene {
+  readonly ring: SimulatedRing;
+  /** The members at the start: the leader or the executor of "key" first. */
+  readonly nodes: readonly [SimNode, SimNode, SimNode, ...SimNode[]];
+  /** The members that have stepped aside at any time. */
+  readonly steppedAside = new Set<SimNode>();
+  readonly #writers = new Map<SimNode, { client: RawClient; command: string[] }>();
+
+  /** The members in `older` have no verdict, like those of release 0.8.0. */
+  static async start(
+    mode: Mode,
+    settings: Partial<SettingValues> = {},
+    { shape, older = [] }: { shape?: readonly NodePlace[]; older?: readonly number[] } = {},
+  ): Promise<Scene> {
+    const ring = await startCluster(mode, { fsync: "always", ...settings }, shape);
+    const scene = new Scene(ring, mode === "ring" ? ring.executorFirst("key") : leadersFirst(ring));
+    for (const [index, node] of scene.nodes.entries()) {
+      if (!older.includes(index)) watchVerdict(node.served!);
+    }
+    return scene;
+  }
+
+  private constructor(ring: SimulatedRing, nodes: readonly SimNode[]) {
+    this.ring = ring;
+    this.nodes = nodes as Scene["nodes"];
+  }
+
+  async connect(node: SimNode, ...commands: readonly string[]): Promise<RawClient> {
+    const client = await RawClient.connect(this.ring, node);
+    client.send(...commands);
+    return client;
+  }
+
+  /** Gives each member a client that repeats a write, and that connects again after a close. */
+  async write(nodes: readonly SimNode[] = this.nodes, valueBytes = 10): Promise<void> {
+    const command = ["SET", "key", "v".repeat(valueBytes), "GET"];
+    for (const node of nodes) {
+      const client = await this.connect(node);
+      client.send(command);
+      this.#writers.set(node, { client, command });
+    }
+  }
+
+  stopWriting(): void {
+    this.#writers.clear();
+  }
+
+  /** Runs for `ms`, or until `isDone`. Returns one letter for each step: r(eady), a(side) or u(nready). */
+  async run(ms: number, watched: SimNode, isDone = () => false): Promise<string> {
+    let states = "";
+    for (let left = ms; left > 0 && !isDone(); left -= STEP_MS) {
+      for (const [node, writer] of this.#writers) {
+        if (writer.client.isClosed) writer.client = await this.connect(node);
+        else if (!writer.client.text.endsWith("\r\n")) continue;
+        writer.client.text = "";
+        writer.client.send(writer.command);
+      }
+      await this.ring.settle(STEP_MS);
+      for (const node of this.nodes) if (isAside(node)) this.steppedAside.add(node);
+      states += isAside(watched) ? "a" : whyNotReady(watched) === undefined ? "r" : "u";
+    }
+    return states;
+  }
+
+  others(node: SimNode): SimNode[] {
+    return this.nodes.filter((other) => other !== node);
+  }
+
+  /** Applies a fault to each direction between the members, and returns the function that ends it. */
+  onLinks(
+    senders: readonly SimNode[],
+    receivers: readonly SimNode[],
+    fault: "block" | { delayMs: number } | { bytesPerSecond: number },
+  ): () => void {
+    const { network } = this.ring;
+    const link = new SharedLink();
+    const apply = (isOn: boolean) => {
+      for (const { host: from } of senders) {
+        for (const { host: to } of receivers.filter(({ host }) => host !== from)) {
+          if (fault === "block") network[isOn ? "block" : "unblock"](from, to);
+          else if ("delayMs" in fault) network.delay(from, to, fault.delayMs * (isOn ? 1 : -1));
+          else {
+            link.bytesPerSecond = isOn ? fault.bytesPerSecond : Number.POSITIVE_INFINITY;
+            network.route(from, to, link);
+          }
+        }
+      }
+    };
+    apply(true);
+    return () => apply(false);
+  }
+}

@@ -1,0 +1,75 @@
+// Tests in virtual time that a member whose commands stall steps aside, and returns afterwards.
+import { expect, it } from "vitest";
+import { totalOf } from "../../../../src/doors/metrics/totals.ts";
+import { breadth } from "../../../breadth.ts";
+import { FAULTS } from "./faults.ts";
+import { isAside, Scene, whyNotReady } from "./scene.ts";
+
+const DC_ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" } as const;
+
+// The victim 0 is the leader or the executor.
+it.each([
+  ["strict", 0, "a hung disk", {}],
+  ["strict", 2, "saturated links", {}],
+  ["ring", 0, "a hung disk", DC_ONE],
+  ["ring", 2, "one saturated link", {}],
+  ...breadth([], [
+    ["strict", 0, "saturated links", {}],
+    ["strict", 0, "links that only receive", {}],
+    ["strict", 2, "delayed links", {}],
+    ["strict", 2, "one saturated link", {}],
+    ["ring", 0, "saturated links", {}],
+    ["ring", 0, "delayed links", {}],
+    ["ring", 2, "a hung disk", {}],
+    ["ring", 2, "links that only receive", {}],
+    ["shards", 5, "delayed links", {}],
+  ] as const),
+] as const)(
+  "%s: member %i steps aside with %s, and stays away",
+  async (mode, index, fault, settings) => {
+    const scene = await Scene.start(mode, settings);
+    const victim = scene.nodes[index]!;
+    const subscriber = await scene.connect(victim, "SUBSCRIBE news");
+    const worker = await scene.connect(victim, "BLPOP jobs 0");
+    const idle = await scene.connect(victim, "PING");
+    const inMulti = await scene.connect(victim, "MULTI");
+    const elsewhere = await scene.connect(scene.nodes[1], "SUBSCRIBE news");
+    await scene.write(scene.nodes, 20_000);
+    await scene.run(1000, victim);
+
+    const undo = FAULTS[fault](scene, victim);
+    await scene.run(8000, victim, () => isAside(victim));
+    expect(await scene.run(4000, victim)).toMatch(/^a+$/);
+    expect(whyNotReady(victim)).toBeDefined();
+    expect(totalOf(victim.served!.metrics, "ringlet_stepped_aside")).toBe(1);
+    const clients = [subscriber, worker, idle, inMulti, elsewhere];
+    expect(clients.map(({ isClosed }) => isClosed)).toEqual([true, true, false, false, false]);
+
+    // The proof of progress needs no clients.
+    scene.stopWriting();
+    undo();
+    await scene.run(20_000, victim, () => !isAside(victim));
+    expect(await scene.run(1000, victim)).toMatch(/^r+$/);
+    expect(scene.steppedAside).toEqual(new Set([victim]));
+  },
+);
+
+it("an idle follower that reaches only the other follower closes its subscribers", async () => {
+  const scene = await Scene.start("strict");
+  const victim = scene.nodes[2];
+  const subscriber = await scene.connect(victim, "SUBSCRIBE news");
+  FAULTS["one broken link"](scene, victim);
+  await scene.run(6000, victim);
+  expect([isAside(victim), subscriber.isClosed]).toEqual([true, true]);
+});
+
+it("a reply that waits for a hung disk does not keep its connection open", async () => {
+  const scene = await Scene.start("ring");
+  const victim = scene.nodes[2];
+  await scene.write(scene.others(victim));
+  FAULTS["a hung disk"](scene, victim);
+  await scene.run(250, victim);
+  const writer = await scene.connect(victim, "SET other 1");
+  await scene.run(7000, victim);
+  expect([writer.text, writer.isClosed]).toEqual(["", true]);
+});
