@@ -103,6 +103,7 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     isFullOfTombstones: (isRingFull && hasMostlyTombstones(served.node.store)) || undefined,
     ...state.writeFindings?.(),
     isAtMaxClients: served.dispatcher.clientLimit.isReached || undefined,
+    hasSteppedAside: state.verdict?.isAside || undefined,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,

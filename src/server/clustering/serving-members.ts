@@ -53,8 +53,9 @@ export interface ServingMember {
   readonly isSelf: boolean;
   /** True if clients should use the member: it is reachable from this node and is not leaving. */
   readonly isUp: boolean;
-  /** True if the member is up, has finished starting, and answers the failure detector. */
+  /** True if the member is up, has finished starting, answers, and has not stepped aside. */
   readonly isReady: boolean;
+  readonly isAside?: boolean;
   /** The time of the member's last state change, in ms since the epoch. */
   readonly since: number;
 }
@@ -232,7 +233,18 @@ export class ServingMembers {
  * unknown.
  */
 function memberOf(
-  { member, state, since, life, finding, clients, clientsTlsPort, sentinelPort, hints }: MemberView,
+  {
+    member,
+    state,
+    since,
+    life,
+    finding,
+    clients,
+    clientsTlsPort,
+    sentinelPort,
+    hints,
+    condition,
+  }: MemberView,
   own: HostPort | undefined,
   ownPorts: Pick<ServingMembers, "tlsPort" | "sentinelPort">,
   local: string,
@@ -244,6 +256,7 @@ function memberOf(
   // A member with a loopback address for peers runs on this machine.
   const isHere = (isSelf && isAnywhere(host)) || (isLoopback(host) && !isLoopback(local));
   const isUp = (isSelf || state !== "down") && life !== "leaving" && life !== "left";
+  const isAside = condition?.hasSteppedAside === true;
   const isSilent = finding?.health === "suspect" || finding?.health === "dead";
   return [
     {
@@ -261,7 +274,8 @@ function memberOf(
       isSelf,
       since,
       isUp,
-      isReady: isUp && life !== "joining" && state !== "fenced" && !isSilent,
+      isReady: isUp && life !== "joining" && state !== "fenced" && !isSilent && !isAside,
+      isAside,
     },
   ];
 }

@@ -63,6 +63,16 @@ it("an idle follower that reaches only the other follower closes its subscribers
   expect([isAside(victim), subscriber.isClosed]).toEqual([true, true]);
 });
 
+it("a ring member that has stepped aside names another member to Sentinel clients", async () => {
+  const scene = await Scene.start("ring");
+  const victim = scene.nodes[2];
+  FAULTS["delayed links"](scene, victim);
+  expect(await scene.run(6000, victim)).toMatch(/aa$/);
+  const client = await scene.ring.connect(victim);
+  const [host] = (await client.run("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")) as string[];
+  expect(scene.others(victim).map((node) => node.host)).toContain(host);
+});
+
 it("a reply that waits for a hung disk does not keep its connection open", async () => {
   const scene = await Scene.start("ring");
   const victim = scene.nodes[2];
