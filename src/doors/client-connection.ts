@@ -154,6 +154,10 @@ export abstract class ClientConnection<ClientState extends BasicSession>
     return !this.waiting && !this.isHeldByProxy && !this.#pausedByPace && !this.#pausedByIndexing;
   }
 
+  get isRunning(): boolean {
+    return false;
+  }
+
   get stateBytes(): number {
     return 0;
   }

@@ -26,10 +26,12 @@ export interface Holder {
   readonly output: ClientOutput;
   /** The total number of bytes received. */
   readonly inputBytes: number;
-  /** The memory of the commands that have not run, including those of an open transaction. */
+  /** The memory of the commands that have not ended, including those of an open transaction. */
   readonly inputMemoryBytes: number;
   /** True if those commands wait for the client, and not for the node. */
   readonly awaitsInput: boolean;
+  /** True if those commands have started, and will end without the client. */
+  readonly isRunning: boolean;
   /** The memory that commands have left on the connection. */
   readonly stateBytes: number;
   setPaused(paused: boolean): void;
@@ -68,8 +70,6 @@ const MAX_OVERDRAFT = 1.25;
 const MAX_TURN_BYTES = 8 * 1024 * 1024;
 /** A longer time between two ticks is a pause of this process, and not of its clients. */
 const MAX_TICK_MS = 150;
-/** A client that has been silent for this long is not paused, so that its silence is measured. */
-const SILENT_MS = 1000;
 /** The time between two searches for stalled clients that find none to disconnect. */
 const SEARCH_MS = 500;
 
@@ -132,6 +132,11 @@ export class ClientMemory implements ClientBudget {
     if (this.delaysReplies || this.#turnBytes > MAX_TURN_BYTES) return true;
     const assuredBytes = this.limits.inFlightBudgetBytes * ASSURED_SHARE;
     return this.#expectedBytes > Math.min(MAX_TURN_BYTES, assuredBytes);
+  }
+
+  /** True if a connection may keep a large buffer for its next replies. */
+  get hasSpareMemory(): boolean {
+    return this.#stateBytes <= this.limits.inFlightBudgetBytes * ASSURED_SHARE;
   }
 
   admitsState(bytes: number): boolean {
@@ -317,19 +322,28 @@ export class ClientMemory implements ClientBudget {
     if (!limitsInput && !limitsReplies && !this.#isPausing) return;
     this.#isPausing = limitsInput || limitsReplies;
     this.#node.wake();
-    let longest: Entry | undefined;
-    for (const entry of this.#entries.values()) {
-      if (entry.input > (longest?.input ?? 0) && entry.client.awaitsInput) longest = entry;
-    }
+    const longest = this.#longest();
     const lightBytes = this.#lightBytes;
     for (const entry of this.#entries.values()) {
-      const input = limitsInput && entry.silentMs < SILENT_MS ? entry.input : 0;
+      // A silent client is paused only when it sends again, so that its silence is measured.
+      const input = limitsInput && entry.silentMs === 0 ? entry.input : 0;
       const isLarge = input + (limitsReplies ? entry.replies : 0) > lightBytes;
       const isPaused = isLarge && entry !== longest && !isHidden(entry.client.role);
       if (isPaused === entry.isPaused) continue;
       entry.isPaused = isPaused;
       entry.client.setPaused(isPaused);
     }
+  }
+
+  /** Returns the client with the most input, except for input that waits behind a blocking command. */
+  #longest(): Entry | undefined {
+    let longest: Entry | undefined;
+    for (const entry of this.#entries.values()) {
+      const { input, client } = entry;
+      if (input > (longest?.input ?? 0) && (client.awaitsInput || client.isRunning))
+        longest = entry;
+    }
+    return longest;
   }
 
   /**
@@ -358,7 +372,12 @@ export class ClientMemory implements ClientBudget {
         stalled.push({ client, ownBytes, blocks: client.output.backlog?.blocks ?? [] });
       else if (this.#held.has(client)) excessBytes += client.output.awaitedBytes;
     }
-    const evicted = largestFirst(stalled, excessBytes, budget * ASSURED_SHARE);
+    // The paused clients wait for the one with the most input, however little that is.
+    const longest = entries.some(({ isPaused }) => isPaused) ? this.#longest()?.client : undefined;
+    const first = stalled.filter(({ client }) => client === longest);
+    let evicted = largestFirst(stalled, excessBytes, budget * ASSURED_SHARE);
+    if (evicted.size === 0 && this.#isCause(this.inputBytes))
+      evicted = largestFirst(first, excessBytes, 0);
     if (stalled.length !== 0 && evicted.size === 0) this.#nextSearchMs = SEARCH_MS;
     for (const [{ client }, heldBytes] of evicted) client.evict(heldBytes);
   }

@@ -49,6 +49,7 @@ export function requireAdmission(
     requireLogin(node, session, row);
     if (session.permissions !== undefined) requirePermission(node, session, row, args);
   }
+  requireBudget(node, session, row, args);
   if (fullName === "monitor" || fullName === "ringlet|changes" || fullName === "ringlet|sync") {
     session.remember(fullName, row, args);
   }
@@ -60,7 +61,6 @@ export function requireAdmission(
     throw notWhileSubscribed(row.fullName);
   }
   requireState(node, session, row);
-  requireBudget(node, session, row, args);
   const { transaction } = session;
   if (transaction !== undefined && row.noMulti) {
     throw new CommandError("ERR Command not allowed inside a transaction");
@@ -127,6 +127,8 @@ const LEAVES_STATE: ReadonlyMap<string, boolean> = new Map([
   ["client|setname", false],
   ["client|setinfo", false],
   ["hello", false],
+  ["ringlet|changes", false],
+  ["ringlet|sync", false],
 ]);
 /** The state that any connection may have, and the estimated memory of an argument as state. */
 const SMALL_STATE_BYTES = 16 * 1024;

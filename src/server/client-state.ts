@@ -83,6 +83,8 @@ export class ClientState implements Client {
   #disabled: DisabledCommands | undefined;
   #fastRules: FastRules | undefined;
   #lasting: Map<LastingCommand, { row: CommandRow; args: ListedArguments }> | undefined;
+  /** The size of the largest command that `#lasting` has held until the connection closes. */
+  #lastingBytes = 0;
   #noTouch = false;
   #isRedirected = false;
   #bytesBeforeLogin: number | undefined;
@@ -194,7 +196,8 @@ export class ClientState implements Client {
   get stateBytes(): number {
     const names = this.name.length + this.library.length + this.libraryVersion.length;
     const watched = (this.watchedInProxy ?? this.#watched)?.memoryBytes ?? 0;
-    return names + watched + (this.subscriber?.bytes ?? 0) + (this.tracker?.prefixBytes ?? 0);
+    const followed = (this.subscriber?.bytes ?? 0) + (this.tracker?.prefixBytes ?? 0);
+    return names + watched + followed + this.#lastingBytes;
   }
 
   /** The watched keys for INFO. Unlike `watched`, this allocates nothing for the connection. */
@@ -416,6 +419,7 @@ export class ClientState implements Client {
 
   /** Remembers a command that outlasts its call, so that it can be checked against new rules. */
   remember(kind: LastingCommand, row: CommandRow, args: Arguments): void {
+    if (kind !== "blocking") this.#lastingBytes = Math.max(this.#lastingBytes, args.totalBytes);
     this.#lasting ??= new Map();
     this.#lasting.set(kind, { row, args: new ListedArguments(args.copy()) });
   }

@@ -54,6 +54,10 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
     return this.#pendingBytes + this.#queuedBytes + heldBytes;
   }
 
+  override get stateBytes(): number {
+    return this.replies.grownBytes;
+  }
+
   /** True if the connection will close once the received requests are answered. */
   get isFinishing(): boolean {
     return this.#ended;
@@ -185,6 +189,10 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
       else this.#done(ran);
     }
     this.replies.flush();
+    if (this.stateBytes === 0) return;
+    const { memory } = this.#door;
+    if (!memory.hasSpareMemory) this.replies.shrink();
+    memory.countInput(this);
   }
 
   #done(ran: Ran): void {

@@ -39,7 +39,17 @@ export class ReplyBuffer {
     if (this.#length === 0) return;
     this.#send(this.#bytes.subarray(0, this.#length));
     this.#length = 0;
-    if (this.#bytes.length > MANY_BYTES * 2) this.#bytes = new Uint8Array(FIRST_BYTES);
+    if (this.#bytes.length > MANY_BYTES * 2) this.shrink();
+  }
+
+  /** The memory by which the buffer has grown. */
+  get grownBytes(): number {
+    return this.#bytes.length - FIRST_BYTES;
+  }
+
+  /** Frees that memory. The buffer must be empty. */
+  shrink(): void {
+    if (this.grownBytes !== 0) this.#bytes = new Uint8Array(FIRST_BYTES);
   }
 
   /** Appends a line of Latin-1 text. */

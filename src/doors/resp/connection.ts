@@ -148,7 +148,8 @@ export class RespConnection
   }
 
   override get inputMemoryBytes(): number {
-    return this.pendingInputBytes + this.#pending.spareBytes + this.session.transactionBytes;
+    const startedBytes = this.session.transactionBytes + (this.isRunning ? this.#runningBytes : 0);
+    return this.pendingInputBytes + this.#pending.spareBytes + startedBytes;
   }
 
   /** An open transaction waits for its client, also between two slices of its input. */
@@ -156,12 +157,17 @@ export class RespConnection
     return super.awaitsInput || (this.#isPausing && this.session.transaction !== undefined);
   }
 
+  /** The arguments of a blocking command count as state, because it may never end. */
+  override get isRunning(): boolean {
+    return this.#runningBytes >= BULK_BYTES && !this.session.isBlockedOnKeys;
+  }
+
   override get stateBytes(): number {
-    return this.session.stateBytes + this.#runningBytes;
+    return this.session.stateBytes + (this.isRunning ? 0 : this.#runningBytes);
   }
 
   #countState(): void {
-    const bytes = this.stateBytes + this.session.transactionBytes;
+    const bytes = this.session.stateBytes + this.session.transactionBytes + this.#runningBytes;
     if (bytes === this.#countedBytes) return;
     this.#countedBytes = bytes;
     this.#door.memory.countInput(this);

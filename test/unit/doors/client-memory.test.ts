@@ -60,6 +60,7 @@ describe("the account", () => {
         ["GET", LONG],
       ],
     ],
+    ["a request for changes", [["RINGLET", "CHANGES", LONG]]],
     ["a blocking command", [["BLPOP", LONG, 0]]],
     [
       "the input after a blocking command",
@@ -213,10 +214,30 @@ describe("above the budget,", () => {
     expect([paused.paused, paused.closed, longest.closed]).toEqual([true, false, false]);
   });
 
+  it("a stalled command is disconnected even if it is short, because others wait for it", async () => {
+    const node = new Node({ stalledRequestMs: 200 });
+    const clients = times(30, () => node.connect());
+    for (const client of clients) client.sendBytes(partOfSet(80 * KIB));
+    await node.runtime.advance(3000);
+    expect(node.heldBytes).toBeLessThanOrEqual(2 * MIB);
+  });
+
+  it("a long command that CLIENT PAUSE delays keeps its turn", async () => {
+    const node = new Node({ stalledRequestMs: 500 });
+    const [delayed, next] = [node.connect(), node.connect()];
+    node.other.run("CLIENT", "PAUSE", 1000, "WRITE");
+    delayed.send(["SET", "a", data(2 * MIB)]);
+    next.sendBytes(partOfSet(MIB));
+    await node.runtime.advance(900);
+    expect(next.paused).toBe(true);
+    await node.runtime.advance(200);
+    expect([delayed.take(), next.paused]).toEqual(["+OK\r\n", false]);
+  });
+
   it("a blocked client with much input neither stops a long command nor is disconnected", async () => {
     const node = new Node({ stalledRequestMs: 500 });
     const [blocked, writer] = [node.connect(), node.connect()];
-    blocked.send(["BLPOP", "list", 0], ["ECHO", data(3 * MIB)]);
+    blocked.send(["BLPOP", name(20 * KIB), 0], ["ECHO", data(3 * MIB)]);
     writer.sendBytes(partOfSet(1.5 * MIB));
     expect([blocked.paused, writer.paused]).toEqual([true, false]);
     await node.runtime.advance(1000);

@@ -336,6 +336,15 @@ describe("limits", () => {
     expect(readers[2]!.take().length).toBeGreaterThan(600_000);
   });
 
+  it("count the buffers that have grown for replies, and free them if they take too much", () => {
+    const node = new MemcachedNode({ inFlightBudgetBytes: 4 * MIB });
+    ask(node.memcached(), `set a 0 0 50000\r\n${"x".repeat(50_000)}\r\n`);
+    for (let left = 20; left > 0; left--) ask(node.memcached(), "get a a a\r\n");
+    const { state } = node.served.memory.measure();
+    expect(state).toBeGreaterThan(150_000);
+    expect(state).toBeLessThan(MIB);
+  });
+
   it("refuse a write when memory is full, and change nothing", () => {
     const node = new MemcachedNode({ maxMemoryBytes: 1 });
     const client = node.memcached();
