@@ -3,11 +3,18 @@ import os
 import sys
 import time
 
-from redis import Redis
+import redis
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
 from rq import Queue, Worker
 
+for code in ("CLUSTERDOWN", "UNKNOWN"):
+    redis.connection.DefaultParser.EXCEPTION_CLASSES[code] = redis.ConnectionError
+
 action, port, *bounds = sys.argv[1:]
-connection = Redis("127.0.0.1", int(port), db=2)
+url = f"redis://127.0.0.1:{port}/2"
+connection = redis.Redis.from_url(url, retry=Retry(ConstantBackoff(0.05), -1),
+                                  retry_on_error=[redis.ConnectionError, redis.TimeoutError, OSError])
 queue = Queue(connection=connection)
 
 if action == "work":
