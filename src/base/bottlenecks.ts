@@ -11,6 +11,23 @@ export interface WriteFindings {
   readonly slowWrites?: "slow" | "timing-out" | undefined;
   /** The slow resources of this node. They may delay the clients of other members, or nobody. */
   readonly bottlenecks?: readonly Bottleneck[] | undefined;
+  /** What blocks all writes of this node's clients. Omitted up to release 0.8.0. */
+  readonly blockedBy?: WriteBlockers | undefined;
+}
+
+export interface WriteBlockers {
+  /** Set while a script or a function runs for longer than busy-reply-threshold. */
+  readonly script?: "script" | "function" | undefined;
+  /** Set during CLIENT PAUSE. */
+  readonly pause?:
+    | {
+        readonly mode: "write" | "all";
+        /** In ms since the Unix epoch. */
+        readonly endsAt: number;
+        /** True once the pause has lasted for longer than a cut-over or a failover does. */
+        readonly isLong: boolean;
+      }
+    | undefined;
 }
 
 export interface Cause<Node> {

@@ -188,6 +188,7 @@ export class OwnMember {
       monotonic,
       now: () => runtime.now(),
       send: (message) => this.sendMessage(message),
+      hasSetAsideLog: () => parts.store?.hasSetAsideFiles,
     });
     this.#operator = new Operator({
       who,

@@ -1,8 +1,11 @@
 // Implements CLIENT PAUSE, which delays all commands, or only writes, until a deadline.
 
 import { afterTimeout, followFakeTime } from "../base/application-time.ts";
+import type { WriteBlockers } from "../base/bottlenecks.ts";
+import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { CommandRow } from "../engine/command-table.ts";
+import { pauseRemedy, untilText } from "../ring/report/write-blockers.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
@@ -12,6 +15,10 @@ export type PauseMode = "all" | "write";
 
 /** A real timer can fire less than this many ms before the clock has reached its deadline. */
 const EARLY_MS = 3;
+/** A pause that has lasted this long is logged, and changes the verdict of status. In ms. */
+const LONG_PAUSE_MS = 10_000;
+/** The latest time that a Date can hold, in ms since the Unix epoch. */
+const MAX_DATE_MS = 8.64e15;
 
 export class Pause {
   readonly #runtime: Runtime;
@@ -22,6 +29,11 @@ export class Pause {
   #mode: PauseMode | undefined;
   #until = 0;
   #timer: Timer | undefined;
+  /** The end of the pause, in ms since the Unix epoch. */
+  #endsAt = 0;
+  #longTimer: Timer | undefined;
+  #isLong = false;
+  #log: Logger | undefined;
   #over: Promise<void> = Promise.resolve();
   #release: () => void = () => {};
 
@@ -48,6 +60,11 @@ export class Pause {
     return Math.max(0, Math.floor(this.#until - this.#now()));
   }
 
+  /** Describes the pause for status. Undefined if clients are not paused. */
+  get description(): WriteBlockers["pause"] {
+    return this.#mode && { mode: this.#mode, endsAt: this.#endsAt, isLong: this.#isLong };
+  }
+
   /** Returns true if the command must wait for the pause to end. */
   holds(session: ClientState, row: CommandRow, args: Arguments, node: PausedNode): boolean {
     if (this.#mode === undefined || this.#clients.get(session.id)?.role === "internal")
@@ -60,8 +77,11 @@ export class Pause {
     return this.#over;
   }
 
-  /** Starts a pause. An active pause can become longer or stricter, but never shorter or weaker. */
-  begin(durationMs: number, mode: PauseMode): void {
+  /**
+   * Starts a pause. An active pause can become longer or stricter, but never shorter or weaker.
+   * Only a pause with a `log` is reported when it lasts long.
+   */
+  begin(durationMs: number, mode: PauseMode, log?: Logger): void {
     const until = this.#now() + durationMs;
     if (this.#mode === undefined) {
       this.#mode = mode;
@@ -75,6 +95,8 @@ export class Pause {
       if (mode === "all") this.#mode = mode;
       this.#until = Math.max(this.#until, until);
     }
+    this.#endsAt = Math.min(this.#runtime.now() + this.remainingMs, MAX_DATE_MS);
+    if (log !== undefined && this.#log === undefined) this.#reportIfLong(log);
     this.#timer?.cancel();
     this.#wait();
   }
@@ -84,9 +106,26 @@ export class Pause {
     this.#mode = undefined;
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#longTimer?.cancel();
+    if (this.#isLong) this.#log!.info("CLIENT PAUSE has ended.");
+    this.#isLong = false;
+    this.#log = undefined;
     for (const handle of this.#clients) holdBack(handle, false);
     this.#holdExpiry(false);
     this.#release();
+  }
+
+  #reportIfLong(log: Logger): void {
+    this.#log = log;
+    this.#longTimer = afterTimeout(this.#runtime, LONG_PAUSE_MS, () => {
+      // The timer that ends the pause may be due too.
+      if (this.remainingMs < EARLY_MS) return;
+      this.#isLong = true;
+      const blocked = this.#mode === "write" ? "writes" : "commands";
+      log.warn(
+        `CLIENT PAUSE has blocked all ${blocked} for ${LONG_PAUSE_MS / 1000} s, and lasts ${untilText(this.#endsAt)}. ${pauseRemedy(this.#mode!)}`,
+      );
+    });
   }
 
   #wait(): void {

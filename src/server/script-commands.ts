@@ -32,6 +32,7 @@ import type { DatabaseFence } from "./conversion/fence.ts";
 import type { ClusterMembers } from "./pushes/members-news.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { CommandHost, ServerRow } from "./session-command.ts";
+import { logBusyScript, scriptIn } from "./write-blockers.ts";
 
 /** The parts of the dispatcher that scripts use. */
 interface ScriptDispatcher extends CommandHost {
@@ -76,6 +77,7 @@ export function makeScripts(
   scripts.ringLibraries = ringLibrariesOf(dispatcher, scripts);
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
+    logBusyScript(log, scriptIn(scripts.busyText));
     for (const { session } of clients) session.setHostOnly("busy", isBusy);
   });
   clients.onAdd(({ session }) => {

@@ -20,6 +20,7 @@ import { ReadRequests } from "../group/requests/reads.ts";
 import type { LogVersionState } from "../group/status/described-group.ts";
 import type { GroupStatus } from "../group/status/status.ts";
 import type { TimeOffset } from "../group/status/time-offset.ts";
+import { ACCEPT_LOSS } from "../group/status/unavailable-reason.ts";
 import type { PersistedGroup } from "../group/storage/group-store.ts";
 import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { NodeId } from "../raft/position.ts";
@@ -458,7 +459,11 @@ export class StrictMember {
     if (this.#leader.id !== undefined) return undefined;
     if (this.#parts.isSpare?.() === true) return IS_SPARE;
     const status = () => (this.#stream.isTaking ? undefined : this.status);
-    return this.#leader.outageReason(this.#now(), status);
+    const outage = this.#leader.outageReason(this.#now(), status);
+    if (outage === undefined) return undefined;
+    // After a power failure, the count of voters would hide that all members are connected.
+    const { unavailableReason } = this;
+    return unavailableReason?.includes(ACCEPT_LOSS) === true ? unavailableReason : outage;
   }
 
   /** The reason to give a client whose request has timed out. */

@@ -17,6 +17,7 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import type { FsyncMode } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { strictFsync } from "../store/fsync-policy.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
@@ -247,17 +248,13 @@ function storeOf(
 ): StrictStore | undefined {
   if (disk === undefined) return undefined;
   const { settings, runtime, log } = node;
-  let fsync = disk.fsync ?? "always";
-  settings.onChange("fsync", (mode) => {
-    fsync = mode;
-  });
   return new StrictStore({
     disk: disk.disk,
     persistence: disk.persistence,
     fullName,
     runtime,
     log,
-    fsync: () => fsync,
+    fsync: () => strictFsync(settings),
     isSoleFounder: isOnlyFounder,
     acceptsLoss: settings.get("acceptDataLoss"),
   });

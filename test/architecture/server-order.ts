@@ -23,6 +23,7 @@ export const SERVER_ORDER: FolderOrder = {
     "shared-settings.ts",
     "unchecked-hash-tags.ts",
     "write-batch.ts",
+    "write-blockers.ts",
     "write-routes.ts",
     "write-series.ts",
     // The state of a connection, and the subscriptions and credentials that it holds.

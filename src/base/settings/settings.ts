@@ -17,6 +17,7 @@ export class Settings {
   readonly #values: MutableValues;
   readonly #listeners = new Map<SettingName, ((value: never) => void)[]>();
   readonly #defaults: Partial<SettingValues>;
+  readonly #explicit = new Set<SettingName>();
 
   /** `initial` overrides `defaults`, which override the built-in defaults. Throws SettingError. */
   constructor(
@@ -31,6 +32,7 @@ export class Settings {
       const value = initial[name] ?? this.defaultOf(name);
       checkSetting(name, value);
       values[name] = value;
+      if (initial[name] !== undefined) this.#explicit.add(name);
     }
     this.#values = values as MutableValues;
   }
@@ -42,6 +44,16 @@ export class Settings {
 
   get<N extends SettingName>(name: N): SettingValues[N] {
     return this.#values[name];
+  }
+
+  /** Returns true if the setting was given at the start or has been set, even to its default. */
+  isExplicit(name: SettingName): boolean {
+    return this.#explicit.has(name);
+  }
+
+  /** Records that a setting has its default value only because the user no longer sets it. */
+  markDefault(name: SettingName): void {
+    this.#explicit.delete(name);
   }
 
   /**
@@ -75,7 +87,10 @@ export class Settings {
       for (const name of changed.reverse()) this.#change(name, before[name]);
       throw error;
     }
-    for (const name of names) this.changed.add(name);
+    for (const name of names) {
+      this.changed.add(name);
+      this.#explicit.add(name);
+    }
   }
 
   /** Applies a value that the cluster has decided, even if clients cannot change the setting. */

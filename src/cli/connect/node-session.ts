@@ -33,7 +33,7 @@ const PROTOCOL_ADVICE =
   "Give its client address (its --listen), not its peer address, or the http:// or https:// URL of a Durable Object. If it requires TLS, use a rediss:// URL or --cacert. For the peer address of an application instance, use --instance";
 const WAIT_ADVICE = "If it may be waiting for a bucket or an owner, run `ringlet status`. ";
 const STALL_ADVICE =
-  "A slow disk or processor can delay all replies, and then the node's log and metrics name the cause. ";
+  "A slow disk or processor, or CLIENT PAUSE, can delay all replies. The node's log and `ringlet status --stats <host:port>` then name the cause. ";
 const INSTANCE_ADVICE = "Its owner may be down or blocked: try again, or give another instance";
 const WEB_ADVICE =
   "Give the URL at which clients connect. A Worker must remove a path prefix before it passes the request to its object";

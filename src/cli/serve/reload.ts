@@ -108,6 +108,9 @@ export class Reload {
       this.#refuse(error);
       return false;
     }
+    for (const name of Object.keys(values) as SettingName[]) {
+      if (wanted[name] === undefined) settings.markDefault(name);
+    }
     if (changes.some(({ kind }) => kind === "log-level")) this.#log.setLevel(logLevel);
     return true;
   }

@@ -8,6 +8,7 @@ import { formatHostPort } from "../../base/host-port.ts";
 import { PauseDetector } from "../../base/pause-detector.ts";
 import { TICK_MS } from "../../node/tick-timer.ts";
 import { remediesFor } from "../../ring/report/slow-writes.ts";
+import { busyScriptOf, logBusyScript, scriptIn } from "../../server/write-blockers.ts";
 import { SYNC_MS } from "../../store/disk/persisted-table.ts";
 import { addWriteMetrics } from "../metrics/write-metrics.ts";
 import type { ServedNode } from "../served-node.ts";
@@ -65,6 +66,7 @@ export class WriteHealth {
   #last = { blockedMs: 0, timeouts: 0, reachable: 0, hadWrites: false, wasSlow: false };
   /** The causes that the log has named since writes became slow. Undefined while they are not. */
   #logged: Set<Bottleneck> | undefined;
+  #hasLoggedScript = false;
 
   /** `pauses` must follow the timer that calls tick() every `tickMs`. */
   constructor(served: WatchedNode, tickMs: number, pauses = served.node.pauses) {
@@ -77,10 +79,13 @@ export class WriteHealth {
   get findings(): WriteFindings {
     const now = this.#served.node.runtime.monotonic();
     const bottlenecks = this.#bottlenecks.found(now);
+    const { dispatcher } = this.#served;
+    const [script, pause] = [busyScriptOf(dispatcher), dispatcher.pause.description];
     const kind = now - this.#timedOutAt < HOLD_MS ? "timing-out" : "slow";
     return {
       slowWrites: this.#writes.isFound(now) ? kind : undefined,
       bottlenecks: bottlenecks.length > 0 ? bottlenecks : undefined,
+      blockedBy: (script ?? pause) && { script, pause },
     };
   }
 
@@ -188,6 +193,11 @@ export class WriteHealth {
 
   #log(): void {
     const { log } = this.#served.node;
+    const script = scriptIn(this.#served.dispatcher.strict?.group.busy?.message);
+    if (this.#hasLoggedScript !== (script !== undefined)) logBusyScript(log, script);
+    this.#hasLoggedScript = script !== undefined;
+    // The script explains why writes are slow.
+    if (script !== undefined) return;
     const { slowWrites } = this.findings;
     if (slowWrites === undefined) {
       if (this.#logged !== undefined) log.info("Writes at this node are no longer slow.");

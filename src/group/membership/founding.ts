@@ -40,6 +40,8 @@ export class Founding {
   readonly #parts: FoundingParts;
   /** The last hello from each node since its link opened. */
   readonly #heard = new Map<string, Hello>();
+  /** The connected nodes that know of no group, and may not start one. */
+  readonly abstaining = new Set<string>();
   /** This node's member id. */
   id: NodeId;
   /** The group's initial configuration. Undefined until it is known. */
@@ -92,7 +94,10 @@ export class Founding {
    */
   heard(from: string, hello: Hello): boolean {
     const { founders } = this;
+    this.abstaining.delete(from);
     if (hello.id === NOBODY) {
+      // A node that leaves does not ask.
+      if (hello.asks) this.abstaining.add(from);
       this.#heard.delete(from);
       if (founders !== undefined) this.greet(from, false);
       return true;
@@ -116,6 +121,7 @@ export class Founding {
   lost(name: string): NodeId | undefined {
     const id = this.#heard.get(name)?.id;
     this.#heard.delete(name);
+    this.abstaining.delete(name);
     return id;
   }
 

@@ -29,6 +29,8 @@ export interface StandstillParts extends LostLogParts {
   /** Returns undefined if this node does not know that the group has started. */
   raft(): Raft | undefined;
   send(message: Message): void;
+  /** See GroupView.hasSetAsideLog. */
+  hasSetAsideLog?(): boolean | undefined;
 }
 
 /**
@@ -85,6 +87,8 @@ export class Standstill {
       holders: raft === undefined ? [] : this.#holders.among(raft, present),
       isConfirmed: raft !== undefined && this.#holders.isConfirmed(raft, present),
       othersLackVoters: this.#holders.lackVoters,
+      hasSetAsideLog: this.#parts.hasSetAsideLog?.(),
+      abstaining: [...founding.abstaining],
       followsMembers: who().followsMembers,
       isPiloted: who().isPiloted,
       hasDiskFailure: who().hasDiskFailure,

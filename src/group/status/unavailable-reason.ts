@@ -33,10 +33,43 @@ export interface GroupView {
   readonly isPiloted?: boolean | undefined;
   /** Returns true if an absent member is running, but has left the group because of its disk. */
   readonly hasDiskFailure?: ((node: string) => boolean) | undefined;
+  /**
+   * True if this node has set its log aside after a power failure, because the log may be
+   * incomplete. Undefined in a group whose members never do that.
+   */
+  readonly hasSetAsideLog?: boolean | undefined;
+  /** The members in `absent` that are connected, but have set their logs aside too. */
+  readonly abstaining?: readonly string[];
 }
+
+/** The flag with which members use the logs that they have set aside. */
+export const ACCEPT_LOSS = "--accept-data-loss yes";
+/** The start of the reason if only that flag can give the group a leader. */
+export const AWAITS_ACCEPTANCE = `the strict databases wait for ${ACCEPT_LOSS}`;
+const ACCEPT_ADVICE = `start all members once with ${ACCEPT_LOSS} to continue with the newest log`;
 
 /** Returns the reason why the group is unavailable, or undefined if it is available. */
 export function unavailableReasonOf(view: GroupView): string | undefined {
+  const { status, hasSetAsideLog, present, absent, labelOf } = view;
+  if (hasSetAsideLog === undefined || status?.leader !== undefined) return leaderlessReason(view);
+  const abstaining = absent.filter((node) => view.abstaining?.includes(node));
+  const unlinked = absent.filter((node) => !abstaining.includes(node));
+  const affected = [...(hasSetAsideLog ? [present[0]!] : []), ...abstaining].sort();
+  if (status === undefined && 2 * affected.length > present.length + absent.length) {
+    return `${AWAITS_ACCEPTANCE}: ${listOf(affected.map(labelOf))} lost power without --fsync always, so acknowledged writes may be missing. To accept that, ${ACCEPT_ADVICE}`;
+  }
+  const reason = leaderlessReason({ ...view, absent: status === undefined ? unlinked : absent });
+  if (reason === undefined) return undefined;
+  if (hasSetAsideLog) {
+    return `${reason}. This member lost power without --fsync always, so its log may be incomplete. If that happened to a majority of the members, ${ACCEPT_ADVICE}`;
+  }
+  const hasReturned = hasLostMajority(view) && votesOf(view, status!).returned.length > 0;
+  return hasReturned
+    ? `${reason}. If the restarted members lost power without --fsync always, they still have their logs: instead, ${ACCEPT_ADVICE}`
+    : reason;
+}
+
+function leaderlessReason(view: GroupView): string | undefined {
   const { name, status, awaited, labelOf } = view;
   if (status === undefined) {
     if (awaited.length === 0) return undefined;

@@ -7,7 +7,10 @@ import type { GroupSettings } from "../own-settings.ts";
 import type { GroupStore, PersistedGroup } from "./group-store.ts";
 
 /** The storage for a member's log. */
-export type MemberStore = Pick<GroupStore, "load" | "salvage" | "forget" | "begin" | "retries">;
+export type MemberStore = Pick<GroupStore, "load" | "salvage" | "forget" | "begin" | "retries"> & {
+  /** True while the log is set aside after a power failure. Only the strict databases do that. */
+  readonly hasSetAsideFiles?: boolean;
+};
 
 export interface FindingParts {
   readonly name: string;

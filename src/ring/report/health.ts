@@ -4,7 +4,7 @@
 import { percent } from "../../base/quantity-texts.ts";
 import type { DescribedBackup, DescribedGroup } from "../../group/status/described-group.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
-import { HAS_LEFT } from "../../group/status/unavailable-reason.ts";
+import { AWAITS_ACCEPTANCE, HAS_LEFT } from "../../group/status/unavailable-reason.ts";
 import { CLOCKS_DIFFER } from "../peers/refused-clocks.ts";
 import { diskProblems, standaloneDiskProblem } from "./disk-problems.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
@@ -174,7 +174,10 @@ function unavailable(ring: RingDescription): Health | undefined {
     ring.shards !== undefined
       ? shardsOutage(ring.shards)
       : strict !== undefined && strictOutage(strict),
-    ring.strictPending !== undefined && "the strict databases have not started yet",
+    ring.strictPending !== undefined &&
+      (ring.strictPending.startsWith(AWAITS_ACCEPTANCE)
+        ? AWAITS_ACCEPTANCE
+        : "the strict databases have not started yet"),
     !lacksQuorum && members.every(({ refuses }) => refuses !== undefined) && backendsClause(ring),
   ].filter(Boolean);
   if (effects.length === 0) effects.push(...backupProblems(ring, "Unavailable"));

@@ -2,6 +2,12 @@
 
 import { type Bottleneck, causesAmong, type WriteFindings } from "../../base/bottlenecks.ts";
 import type { MemberDescription, RingDescription } from "./view.ts";
+import {
+  blockerClauses,
+  blockerNotes,
+  blockersAmong,
+  standaloneBlockers,
+} from "./write-blockers.ts";
 
 /** The predicate for one member and for several, and the advice. */
 const TEXTS: Record<Bottleneck, readonly [one: string, several: string, remedy: string]> = {
@@ -65,24 +71,38 @@ function causeClauses(ring: RingDescription, only?: Bottleneck): string[] {
     );
 }
 
-/** Returns the clauses about what clients get: slow writes and refused connections. */
+const blockersOf = (ring: RingDescription) =>
+  blockersAmong(reporting(ring), (some) => namesOf(some, ring));
+
+/** A long script explains the slow writes of its members, and their use of the processor. */
+const withSlowWrites = (ring: RingDescription) =>
+  reporting(ring).filter(({ slowWrites, blockedBy }) => slowWrites && !blockedBy?.script);
+
+/** Returns the clauses about what clients get: blocked or slow writes, and refused connections. */
 export function clientProblems(ring: RingDescription): string[] {
-  const slow = reporting(ring).filter(({ slowWrites }) => slowWrites);
+  const slow = withSlowWrites(ring);
   const full = reporting(ring).filter(({ atMaxClients }) => atMaxClients);
   return [
+    ...blockerClauses(blockersOf(ring)),
     slow.length > 0 &&
       `writes ${effectOf(slow)} at ${namesOf(slow, ring)}${because(causeClauses(ring))}`,
     full.length > 0 && `${namesOf(full, ring)} ${full.length === 1 ? "has" : "have"} ${REACHED}`,
   ].filter((clause) => clause !== false);
 }
 
+/** Returns the advice on scripts, pauses and bottlenecks, or "". */
+export function bottleneckNote(ring: RingDescription, isUnavailable: boolean): string {
+  const notes = blockerNotes(blockersOf(ring), isUnavailable);
+  return [...notes, resourceNote(ring, isUnavailable)].join(" ").trim();
+}
+
 /**
  * Returns the advice on bottlenecks, or "". While writes are fast, only a slow disk is worth a note.
  * An outage may be caused by any bottleneck, and its verdict names none.
  */
-export function bottleneckNote(ring: RingDescription, isUnavailable: boolean): string {
+function resourceNote(ring: RingDescription, isUnavailable: boolean): string {
   const causes = causesAmong(reporting(ring)).map(({ bottleneck }) => bottleneck);
-  const isSlow = reporting(ring).some(({ slowWrites }) => slowWrites);
+  const isSlow = withSlowWrites(ring).length > 0;
   if (isSlow && !isUnavailable) return remediesFor(causes);
   const clauses = causeClauses(ring, isUnavailable ? undefined : "disk");
   if (clauses.length === 0) return "";
@@ -97,13 +117,16 @@ function causesIn(info: Info): Bottleneck[] {
 }
 
 const slowWritesIn = (info: Info) =>
-  (["slow", "timing-out"] as const).find((kind) => kind === info.get("slow_writes"));
+  (info.get("busy_script") ?? "none") === "none"
+    ? (["slow", "timing-out"] as const).find((kind) => kind === info.get("slow_writes"))
+    : undefined;
 
 /** Like clientProblems(), for the standalone `node` with these fields of INFO. */
 export function standaloneClientProblem(node: string, info: Info): string | undefined {
   const slowWrites = slowWritesIn(info);
   const causes = causesIn(info).map((cause) => `it ${TEXTS[cause][0]}`);
   const clauses = [
+    ...blockerClauses(standaloneBlockers(node, info)),
     slowWrites && `writes ${effectOf([{ slowWrites }])} at ${node}${because(causes)}`,
     info.get("maxclients_reached") === "1" && `${node} ${AT_MAXCLIENTS}`,
   ];
@@ -113,6 +136,8 @@ export function standaloneClientProblem(node: string, info: Info): string | unde
 /** Like bottleneckNote(), for a standalone node. */
 export function standaloneBottleneckNote(info: Info): string {
   const causes = causesIn(info);
-  if (slowWritesIn(info) !== undefined) return remediesFor(causes);
-  return causes.includes("disk") ? remediesFor(["disk"]) : "";
+  const notes = blockerNotes(standaloneBlockers("the node", info));
+  if (slowWritesIn(info) !== undefined) notes.push(remediesFor(causes));
+  else if (causes.includes("disk")) notes.push(remediesFor(["disk"]));
+  return notes.join(" ");
 }

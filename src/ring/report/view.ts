@@ -453,6 +453,7 @@ export function describeRing(view: RingView): RingDescription {
         ...(handover && { handover }),
         ...(condition?.slowWrites && { slowWrites: condition.slowWrites }),
         ...(condition?.bottlenecks && { bottlenecks: condition.bottlenecks }),
+        ...(condition?.blockedBy && { blockedBy: condition.blockedBy }),
         ...(condition?.isAtMaxClients && { atMaxClients: true }),
         ...(condition?.hasSaveFailure && { saveFailed: true }),
         ...(condition?.certificateProblem && { certificateProblem: condition.certificateProblem }),

@@ -89,12 +89,12 @@ export class WholeServer {
 
   /** Adopts the pause and the monitors that began before this member started. */
   async start(): Promise<void> {
-    const { pause } = this.#host;
+    const { pause, log } = this.#host;
     const question = { message: { kind: "state" }, timeoutMs: STATE_TIMEOUT_MS } as const;
     for (const { member, result } of (await this.#parts.ask(question)).results) {
       if (result.hasMonitors) this.#relay.add(member);
       if (result.pauseMode === undefined) continue;
-      pause.begin(result.pauseMs, result.pauseMode);
+      pause.begin(result.pauseMs, result.pauseMode, log);
       this.#sharedPause = pause.over;
     }
   }

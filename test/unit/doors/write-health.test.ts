@@ -151,20 +151,25 @@ it("names the disk, and not the processor, if writes to it block the process", a
   expect(raised(first, "ringlet_slow_writes")).toEqual(["disk"]);
 });
 
-it("names the processor while a script makes the strict databases refuse commands", async () => {
+it("names the script and the processor while a script makes the strict databases refuse commands", async () => {
   const { ring, first } = await start("strict");
   const { dispatcher } = first.served!;
   // The member itself would look for the script that runs, so only the watch sees this one.
   const { leader, progress } = groupOf(first);
   const group = { leader, progress, busy: busy("BUSY"), isHeldUp: true };
   const strict = { group };
+  const { facts, state, pause } = dispatcher;
   const health = new WriteHealth(
-    { ...first.served!, dispatcher: { facts: dispatcher.facts, strict } as never },
+    { ...first.served!, dispatcher: { facts, state, pause, strict } as never },
     100,
   );
   first.served!.node.onTick(() => health.tick());
   await ring.settle(7000);
-  expect(health.findings).toEqual({ slowWrites: "slow", bottlenecks: ["processor"] });
+  expect(health.findings).toEqual({
+    slowWrites: "slow",
+    bottlenecks: ["processor"],
+    blockedBy: { script: "script" },
+  });
 });
 
 it.each(["strict", "everysec"] as const)("names a slow network: %s", async (mode) => {
@@ -262,6 +267,37 @@ it("forgets the writes that have waited for members when these return", async ()
   await ring.until(() => groupOf(first).isReady && groupOf(first).leader !== undefined);
   await write(ring, await ring.connect(first), 2000);
   expect(raised(first, "ringlet_slow_writes")).toEqual([]);
+});
+
+it.each([
+  ["strict", /^Degraded: CLIENT PAUSE blocks all writes at \S+:8102 until \d{4}-.*Z\.$/],
+  ["everysec", /^Degraded: CLIENT PAUSE blocks all writes at \S+:8102 until \d{4}-.*Z\.$/],
+  ["standalone", /^Degraded: CLIENT PAUSE blocks all writes at .* for another 9 min\.$/],
+] as const)("reports a long pause on every member, but no short one: %s", async (mode, summary) => {
+  const { ring, first } = await start(mode);
+  const operator = await ring.connect(first);
+  const logged = () => ring.cluster.log.filter(({ message }) => /CLIENT PAUSE/.test(message));
+  const expectAll = (pattern: RegExp) => {
+    for (const node of ring.nodes) expect(summaryAt(node)).toMatch(pattern);
+  };
+  for (let i = 0; i < 2; i++) {
+    await operator.run("CLIENT PAUSE 30000 WRITE");
+    await ring.settle(6000);
+    expectAll(/^Healthy/);
+    await operator.run("CLIENT UNPAUSE");
+  }
+  expect(logged()).toEqual([]);
+
+  await operator.run("CLIENT PAUSE 600000 WRITE");
+  await ring.settle(12_000);
+  expectAll(summary);
+  await operator.run("CLIENT UNPAUSE");
+  await ring.settle(2000);
+  expectAll(/^Healthy/);
+  expect(logged().map(({ message }) => message)).toEqual([
+    expect.stringMatching(/has blocked all writes for 10 s, and lasts until .* CLIENT UNPAUSE/),
+    "CLIENT PAUSE has ended.",
+  ]);
 });
 
 it("an idle cluster publishes nothing", async () => {

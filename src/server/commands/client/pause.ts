@@ -26,7 +26,7 @@ export const pause: SessionCommand = subcommand(
       () => new CommandError("ERR timeout is not an integer or out of range"),
     );
     if (durationMs < 0n) throw new CommandError("ERR timeout is negative");
-    host.pause.begin(Number(durationMs), mode);
+    host.pause.begin(Number(durationMs), mode, host.log);
     reply.ok();
   },
 );

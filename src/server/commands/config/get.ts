@@ -1,6 +1,7 @@
 // CONFIG GET: returns the parameters whose names match any of the patterns.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
+import { fsyncOf } from "../../../store/fsync-policy.ts";
 import { Glob } from "../../../store/glob.ts";
 import type { Parameter } from "../../config-parameters.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
@@ -20,6 +21,7 @@ export const get: SessionCommand = subcommand(
   },
   ({ host, session, args, reply }) => {
     const read = (parameter: Parameter): string => {
+      if (parameter.subject === "fsync") return fsyncOf(host.settings, session.database);
       if (parameter.subject !== "clusterEnabled") return parameter.read(host.settings);
       // A plain port hides that strict shards or other ports have enabled this setting.
       return host.clustering.modeOf(session) === "cluster" ? "yes" : "no";

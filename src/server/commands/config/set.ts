@@ -5,6 +5,7 @@ import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
+import { fsyncOf, hasTwoPolicies } from "../../../store/fsync-policy.ts";
 import { DEFAULT_USER } from "../../client-state.ts";
 import { FixedParameter, type SettableParameter } from "../../config-parameters.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "../../messages/event-classes.ts";
@@ -33,6 +34,10 @@ export const set: SessionCommand = subcommand(
         ...explained(args.text(i), () => parameter.parse(textAfter(call, i), host.settings)),
       };
     }
+    // Writing back the default of a database that is not strict must not weaken the strict ones.
+    const { fsync, ...others } = changes;
+    const isInForce = fsync === fsyncOf(host.settings, call.session.database);
+    if (isInForce && hasTwoPolicies(host.settings) && fsync !== "always") changes = others;
     const { keyspaceEvents = "" } = changes;
     const isRing = host.ring !== undefined && host.strict === undefined;
     if (

@@ -6,6 +6,7 @@ import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../../disk-
 import { memoryWarning } from "../../memory-use.ts";
 import type { CommandHost } from "../../session-command.ts";
 import { isOutOfMemory } from "../../storage-faults.ts";
+import { busyScriptOf } from "../../write-blockers.ts";
 import type { Line, Section } from "./section.ts";
 
 export const ringlet: Section = {
@@ -41,6 +42,8 @@ export const ringlet: Section = {
       ["slow_writes", slowWrites],
       ["bottlenecks", bottlenecks.join()],
       ["maxclients_reached", Number(host.clientLimit.isReached)],
+      ["busy_script", busyScriptOf(host) ?? "none"],
+      ["long_pause", Number(host.pause.description?.isLong === true)],
       ...store.sharedFacts,
     ];
   },

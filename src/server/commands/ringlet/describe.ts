@@ -6,7 +6,7 @@ import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET, ringOf } from "./family.ts";
 
 export const describe: SessionCommand = subcommand(
-  RINGLET,
+  { ...RINGLET, flags: [...RINGLET.flags, "allow_busy"] },
   {
     name: "describe",
     arity: 2,
