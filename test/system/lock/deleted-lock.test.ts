@@ -2,9 +2,12 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { SILENT } from "../../../src/base/logger.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { openDataFolder } from "../../../src/runtime/node/disk/data-folder.ts";
 import { lockDirectory } from "../../../src/runtime/node/disk/directory-lock.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { AREA } from "../../../src/store/persistence.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { senderTo } from "../full-node.ts";
@@ -138,6 +141,21 @@ it("a node refuses writes while another holds the lock, and resumes if that one 
   await node.close();
   expect(await (await open(data)).run("GET key")).toBe("value");
   expect(errors.join()).toContain("Another node has opened");
+});
+
+it("LMDB, which has its own file descriptor, accepts no write while another node holds the lock", async () => {
+  const data = await newDirectory();
+  const folder = await openDataFolder(data, { log: SILENT, hasOthers: true, acceptsLoss: false });
+  onTestFinished(() => folder.close());
+  deleteSockets(data);
+  const lock = await lockDirectory(data);
+  onTestFinished(() => lock.release());
+  await expect.poll(() => folder.disk.isContested).toBe(true);
+  const key = Uint8Array.of(AREA.users);
+  await expect(folder.persistence.write([{ kind: "put", key, value: key }], false)).rejects.toThrow(
+    "another node has opened",
+  );
+  expect(await folder.persistence.get(key)).toBeUndefined();
 });
 
 it("a node does not lock a copy that has replaced its directory", async () => {
