@@ -1,8 +1,11 @@
 /** Detects a disk that has stopped completing syncs, without any I/O of its own. */
 import type { DiskMeter } from "../store/disk/disk-meter.ts";
 
-/** A disk is hung after syncs have been pending for this long, and none has ended. In ms. */
-const HUNG_MS = 5000;
+/**
+ * A disk is hung after syncs have been pending for this long, and none has ended. In ms. A disk that
+ * needs several seconds is only slow, and is reported if writes wait for it (write-health/).
+ */
+const HUNG_MS = 8500;
 /** A hung disk has recovered when no sync has taken a second for this long, in ms. */
 const RECOVERY_MS = 2000;
 const SLOW_SYNC_MS = 1000;

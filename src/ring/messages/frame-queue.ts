@@ -3,8 +3,8 @@
  * so that it can be sent again on another route.
  */
 
-/** Sent frames are retained up to this size, which exceeds the send buffer of a socket. */
-const RETAINED_BYTES = 8 * 1024 * 1024;
+/** Sent frames are retained up to this size, which exceeds the buffers of both sockets. */
+const RETAINED_BYTES = 16 * 1024 * 1024;
 /** The memory of a retained frame beyond its bytes. */
 const FRAME_OVERHEAD_BYTES = 256;
 
@@ -63,7 +63,7 @@ export class FrameQueue {
     }
   }
 
-  /** Discards the frames that must have left the machine, if its link has `bufferedBytes` left. */
+  /** Discards the frames that must have arrived, if the link has `bufferedBytes` unsent. */
   limitRetained(bufferedBytes: number): void {
     while (this.oldest < this.cursor) {
       const overhead = (this.cursor - this.oldest) * FRAME_OVERHEAD_BYTES;

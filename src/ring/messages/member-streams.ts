@@ -48,8 +48,6 @@ export interface MemberStreamsParts extends Pick<OutgoingParts, "mayCopy"> {
 
 /** Relay packets are dropped if the link that they need has more bytes unsent. */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
-/** Each round of probes goes through the nearest members, and through one of the others in turn. */
-const NEAREST_RELAYS = 2;
 /** A member's relayed frames count as arriving for this long after the last piece, in ms. */
 const RELAYED_MS = ROUTE_TIMEOUT_MS + 1000;
 
@@ -110,14 +108,18 @@ export class MemberStreams {
     const now = runtime.monotonic();
     const { members, self } = ring.topology;
     for (const member of members) if (member !== self) this.to(member).tick(now);
-    for (const [index, outgoing] of this.#outgoing) {
-      if (!members.some((member) => member.index === index)) outgoing.close();
-    }
+    if (this.#outgoing.size >= members.length) this.#closeFormer(members);
     for (const [index, incoming] of this.#incoming) {
       if (incoming.relayedAt === undefined || now - incoming.relayedAt < RELAYED_MS) continue;
       incoming.relayedAt = undefined;
       if (this.#linkAt(index) === undefined) this.#lose(index);
     }
+  }
+
+  /** Discards the frames for former members. Their numbers continue if a session is still open. */
+  #closeFormer(members: readonly Member[]): void {
+    const current = new Set(members.map(({ index }) => index));
+    for (const [index, outgoing] of this.#outgoing) if (!current.has(index)) outgoing.close();
   }
 
   #outgoingParts(to: number): OutgoingParts {
@@ -165,6 +167,10 @@ export class MemberStreams {
     }
   }
 
+  /**
+   * Returns the nearest member, the farthest, and one of the others in turn. If the break is between
+   * two machines or datacenters, the near members cannot cross it either.
+   */
   #relays(to: number, round: number): number[] {
     const { ring } = this.#parts;
     const all = ring.topology.members
@@ -172,7 +178,7 @@ export class MemberStreams {
       .filter((session) => this.#canRelay(session) && isSound(session))
       .sort((one, other) => (one.rttMs ?? 0) - (other.rttMs ?? 0))
       .map(({ link }) => link);
-    const others = all.splice(NEAREST_RELAYS);
+    const others = all.splice(1, all.length - 2);
     return others.length === 0 ? all : [...all, others[round % others.length]!];
   }
 

@@ -49,10 +49,10 @@ it("relays messages around a broken link, which the third member reports", async
 });
 
 it("reports the hung disk of another member, although writes are fast", async () => {
-  const slow = join(temporaryFolder(), "slow");
+  const marker = join(temporaryFolder(), "hung");
   const run = {
     main: join(import.meta.dirname, "../slow-disk.mjs"),
-    env: { SLOW_DISK_FILE: slow },
+    env: { HUNG_DISK_FILE: marker },
   };
   const cluster = await startInProcess({
     places: places(3),
@@ -67,10 +67,10 @@ it("reports the hung disk of another member, although writes are fast", async ()
     return statusAt(first);
   };
 
-  writeFileSync(slow, "");
+  writeFileSync(marker, "");
   await expect
     .poll(statusAfterWrite, { interval: 500 })
     .toMatch(new RegExp(`^Degraded: \\S+:${hung.port} has a disk that does not respond`));
-  rmSync(slow);
+  rmSync(marker);
   await expect.poll(statusAfterWrite, { interval: 500 }).toMatch(/^Healthy/);
 });

@@ -18,10 +18,10 @@ function watchedDisk() {
   return { beginSync: meter.file("log").beginSync, isHungAfter };
 }
 
-it("is hung after five seconds without a completed sync, until syncs are fast again", () => {
+it("is hung after more than eight seconds without a completed sync, until syncs are fast again", () => {
   const { beginSync, isHungAfter } = watchedDisk();
   const first = beginSync();
-  expect([isHungAfter(4500), isHungAfter(1000)]).toEqual([false, true]);
+  expect([isHungAfter(8000), isHungAfter(1000)]).toEqual([false, true]);
   first(true);
   const second = beginSync();
   expect(isHungAfter(3000)).toBe(true);

@@ -1,7 +1,8 @@
 // Tests that Pub/Sub messages travel around a broken or slow link, at most once and in order.
 import { expect, it, vi } from "vitest";
 import { RELAY } from "../../../../src/link/ringlet-capabilities.ts";
-import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { FrameQueue } from "../../../../src/ring/messages/frame-queue.ts";
+import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
 import { breadth } from "../../../breadth.ts";
 import {
@@ -74,6 +75,24 @@ it.each([
     expect(publisher.replies).toEqual(sent.map(() => 1));
   },
 );
+
+it("messages pass through a third datacenter if all links between two others are cut", async () => {
+  const { ring, to, subscriber, sent, publishFor } = await start(places({ a: 4, b: 1, c: 1 }));
+  for (const near of ring.nodes.slice(0, 4)) ring.network.block(near.host, to.host);
+  await publishFor(3500);
+  expect(textsAt(subscriber)).toEqual(sent);
+});
+
+it("the frames that are retained for a link that confirms nothing are bounded", () => {
+  const queue = new FrameQueue();
+  const frame = new Uint8Array(1024 * 1024);
+  for (let i = 0; i < 100; i++) {
+    queue.add(frame);
+    queue.advance();
+    queue.limitRetained(0);
+  }
+  expect(queue.end - queue.oldest).toBe(16);
+});
 
 it("messages that a slow link delivers late are not delivered again", async () => {
   const { ring, from, to, subscriber, sent, publishFor } = await start();
