@@ -436,6 +436,11 @@ export class ClientState implements Client {
     return this.#lasting?.has("blocking") === true;
   }
 
+  /** Like isBlockedOnKeys, but false for WAIT and WAITAOF, which cannot take an element. */
+  get awaitsElement(): boolean {
+    return this.#lasting?.get("blocking")?.row.keyspace !== undefined;
+  }
+
   /** The arguments of the blocking command that the client is in, if any. */
   get blockedCommand(): readonly Uint8Array[] | undefined {
     const args = this.#lasting?.get("blocking")?.args;

@@ -52,7 +52,7 @@ export interface ClientHandle extends SubscribedClient {
   explain(why: ClosingReason): void;
   /** Answers the commands already received, then closes the connection. */
   finish(): void;
-  /** While a client is blocked, its input is read further, so that its close is noticed. */
+  /** While a client is blocked on keys, its input is read further, so that its close is noticed. */
   setBlocked?(isBlocked: boolean): void;
 }
 
@@ -157,8 +157,8 @@ export class ClientRegistry {
   ): void {
     if (release === undefined) this.#waiting.delete(id);
     else this.#waiting.set(id, { release, giveUp, hasTimeout: timeoutMs !== 0 });
-    if (release === undefined || giveUp !== undefined)
-      this.#handles.get(id)?.setBlocked?.(release !== undefined);
+    if (release === undefined) this.#handles.get(id)?.setBlocked?.(false);
+    else if (giveUp !== undefined) void Promise.resolve().then(() => this.#noteBlocked(id));
     if (giveUp === undefined || this.#handles.get(id)?.isFinishing === false) return;
     // The client disconnected while its command was in flight. Cancel the wait, or an element would
     // be popped and lost.
@@ -167,6 +167,12 @@ export class ClientRegistry {
       if (handle === undefined) this.giveUp(id);
       else handle.finish();
     });
+  }
+
+  /** The dispatcher records a blocking command only after that command has begun to wait. */
+  #noteBlocked(id: number): void {
+    const handle = this.#handles.get(id);
+    if (handle?.session.awaitsElement && this.#waiting.has(id)) handle.setBlocked?.(true);
   }
 
   /**

@@ -90,10 +90,15 @@ describe("CLIENT REPLY", () => {
     expect(target.take()).toBe(">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n");
   });
 
-  it("OFF stops reading while a command blocks", () => {
-    const client = new TestNode().connect();
+  it("OFF stops reading at 16 MiB while a command blocks", async () => {
+    const node = new TestNode();
+    const client = node.connect();
     client.sendBytes(requests("CLIENT REPLY OFF, INCR n, BLPOP none 0"));
-    client.sendBytes(requests("INCR n").repeat(5000));
+    await node.runtime.advance(1);
+    const mebibyte = requests(`SET k ${"x".repeat(2 ** 20)}`);
+    for (let count = 0; count < 15; count++) client.sendBytes(mebibyte);
+    expect(client.paused).toBe(false);
+    client.sendBytes(mebibyte);
     expect(client.paused).toBe(true);
   });
 });
