@@ -17,7 +17,7 @@ export interface ByteStream {
   readonly isForwarded?: boolean;
   /**
    * For the stream of an HTTP request, when its connection was accepted or carried the previous
-   * request, in ms of Runtime.monotonic().
+   * response, in ms of Runtime.monotonic().
    */
   readonly quietSince?: number | undefined;
   /** The number of written bytes that the transport has not yet passed to the network. */

@@ -89,11 +89,20 @@ export async function listenHttp(
     countBody: (before: number, bytes: number) => void (ownBytes += bytes - before),
   };
   const firstRequestAt = new WeakMap<Socket, number>();
+  const quietSince = trackQuietTimes(server, tls !== undefined);
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse) => {
     const now = performance.now();
     if (!firstRequestAt.has(incoming.socket)) firstRequestAt.set(incoming.socket, now);
     const connectionAgeMs = now - firstRequestAt.get(incoming.socket)!;
-    const parts = { tls, maxBodyBytes, refuse, budget, responses, connectionAgeMs };
+    const parts = {
+      tls,
+      maxBodyBytes,
+      refuse,
+      budget,
+      responses,
+      connectionAgeMs,
+      quietSince: quietSince(incoming.socket, outgoing),
+    };
     answer(extended, incoming, outgoing, parts).catch(() => outgoing.destroy());
   };
   server.on("request", listener);
@@ -128,6 +137,17 @@ export async function listenHttp(
     return closed;
   };
   return { ...opened, close: () => extension?.close(close) ?? close() };
+}
+
+/** Returns a function that gives the ResponseSocket.quietSince of a new request. */
+function trackQuietTimes(server: Server, isSecure: boolean) {
+  const times = new WeakMap<Socket, number>();
+  const note = (socket: Socket) => times.set(socket, performance.now());
+  server.on(isSecure ? "secureConnection" : "connection", note);
+  return (socket: Socket, outgoing: ServerResponse) => {
+    outgoing.once("finish", () => note(socket));
+    return times.get(socket);
+  };
 }
 
 function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
@@ -174,7 +194,7 @@ async function answer(
   handler: HttpHandler,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
-  { tls, maxBodyBytes, refuse, budget, responses, connectionAgeMs }: AnswerParts,
+  { tls, maxBodyBytes, refuse, budget, responses, connectionAgeMs, quietSince }: AnswerParts,
 ): Promise<void> {
   const waits = incoming.headers.expect !== undefined;
   const refusal = distrust(incoming, tls) ?? refusalOf(incoming, maxBodyBytes);
@@ -215,7 +235,11 @@ async function answer(
     remoteAddress: hostPort(socket.remoteAddress, socket.remotePort),
     target,
     connectionAgeMs,
-    socket: { writeProgress: () => queuedInHandle(socket), destroy: () => socket.destroy() },
+    socket: {
+      quietSince,
+      writeProgress: () => queuedInHandle(socket),
+      destroy: () => socket.destroy(),
+    },
   });
   await send(response, incoming, outgoing);
 }
@@ -285,6 +309,7 @@ interface AnswerParts {
   readonly refuse: Refuse;
   readonly responses: OpenResponses | undefined;
   readonly connectionAgeMs: number;
+  readonly quietSince: number | undefined;
   readonly budget: BodyMemory;
 }
 
