@@ -37,6 +37,7 @@ import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
 import { advertisedPort, advertisedTlsPort, readAdvertised } from "./advertised.ts";
 import { ClientMemory } from "./client-memory.ts";
+import { logLowDiskSpace } from "./disk-log.ts";
 import { DoorLimits } from "./door-limits.ts";
 import type { MemberDoors } from "./member-doors.ts";
 import { logFullMemory } from "./memory-log.ts";
@@ -278,7 +279,10 @@ export class ServedNode {
     if (report !== undefined) member!.addMetrics(metrics, report, dispatcher.ring!);
     member?.serveSummary(ring!, this);
     this.clusterHealth = member?.watchHealth(this);
-    if (node.persisted !== undefined) addDiskMetrics(metrics, node.persisted, dispatcher);
+    if (node.persisted !== undefined) {
+      addDiskMetrics(metrics, node.persisted, dispatcher);
+      logLowDiskSpace(node, dispatcher);
+    }
     logFullMemory(node, dispatcher);
     if (node.entropy !== undefined) addEntropyMetrics(metrics, node.entropy);
     // The trap has been reported, and an error while closing adds nothing to it.

@@ -232,6 +232,7 @@ export class KernelDriver {
    * Throws OutOfMemory, before running anything, if the input does not fit in linear memory.
    */
   feed(client: FeedClient, parts: readonly Uint8Array[], total: number): FeedOutcome {
+    this.#store.containerLimit?.beforeInput(this.#store, total);
     const input = this.#place(parts, total);
     this.#inputEnd = input + total;
     const kernel = this.#kernel;

@@ -32,6 +32,8 @@ export interface Keeping {
   readonly settings: Settings;
   /** The node's share of a memory budget that it has in common with other nodes. */
   readonly share?: MemoryShare | undefined;
+  /** The memory above which loading compacts the table, if the ceiling allows more. It is no limit. */
+  readonly denseBytes?: number | undefined;
 }
 
 /** The persisted table, and the ring state that a member saves with it. */
@@ -90,6 +92,7 @@ function* openingTable(
   const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
   const sharedBytes = share && Math.max(0, share.linearBudget(0) - (options.indexBytes ?? 0));
+  const limits = loadLimits(settings.get("ceilingBytes"), sharedBytes, options.maxLoadBytes);
   const { store: stored, restored } = yield* restoredTable({
     disk,
     owner,
@@ -97,7 +100,7 @@ function* openingTable(
     log,
     makeStore,
     isBackedUp,
-    limits: loadLimits(settings.get("ceilingBytes"), sharedBytes, options.maxLoadBytes),
+    limits: { ...limits, usualBytes: Math.min(limits.usualBytes, parts.denseBytes ?? Infinity) },
     loadAt: options.loadAt,
     acceptsLoss: settings.get("acceptDataLoss"),
   });

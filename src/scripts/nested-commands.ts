@@ -127,7 +127,7 @@ export class NestedCommands {
     if (this.#usesKernel && !isObserved && this.#host.isFree(client)) {
       may = CALL_FLAG.plain;
       if (!onlyReads && store.refusal === undefined) may |= CALL_FLAG.writes;
-      if (store.maxMemoryBytes === 0 && !this.rights.isFull) may |= CALL_FLAG.grows;
+      if (store.maxMemoryBytes === 0 && !this.#isFull) may |= CALL_FLAG.grows;
     }
     return may | this.#connection();
   }
@@ -369,13 +369,17 @@ export class NestedCommands {
     return this.#giveBackReply();
   }
 
+  get #isFull(): boolean {
+    return this.rights.isFull || this.#store.containerLimit?.isFull === true;
+  }
+
   /**
    * Returns true if the script may add data. Once it has started writing it may exceed maxmemory,
    * but only by a bounded amount, so that a runaway script cannot take all memory.
    */
   #mayGrow(): boolean {
     const store = this.#store;
-    const { isFull, allowsOom } = this.rights;
+    const [isFull, { allowsOom }] = [this.#isFull, this.rights];
     if (this.#isOverLimit || (store.maxMemoryBytes === 0 && !isFull)) return true;
     const mayGoOn = allowsOom || this.hasWritten;
     if (isFull) return mayGoOn;

@@ -306,7 +306,8 @@ export class Scripts implements ScriptRunner {
    */
   #requireFreeMemory({ store }: Call, { flags, onlyReads }: Job): void {
     if (flags.allowsOom || onlyReads) return;
-    if (!this.lua.rights.isFull && (store.maxMemoryBytes === 0 || store.makeRoom(0))) return;
+    const isFull = this.lua.rights.isFull || store.containerLimit?.isFull === true;
+    if (!isFull && (store.maxMemoryBytes === 0 || store.makeRoom(0))) return;
     throw new CommandError(store.memoryError);
   }
 

@@ -5,23 +5,29 @@ import type { ClientRegistry } from "./clients.ts";
 import type { ServingState } from "./serving-state.ts";
 
 /**
- * Routes all client commands to the host while the disk rejects writes, the serving state is not
- * "normal", or the node is a replica.
+ * Routes all client commands to the host while the disk rejects writes, the container is nearly
+ * full, the serving state is not "normal", or the node is a replica.
  */
 export function followRefusals(
   store: EmbeddedStore,
   state: ServingState,
   clients: ClientRegistry,
 ): void {
-  store.onRefusal(() => {
-    for (const { session } of clients) session.setHostOnly("disk", store.refusal !== undefined);
-  });
+  store.onRefusal(() => guardClients(store, clients));
   state.onChange(() => {
     for (const { session } of clients)
       session.setHostOnly("state", state.restricts(session.facts.id));
   });
   clients.onAdd(({ session }) => {
-    if (store.refusal !== undefined) session.setHostOnly("disk", true);
+    if (mayRefuse(store)) session.setHostOnly("disk", true);
     if (state.restricts(session.facts.id)) session.setHostOnly("state", true);
   });
 }
+
+/** Must be called when the store may start or stop to refuse writes that the kernel would run. */
+export function guardClients(store: EmbeddedStore, clients: ClientRegistry): void {
+  for (const { session } of clients) session.setHostOnly("disk", mayRefuse(store));
+}
+
+const mayRefuse = ({ refusal, containerLimit }: EmbeddedStore): boolean =>
+  refusal !== undefined || containerLimit?.isGuarding === true;

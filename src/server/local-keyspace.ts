@@ -66,6 +66,7 @@ export class LocalKeyspace implements Keyspace<ClientState> {
 
   admit(client: ClientState, row: CommandRow, args: Arguments): void {
     this.requireDisk(client, row);
+    this.requireContainerMemory(client, row, args);
     const { transaction } = client;
     const { store } = this;
     let fits = true;
@@ -74,6 +75,17 @@ export class LocalKeyspace implements Keyspace<ClientState> {
     } else if (row.denyOom) fits = makeRoomForWrites(store, args.totalBytes);
     else if (transaction !== undefined && !row.facts.isRunInMulti) fits = store.makeRoom(0);
     if (!fits) throw store.outOfMemory();
+  }
+
+  /** Rejects a write that would take the last memory of the node's container. */
+  protected requireContainerMemory(client: ClientState, row: CommandRow, args: Arguments): void {
+    const { store } = this;
+    const limit = store.containerLimit;
+    // A transaction that has been admitted must not stop halfway.
+    if (limit === undefined || store.waits.isHeld) return;
+    const queued = row.fullName === "exec" ? client.transaction : undefined;
+    if (!(queued ?? row).denyOom || limit.admits(store, queued?.bytes ?? args.totalBytes)) return;
+    throw new CommandError(limit.error);
   }
 
   /** Rejects a write while the node is unable to persist it. */

@@ -1,24 +1,35 @@
 // How near a node is to its memory capacity. INFO, the metrics, the log and status all ask here.
 
 import { bytesText } from "../base/quantity-texts.ts";
-import { capacityOf, limitName, type MemoryLimit, remedyFor } from "../store/capacity.ts";
+import {
+  capacityOf,
+  capacityWith,
+  limitName,
+  type MemoryLimit,
+  remedyFor,
+} from "../store/capacity.ts";
+import { CONTAINER_REMEDY } from "../store/container-limit.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { mayEvict } from "../store/fullness.ts";
+import { PermanentKeys } from "../store/permanent-keys.ts";
 import type { CommandHost } from "./session-command.ts";
 
 type StoringNode = Pick<CommandHost, "store" | "strict" | "settings">;
 
-/** A node warns from this percentage of its capacity, unless it can evict keys. */
+/** A node warns from this percentage of its capacity. Keys that it can evict do not count. */
 export const WARNING_PERCENT = 80;
 /** The warning rounds down to this step, because members gossip each change of its text. */
 const PERCENT_STEP = 5;
 
 /** The use of the fullest table. Strict databases have their own table, with limits of the same size. */
 export interface MemoryUse {
+  /** The used share of the capacity. From WARNING_PERCENT on, it omits what the node can evict. */
   readonly percent: number;
+  /** True if the node can evict some keys. */
+  readonly canEvict: boolean;
   /** The used memory of the node at which that table refuses writes or evicts keys. */
   readonly capacityBytes: number;
-  readonly limit: MemoryLimit;
+  readonly limit: MemoryLimit | "container";
   readonly isNearlyFull: boolean;
 }
 
@@ -29,29 +40,70 @@ export function memoryUse({ store, strict, settings }: StoringNode): MemoryUse {
   const tables = isAllStrict ? [strict?.store ?? store] : [store, strict?.store ?? []].flat();
   const usedBy = (table: EmbeddedStore) => table.counter("usedBytes") + table.searchBytes;
   const totalBytes = tables.reduce((sum, table) => sum + usedBy(table), 0);
-  const uses = tables.map((table): MemoryUse => {
-    const { bytes, limit } = capacityOf(table, settings, isAllStrict || table !== store);
-    const capacityBytes = Math.floor(bytes + table.searchBytes);
-    const percent = (100 * usedBy(table)) / Math.max(1, capacityBytes);
-    const isNearlyFull = percent >= WARNING_PERCENT && !mayEvict(table, policy);
-    const otherBytes = totalBytes - usedBy(table);
-    return { percent, capacityBytes: capacityBytes + otherBytes, limit, isNearlyFull };
+  const uses = tables.map((table) => {
+    const own = capacityOf(table, settings, isAllStrict || table !== store);
+    const ofContainer = capacityWith(table, store.containerLimit?.freeBytesFor(table) ?? Infinity);
+    const limit: MemoryUse["limit"] = ofContainer < own.bytes ? "container" : own.limit;
+    const capacityBytes = Math.floor(Math.min(own.bytes, ofContainer) + table.searchBytes);
+    const usedPercent = (100 * Math.max(1, usedBy(table))) / Math.max(1, capacityBytes);
+    // No key is evicted for the sake of the container.
+    const canEvict = limit !== "container" && mayEvict(table, policy);
+    let percent = usedPercent;
+    if (canEvict && !policy.startsWith("volatile")) percent = 0;
+    else if (canEvict && usedPercent >= WARNING_PERCENT) {
+      table.permanentKeys ??= new PermanentKeys(table);
+      percent *= table.permanentKeys.share();
+    }
+    const isNearlyFull = percent >= WARNING_PERCENT;
+    const ofNode = capacityBytes + totalBytes - usedBy(table);
+    return { percent, usedPercent, canEvict, capacityBytes: ofNode, limit, isNearlyFull };
   });
   return (
     uses.find(({ isNearlyFull }) => isNearlyFull) ??
-    uses.reduce((fullest, use) => (use.percent > fullest.percent ? use : fullest))
+    uses.reduce((fullest, use) => (use.usedPercent > fullest.usedPercent ? use : fullest))
   );
 }
 
-/** Returns a clause that continues "The node …" and a remedy, or undefined unless it is nearly full. */
+/** Returns a clause that continues "The node …" and a remedy, or undefined if there is no warning. */
 export function memoryWarning(node: StoringNode, use = memoryUse(node)): string | undefined {
-  if (!use.isNearlyFull) return undefined;
-  const { settings, store } = node;
+  if (!use.isNearlyFull) return snapshotWarning(node);
   const percent = Math.min(100, Math.floor(use.percent / PERCENT_STEP) * PERCENT_STEP);
+  const used = `has used ${percent}% of the capacity that ${limitText(node, use.limit)} allows`;
+  const keys = use.canEvict
+    ? " for keys without an expiry, and cannot evict those keys"
+    : use.limit === "container"
+      ? ""
+      : ", and cannot evict keys";
+  const copies = snapshotWarning(node) === undefined ? "" : `, and it ${CANNOT_COPY}`;
+  return `${used}${keys}, so writes fail when it is full${copies}. ${memoryRemedy(node, use)}`;
+}
+
+const CANNOT_COPY = "could no longer copy a snapshot from another member";
+
+/** Like memoryWarning(), for a strict member whose container cannot hold the data twice. */
+export function snapshotWarning(node: StoringNode): string | undefined {
+  const { store, strict } = node;
+  const container = store.containerLimit?.container;
+  const members = strict?.group.own.raft?.configuration;
+  if (container === undefined || members === undefined || strict!.store === undefined) return;
+  if (members.voters.length + members.learners.length < 2) return;
+  const copyBytes = strict!.store.kernel.compactedBytes() + strict!.store.searchBytes;
+  if (copyBytes < container.limitBytes - container.usedBytes) return;
+  return `${CANNOT_COPY}, because ${limitText(node, "container")} does not allow a second copy of the data. It may be killed if it falls behind. Delete keys, or raise the container's limit`;
+}
+
+/** Returns a sentence without a full stop, which says how to get more free memory. */
+export const memoryRemedy = ({ settings, store }: StoringNode, { limit }: MemoryUse): string =>
+  limit === "container" ? CONTAINER_REMEDY : remedyFor(limit, settings, store.advice);
+
+/** Returns the name of a limit, and its value. */
+export function limitText({ settings, store }: StoringNode, limit: MemoryUse["limit"]): string {
+  if (limit === "container") {
+    return `its container's memory limit (${bytesText(store.containerLimit!.container!.limitBytes)})`;
+  }
   const setBytes =
-    use.limit === "isolate"
+    limit === "isolate"
       ? store.sharedLimitBytes!
-      : settings.get(use.limit === "maxmemory" ? "maxMemoryBytes" : "ceilingBytes");
-  const limit = `${limitName(use.limit, store.advice)} (${bytesText(setBytes)})`;
-  return `has used ${percent}% of the capacity that ${limit} allows, and cannot evict keys, so writes fail when it is full. ${remedyFor(use.limit, settings, store.advice)}`;
+      : settings.get(limit === "maxmemory" ? "maxMemoryBytes" : "ceilingBytes");
+  return `${limitName(limit, store.advice)} (${bytesText(setBytes)})`;
 }

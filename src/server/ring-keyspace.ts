@@ -255,6 +255,7 @@ export class RingKeyspace extends LocalKeyspace {
       );
     }
     this.requireDisk(client, row);
+    this.requireContainerMemory(client, row, args);
     const { transaction, watched } = client;
     if (row.denyOom && row.keyspace === undefined) super.admit(client, row, args);
     if (transaction === undefined || row.facts.isRunInMulti) return;

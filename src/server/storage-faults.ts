@@ -10,4 +10,6 @@ export const hasDiskFailure = ({ store, strict }: StoringNode): boolean =>
 
 /** Returns true if any database refuses writes for lack of memory. */
 export const isOutOfMemory = ({ store, strict, ring }: StoringNode): boolean =>
-  (ring?.ring.missedWrites.isOutOfMemory ?? isFull(store)) || strict?.isFull === true;
+  (ring?.ring.missedWrites.isOutOfMemory ?? isFull(store)) ||
+  strict?.isFull === true ||
+  store.containerLimit?.isFull === true;

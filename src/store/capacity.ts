@@ -70,11 +70,26 @@ export function capacityOf(store: EmbeddedStore, settings: Settings, isStrict: b
     limitBytes: maxMemoryBytes === 0 ? Infinity : store.tableLimit(maxMemoryBytes * share),
     pageBytes: pageCapacityOf(isStrict ? undefined : store, settings, ceilingBytes),
     occupiedBytes,
-    spread: Math.max(1, Math.min(MAX_SPREAD, occupiedBytes / (usedBytes + FIRST_PAGES_BYTES))),
+    spread: spreadOf(occupiedBytes, usedBytes),
   });
   const isShared = found.limit === "ceiling" && ceilingBytes < settings.get("ceilingBytes");
   return isShared ? { bytes: found.bytes, limit: "isolate" } : found;
 }
+
+/** Returns the used memory at which a table is full, if its pages can grow by `freeBytes`. */
+export function capacityWith(store: EmbeddedStore, freeBytes: number): number {
+  const [usedBytes, occupiedBytes] = [store.counter("usedBytes"), store.kernel.compactedBytes()];
+  return capacity({
+    usedBytes,
+    limitBytes: Infinity,
+    pageBytes: store.kernel.heldBytes() + freeBytes,
+    occupiedBytes,
+    spread: spreadOf(occupiedBytes, usedBytes),
+  }).bytes;
+}
+
+const spreadOf = (occupiedBytes: number, usedBytes: number): number =>
+  Math.max(1, Math.min(MAX_SPREAD, occupiedBytes / (usedBytes + FIRST_PAGES_BYTES)));
 
 const evicts = (settings: Settings): boolean => settings.get("maxMemoryPolicy") !== "noeviction";
 

@@ -14,6 +14,7 @@ import { SpareWriter } from "../codec/resp-writer.ts";
 import type { DeviceTable } from "./changes/devices.ts";
 import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
+import type { ContainerLimit } from "./container-limit.ts";
 import type { CounterKeys } from "./counter-keys.ts";
 import { Database, type Key, type Table } from "./database.ts";
 import type { SliceWriters } from "./disk/slice-writer.ts";
@@ -23,6 +24,7 @@ import { DATABASES, type KernelExports, type MaxMemoryPolicy, POLICIES } from ".
 import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import { KernelMemory } from "./kernel/memory.ts";
 import { LONE_RECORDS, type RecordLayout, RING_RECORDS } from "./kernel/record-layout.ts";
+import type { PermanentKeys } from "./permanent-keys.ts";
 import type { Effect } from "./replication/effect.ts";
 import { effectOf } from "./replication/effect.ts";
 import { LegacyDigests } from "./replication/legacy-digest.ts";
@@ -118,6 +120,10 @@ export class EmbeddedStore implements Table {
   dumpOutput: unknown;
   /** See packedLimits(). */
   readonly #packed = new Map<number, PackedLimits>();
+  /** Set on the own table of a server whose limit follows from its container. */
+  containerLimit: ContainerLimit | undefined;
+  /** Undefined until the table is nearly full with a volatile policy. */
+  permanentKeys: PermanentKeys | undefined;
   /** The observer of the keys that commands read and write, if there is one. */
   watch: CommandWatch<EmbeddedStore> | undefined;
   readonly watchedStreams = new WatchedStreams();
@@ -558,6 +564,7 @@ export class EmbeddedStore implements Table {
 
   /** The error reply that names the limit at which the last write was refused. */
   get memoryError(): string {
+    if (this.containerLimit?.isFull === true) return this.containerLimit.error;
     if (this.kernel.isSharedFull() !== 0) return SHARED_MEMORY_ERROR;
     return (this.kernel.isCeilingFull() !== 0 && this.#ceilingError) || OOM_ERROR;
   }

@@ -11,6 +11,7 @@ import type { Settings } from "../base/settings/settings.ts";
 import { joined } from "../codec/concat.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
 import { commands } from "../commands/commands.ts";
+import { memcachedCommands } from "../commands/memcached/index.ts";
 import type { CodeOf } from "../commands/scripting/by-digest.ts";
 import type { BlockedClients, Client, NumberedWrite, RequestDriver } from "../engine/client.ts";
 import type { CommandRow } from "../engine/command-table.ts";
@@ -27,6 +28,7 @@ import type { DeviceStep } from "../store/changes/devices.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import { CommandError } from "../store/command.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
+import type { ContainerLimit } from "../store/container-limit.ts";
 import { DIRECTORY_LOST } from "../store/disk/disk.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { minFreeBytes } from "../store/fullness.ts";
@@ -109,6 +111,9 @@ const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
   ["debug object", "OBJECT ENCODING and MEMORY USAGE"],
 ]);
 const WRITING_SCRIPTS: ReadonlySet<string> = new Set(["eval", "evalsha", "fcall"]);
+const GROWING_ITEM_COMMANDS: ReadonlySet<string> = new Set(
+  memcachedCommands.filter(({ flags }) => flags.includes("denyoom")).map(({ name }) => name),
+);
 const FLUSHES: ReadonlySet<string> = new Set(["flushall", "flushdb"]);
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
@@ -129,6 +134,8 @@ export class StrictKeyspace implements Keyspace {
   readonly addMetrics = addStrictMetrics;
   readonly order = (proposal: Proposal) => this.#proposals.propose(proposal);
   readonly disk: KeyspaceDisk | undefined;
+  /** Set on a server whose limit follows from its container. */
+  containerLimit: ContainerLimit | undefined;
   readonly scriptLog: ScriptLog = {
     manage: (session, args) =>
       this.#busyStatistics(session, args) ??
@@ -170,7 +177,8 @@ export class StrictKeyspace implements Keyspace {
     const { disk } = parts;
     this.disk = disk && { isSaved: undefined, sync: () => disk.confirmSync() };
     this.#router = parts.shards?.router;
-    this.#proposals = new Proposals({ ...parts, router: this.#router });
+    const containerLimit = () => this.containerLimit;
+    this.#proposals = new Proposals({ ...parts, router: this.#router, containerLimit });
     this.#transactions = new ClientTransactions({ ...parts, proposals: this.#proposals });
     const { machine, member, runtime, settings } = parts;
     this.changes = new ChangeStreams({
@@ -249,6 +257,11 @@ export class StrictKeyspace implements Keyspace {
     words: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array> {
+    // The commands of memcached clients have not passed admit().
+    const grows = !isRead && GROWING_ITEM_COMMANDS.has(latin1(words[0]!));
+    const bytes = words.reduce((sum, { length }) => sum + length, 0);
+    const refusal = grows ? this.#proposals.growthError(bytes) : undefined;
+    if (refusal !== undefined) return fromLatin1(`-${refusal}\r\n`);
     return this.#perform(client, words, isRead);
   }
 

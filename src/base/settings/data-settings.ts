@@ -200,7 +200,7 @@ export const DATA_SETTINGS = {
     redisNames: ["maxmemory"],
     atRunTime: true,
     description:
-      "Memory limit for the data, including keys, values and the index. With 0, only --memory-ceiling applies.",
+      "Memory limit for the data, including keys, values and the index. With 0, only --memory-ceiling applies. If neither is set, `ringlet serve` refuses writes near the memory limit of its container.",
   },
   maxMemoryPolicy: {
     type: "choice",

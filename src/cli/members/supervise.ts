@@ -5,7 +5,7 @@ import { Settings } from "../../base/settings/settings.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { MAX_PEERS } from "../../ring/placement/peer-list.ts";
 import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
-import { warnOfContainerMemory } from "../../runtime/node/container-memory.ts";
+import { limitingContainer, warnOfContainerMemory } from "../../runtime/node/container-memory.ts";
 import { listenWithStatsSettings } from "../../runtime/node/net/http-doors.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { doorTls } from "../../runtime/node/tls/settings.ts";
@@ -77,7 +77,10 @@ class Supervisor {
     const machine = { members: await this.#openFolder(settings), isAlone: isAlone(options) };
     const [folder, isNew] = [settings.get("dataFolder"), this.#folder?.members === undefined];
     const files = checkRedisFiles(options.redisFiles, { ...machine, folder, isNew }, log);
-    warnOfContainerMemory(settings, log, { members: machine.members, isCluster: !machine.isAlone });
+    if (limitingContainer(options.settings) === undefined) {
+      const where = { members: machine.members, isCluster: !machine.isAlone };
+      warnOfContainerMemory(settings, log, where);
+    }
     await handOut.listen(options, log);
     const tls = options.stats && settings.get("statsTls") ? doorTls(settings, log) : undefined;
     const endpoints = endpointsOf({

@@ -70,6 +70,9 @@ export class Items {
     const ring = this.#ring;
     const strict = this.#strict();
     if (strict !== undefined) return this.#runInLog(strict, key, operation);
+    const [limit, bytes] = [this.#store.containerLimit, bytesNeeded(operation)];
+    if (bytes !== 0 && limit?.admits(this.#store, bytes) === false)
+      throw this.#errorOf(limit.error);
     if (ring?.server !== undefined) return this.#runAtServer(ring, key, operation, versions);
     if (ring === undefined || (operation.do === "read" && this.#readsHere(ring, key))) {
       return this.#runHere(key, operation);

@@ -204,19 +204,19 @@ export function addNodeMetrics(
     name: "ringlet_memory_capacity_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Used memory at which the node evicts keys or refuses writes, because of maxmemory or its memory ceiling.",
+    help: "Used memory at which the node evicts keys or refuses writes, because of maxmemory, its memory ceiling or its container's limit.",
     read: () => memoryUse(dispatcher).capacityBytes,
   });
   metrics.add({
     name: "ringlet_memory_nearly_full",
     type: "gauge",
-    help: "Is 1 if the node has used 80% of its capacity, and cannot evict keys.",
+    help: "Is 1 if the keys that the node cannot evict take 80% of its capacity.",
     read: () => Number(memoryUse(dispatcher).isNearlyFull),
   });
   metrics.add({
     name: "ringlet_memory_full",
     type: "gauge",
-    help: "Is 1 if the node is at maxmemory or its memory ceiling, and refuses writes instead of evicting keys.",
+    help: "Is 1 if the node is at maxmemory, its memory ceiling or its container's limit, and refuses writes instead of evicting keys.",
     read: () => Number(isOutOfMemory(dispatcher)),
   });
   metrics.add({

@@ -1,10 +1,16 @@
-/** Warns if the container would kill the process before the node reaches its own memory limit. */
+/** Limits or warns a node that its container would kill before it reaches its own memory limit. */
 import type { Logger } from "../../base/logger.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { ServedNode } from "../../doors/served-node.ts";
+import { guardClients } from "../../server/host-only.ts";
+import { ContainerLimit } from "../../store/container-limit.ts";
+import { OOM_ERROR } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
-import { memoryLimit } from "./cgroups.ts";
+import { retainedBytesFor } from "../../strict/log/log-limits.ts";
+import { memoryLimit, readOrEmpty, watchMemory } from "./cgroups.ts";
 import { mayRead } from "./process-facts.ts";
 import { warnVisibly } from "./visible-warning.ts";
 
@@ -48,6 +54,62 @@ export function memoryBudget(
   // A member that copies a snapshot holds its old and its new data.
   const strictBytes = tableBytes + (isCluster ? share : 0) + logBytes + STRICT_PROCESS_BYTES;
   return members * (strictBytes + (strict < DATABASES ? tableBytes : 0));
+}
+
+/** Returns the container's memory if `ringlet serve` derives a limit from it with these flags. */
+export function limitingContainer(given: Partial<SettingValues>): ReturnType<typeof watchMemory> {
+  if (given.maxMemoryBytes !== undefined || given.ceilingBytes !== undefined) return undefined;
+  // Deno would ask for the permission to read the files.
+  return "Deno" in globalThis ? undefined : watchMemory();
+}
+
+/** Returns the memory that such a server has for its own table while it loads it, in bytes. */
+export function loadBytesFor(given: Partial<SettingValues>, members: number): number | undefined {
+  const limitBytes = limitingContainer(given)?.().limitBytes;
+  return limitBytes && Math.max(0, limitBytes / members - PROCESS_BYTES / 2);
+}
+
+/** Makes a server refuse writes before its container is full. Returns false if it has no such limit. */
+export function limitToContainer(
+  { node, dispatcher }: ServedNode,
+  given: Partial<SettingValues>,
+  members: number,
+): boolean {
+  const measure = limitingContainer(given);
+  if (measure === undefined) return false;
+  const { store, settings } = node;
+  const { state, clients } = dispatcher;
+  const limit: ContainerLimit = new ContainerLimit({
+    members,
+    oomError: OOM_ERROR,
+    tables: () => [store, dispatcher.strict?.store ?? []].flat(),
+    logBytes: () => {
+      const usedBytes = dispatcher.strict?.store?.counter("usedBytes");
+      return usedBytes === undefined ? 0 : retainedBytesFor(usedBytes);
+    },
+    measure: () => {
+      // A replica applies its primary's writes, and an import loads, through a client connection.
+      const isCopying = state.primary !== undefined || state.loading !== undefined;
+      if (isCopying || settings.changed.has("maxMemoryBytes")) return undefined;
+      const { limitBytes, usedBytes = members * ownMemoryBytes() } = measure();
+      return { limitBytes, usedBytes };
+    },
+    guardChanged: () => guardClients(store, clients),
+  });
+  store.containerLimit = limit;
+  dispatcher.onStrict((strict) => {
+    strict.containerLimit = limit;
+  });
+  const tick = () => limit.tick(store);
+  node.onTick(tick, () => (limit.isGuarding ? 0 : Number.POSITIVE_INFINITY));
+  state.onChange(tick);
+  return true;
+}
+
+/** Returns the resident memory of this process, without its mapped files if the system reports them. */
+function ownMemoryBytes(): number {
+  const [, kibibytes] = /^RssAnon:\s*(\d+)/m.exec(readOrEmpty("/proc/self/status")) ?? [];
+  return kibibytes === undefined ? process.memoryUsage.rss() : 1024 * Number(kibibytes);
 }
 
 export function warnOfContainerMemory(settings: Settings, log: Logger, where: Deployment): void {

@@ -25,7 +25,7 @@ import type { Forwarding } from "../../server/shards/forwarding.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
-import { warnOfContainerMemory } from "./container-memory.ts";
+import { limitToContainer, loadBytesFor, warnOfContainerMemory } from "./container-memory.ts";
 import { fitMaxClients } from "./descriptors/max-clients.ts";
 import { declareNeeds } from "./descriptors/needs.ts";
 import { hasFreeDescriptors } from "./descriptors/probe.ts";
@@ -236,14 +236,17 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     return strict!;
   };
   let closing: Promise<void> | undefined;
+  const mayBeLimited = given.isCommand === true && backend === undefined;
+  const localMembers = supervised?.machine.members ?? 1;
   try {
     const endpoints = { statsListen, tls: clientTls, supervised };
     const defaults = await member?.meet(data?.persistence, settings, endpoints);
     const allParts = { ...parts, defaults, ...bucket?.nodeParts(data?.disk) };
+    const denseBytes = mayBeLimited ? loadBytesFor(settings, localMembers) : undefined;
     node =
       data === undefined || allParts.table !== undefined
         ? new RingletNode(allParts)
-        : await RingletNode.open(allParts, data.openTable);
+        : await RingletNode.open(allParts, (basis) => data.openTable({ ...basis, denseBytes }));
     commands = isLight
       ? { ...firstCommands, late: lateCommands(loadAll, hasFreeDescriptors) }
       : await loadAll();
@@ -280,6 +283,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   });
   if (bucket === undefined) served.dispatcher.onStrict((opened) => followImports!(served, opened));
   served.dispatcher.state.startupParameter = (name) => findStartupParameter?.(name);
+  const isLimited = mayBeLimited && limitToContainer(served, settings, localMembers);
   const { confFile } = given;
   const firstLogLevel = log.level;
   served.dispatcher.state.confFile = confFile && {
@@ -450,7 +454,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     }
     warnOfIneffectiveSettings(given, node.settings);
     // A supervisor warns for all of its members, and a proxy stores no data.
-    if (supervised === undefined && given.backend === undefined) {
+    if (supervised === undefined && given.backend === undefined && !isLimited) {
       warnOfContainerMemory(node.settings, given.log, { isCluster: member?.hasOthers() === true });
     }
     const yields = member !== undefined || bucket !== undefined;

@@ -112,6 +112,11 @@ export class KeyWaits {
     this.#isHeld = isHeld;
   }
 
+  /** True during a transaction or a script. */
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
   /** Retries the clients whose keys have been written since the last call. */
   serve(): void {
     if (this.#isTrying) return;

@@ -13,6 +13,7 @@ import type { SessionClient } from "../../engine/client.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import { markRefusal } from "../../engine/refusals.ts";
 import { ceilingError } from "../../store/capacity.ts";
+import type { ContainerLimit } from "../../store/container-limit.ts";
 import { type EmbeddedStore, OOM_ERROR } from "../../store/embedded-store.ts";
 import { mayEvict } from "../../store/fullness.ts";
 import { MAX_REPLY_BYTES } from "../../store/reply.ts";
@@ -53,6 +54,8 @@ export interface ProposalsParts {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
   readonly settings: Settings;
+  /** Returns the limit that follows from the container, if the node has one. */
+  readonly containerLimit?: (() => ContainerLimit | undefined) | undefined;
   readonly space?: Pick<MajoritySpace, "growthError"> | undefined;
   /** Used to yield to other clients during a long read. If omitted, a long read blocks them. */
   readonly runtime?: Pick<Runtime, "after" | "buffers" | "monotonic" | "nextTurn">;
@@ -174,6 +177,8 @@ export class Proposals implements ProposalTaker {
     const { store } = machine;
     if (store === undefined) return undefined;
     if (!this.#fitsBelowCeiling(store, bytes)) return ceilingError(settings, store.advice);
+    const container = this.#parts.containerLimit?.();
+    if (container?.admits(store, bytes) === false) return container.error;
     const { maxMemoryBytes } = this.#limits;
     if (maxMemoryBytes === 0) return undefined;
     const most = store.tableLimit(maxMemoryBytes);
