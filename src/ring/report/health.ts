@@ -269,6 +269,7 @@ function degraded(ring: RingDescription): Health | undefined {
     ...(refusing !== undefined
       ? [refusing]
       : failures.map(({ member, text }) => `${member} ${text}`)),
+    ...asideClauses(ring),
     ...linkClauses(ring),
     ...clientProblems(ring),
     memoryClause(ring),
@@ -296,6 +297,15 @@ function degraded(ring: RingDescription): Health | undefined {
   const but = remaining.length === 0 ? "" : `, but ${remaining.join(" and ")}`;
   return ["Degraded", `${listed(absent)}${but}`];
 }
+
+/** The last report of a member that is down says nothing about the present. */
+const asideClauses = (ring: RingDescription): string[] =>
+  ring.members
+    .filter(({ steppedAside, state }) => steppedAside && state !== "down")
+    .map(
+      ({ address }) =>
+        `${clientAddressOf(ring, address)} has stepped aside (its commands do not complete)`,
+    );
 
 function memoryClause(ring: RingDescription): string | undefined {
   const full = ring.members

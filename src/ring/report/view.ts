@@ -331,6 +331,8 @@ export interface MemberDescription extends WriteFindings {
   readonly handover?: Handover | undefined;
   /** True if the member has just refused a connection at maxclients. Omitted otherwise. */
   readonly atMaxClients?: boolean;
+  /** True while the member has stepped aside, because its commands stall. Omitted otherwise. */
+  readonly steppedAside?: boolean;
   /** True if the member could not write its RDB file. Omitted otherwise. */
   readonly saveFailed?: boolean;
   /** Names the limit and the remedy if the member is near its memory capacity. Omitted otherwise. */
@@ -455,6 +457,7 @@ export function describeRing(view: RingView): RingDescription {
         ...(condition?.bottlenecks && { bottlenecks: condition.bottlenecks }),
         ...(condition?.blockedBy && { blockedBy: condition.blockedBy }),
         ...(condition?.isAtMaxClients && { atMaxClients: true }),
+        ...(condition?.hasSteppedAside && { steppedAside: true }),
         ...(condition?.hasSaveFailure && { saveFailed: true }),
         ...(condition?.certificateProblem && { certificateProblem: condition.certificateProblem }),
         ...(condition?.memoryWarning && { memoryWarning: condition.memoryWarning }),

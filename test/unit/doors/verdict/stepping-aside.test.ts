@@ -61,6 +61,8 @@ it("an idle follower that reaches only the other follower closes its subscribers
   FAULTS["one broken link"](scene, victim);
   await scene.run(6000, victim);
   expect([isAside(victim), subscriber.isClosed]).toEqual([true, true]);
+  const { summary } = scene.nodes[1].served!.clusterHealth!();
+  expect(summary).toMatch(new RegExp(`^Degraded: .*${victim.host}:8102 has stepped aside`));
 });
 
 it("a ring member that has stepped aside names another member to Sentinel clients", async () => {
