@@ -127,7 +127,7 @@ export class MemcachedCommands {
   }
 
   #dispatch(request: MemcachedRequest | MemcachedInvalid, client: Requester): Ran | Promise<Ran> {
-    const { replies } = client;
+    const { replies, origin } = client;
     const { statistics } = this.#parts;
     switch (request.command) {
       case "invalid":
@@ -145,27 +145,27 @@ export class MemcachedCommands {
       case "replace":
       case "append":
       case "prepend":
-        return this.#store(request, request.command, undefined, replies);
+        return this.#store(request, request.command, undefined, client);
       case "cas":
-        return this.#store(request, "set", request.cas, replies);
+        return this.#store(request, "set", request.cas, client);
       case "incr":
       case "decr":
-        return this.#count(request, replies);
+        return this.#count(request, client);
       case "touch": {
         const { key, exptime, noreply } = request;
-        return this.#item(key, { do: "touch", exptime }, ({ status }) => {
+        return this.#item(origin, key, { do: "touch", exptime }, ({ status }) => {
           statistics.count("cmd_touch");
           statistics.count(status === "done" ? "touch_hits" : "touch_misses");
           if (!noreply) replies.line(status === "done" ? "TOUCHED" : "NOT_FOUND");
         });
       }
       case "delete":
-        return this.#item(request.key, { do: "delete" }, ({ status }) => {
+        return this.#item(origin, request.key, { do: "delete" }, ({ status }) => {
           statistics.count(status === "done" ? "delete_hits" : "delete_misses");
           if (!request.noreply) replies.line(status === "done" ? "DELETED" : "NOT_FOUND");
         });
       case "flush_all":
-        return this.#flush(request, replies);
+        return this.#flush(request, client);
       case "version":
         replies.line(`VERSION ${MEMCACHED_VERSION}`);
         return "answered";
@@ -185,7 +185,7 @@ export class MemcachedCommands {
       case "ms":
       case "md":
       case "ma":
-        return this.#meta(request, replies);
+        return this.#meta(request, client);
     }
   }
 
@@ -206,12 +206,13 @@ export class MemcachedCommands {
 
   /** Runs an operation on one item, and calls `answer` to write the reply. */
   #item(
+    origin: Requester["origin"],
     key: Uint8Array,
     operation: ItemOperation,
     answer: (outcome: ItemOutcome) => void,
     versions = false,
   ): Ran | Promise<Ran> {
-    const outcome = this.#parts.items.run(key, operation, versions);
+    const outcome = this.#parts.items.run(key, operation, versions, origin);
     if (outcome instanceof Promise) {
       return outcome.then((came) => {
         answer(came);
@@ -226,11 +227,11 @@ export class MemcachedCommands {
     request: Extract<MemcachedRequest, { flags: number }>,
     mode: StoreMode,
     cas: bigint | undefined,
-    replies: ReplyBuffer,
+    { replies, origin }: Requester,
   ): Ran | Promise<Ran> {
     const { key, flags, exptime, value, noreply } = request;
     const operation = { do: "store", mode, flags, exptime, value, cas } as const;
-    return this.#item(key, operation, ({ status }) => {
+    return this.#item(origin, key, operation, ({ status }) => {
       this.#countStore(status, cas);
       if (!noreply) replies.line(STORE_REPLIES[status]);
     });
@@ -247,17 +248,17 @@ export class MemcachedCommands {
 
   #count(
     request: Extract<MemcachedRequest, { command: "incr" | "decr" }>,
-    replies: ReplyBuffer,
+    { replies, origin }: Requester,
   ): Ran | Promise<Ran> {
     const { command, key, delta, noreply } = request;
     const operation = { do: "count", down: command === "decr", delta } as const;
-    return this.#item(key, operation, ({ status, item }) => {
+    return this.#item(origin, key, operation, ({ status, item }) => {
       this.#parts.statistics.count(`${command}_${status === "missing" ? "misses" : "hits"}`);
       if (!noreply) replies.line(item === undefined ? COUNT_REPLIES[status]! : latin1(item.value));
     });
   }
 
-  #meta(request: MetaRequest, replies: ReplyBuffer): Ran | Promise<Ran> {
+  #meta(request: MetaRequest, { replies, origin }: Requester): Ran | Promise<Ran> {
     const { statistics, measure } = this.#parts;
     statistics.count("cmd_meta");
     const meta = readMeta(request);
@@ -283,12 +284,12 @@ export class MemcachedCommands {
       if (answered.value !== undefined) replies.block(answered.value);
     };
     const versions = meta.flags.some(({ letter }) => letter === "c");
-    return this.#item(meta.key, operation, answer, versions);
+    return this.#item(origin, meta.key, operation, answer, versions);
   }
 
   #flush(
     { delay, noreply }: Extract<MemcachedRequest, { command: "flush_all" }>,
-    replies: ReplyBuffer,
+    { replies, origin }: Requester,
   ): Ran | Promise<Ran> {
     const { items, runtime, statistics, measure, log } = this.#parts;
     statistics.count("cmd_flush");
@@ -313,7 +314,7 @@ export class MemcachedCommands {
       if (!noreply) replies.line("OK");
       return "answered";
     };
-    return items.flush()?.then(answer) ?? answer();
+    return items.flush(origin)?.then(answer) ?? answer();
   }
 }
 

@@ -234,6 +234,7 @@ function strictItems({ strict, forwarding }: Dispatcher): StrictItems | undefine
     get store() {
       return strict.store;
     },
-    run: (words, isRead) => (forwarding ?? strict).runFor(client, words, isRead),
+    run: (words, isRead, origin) =>
+      (forwarding ?? strict).runFor({ ...client, origin }, words, isRead),
   };
 }

@@ -9,6 +9,7 @@ import {
   itemCommandOf,
   readOutcome,
 } from "../../commands/memcached/item-message.ts";
+import type { Origin } from "../../engine/origin.ts";
 import type { RingPort } from "../../ring/ring-api.ts";
 import type { RingCommands } from "../../ring/ring-commands.ts";
 import type { SessionLevels } from "../../server/client-state.ts";
@@ -33,7 +34,7 @@ export interface ItemsRing {
 export interface StrictItems {
   readonly store: EmbeddedStore | undefined;
   /** Runs a command. A failure is returned as an error reply. */
-  run(words: readonly Uint8Array[], isRead: boolean): Promise<Uint8Array>;
+  run(words: readonly Uint8Array[], isRead: boolean, origin?: Origin): Promise<Uint8Array>;
 }
 
 /** The database that memcached clients see. */
@@ -66,24 +67,26 @@ export class Items {
     key: Uint8Array,
     operation: ItemOperation,
     versions = false,
+    origin?: Origin,
   ): ItemOutcome | Promise<ItemOutcome> {
     const ring = this.#ring;
     const strict = this.#strict();
-    if (strict !== undefined) return this.#runInLog(strict, key, operation);
+    if (strict !== undefined) return this.#runInLog(strict, key, operation, origin);
     const [limit, bytes] = [this.#store.containerLimit, bytesNeeded(operation)];
     if (bytes !== 0 && limit?.admits(this.#store, bytes) === false)
       throw this.#errorOf(limit.error);
-    if (ring?.server !== undefined) return this.#runAtServer(ring, key, operation, versions);
+    if (ring?.server !== undefined)
+      return this.#runAtServer(ring, key, operation, versions, origin);
     if (ring === undefined || (operation.do === "read" && this.#readsHere(ring, key))) {
       return this.#runHere(key, operation);
     }
-    return this.#runInRing(ring, key, operation);
+    return this.#runInRing(ring, key, operation, origin);
   }
 
   /** Removes all items. */
-  flush(): Promise<void> | undefined {
+  flush(origin?: Origin): Promise<void> | undefined {
     const strict = this.#strict();
-    if (strict !== undefined) return this.#flushed(strict.run(FLUSH, false));
+    if (strict !== undefined) return this.#flushed(strict.run(FLUSH, false, origin));
     if (this.#ring?.server !== undefined) return flushServers(this.#ring.server);
     if (this.#ring !== undefined) return this.#flushed(this.#command(this.#ring, "flushdb", FLUSH));
     const database = this.#store.databases[DATABASE]!;
@@ -130,31 +133,37 @@ export class Items {
     key: Uint8Array,
     operation: ItemOperation,
     versions: boolean,
+    origin: Origin | undefined,
   ): Promise<ItemOutcome> {
     const isRead = operation.do === "read";
     const name = isRead && !versions ? ITEM_COMMANDS.read : ITEM_COMMANDS.write;
     const { read, write } = ring.defaultLevels;
-    return this.#runInRing(ring, key, operation, name, { read, write: isRead ? read : write });
+    return this.#runInRing(ring, key, operation, origin, name, {
+      read,
+      write: isRead ? read : write,
+    });
   }
 
   async #runInRing(
     ring: ItemsRing,
     key: Uint8Array,
     operation: ItemOperation,
+    origin: Origin | undefined,
     name: string = itemCommandOf(operation),
     levels = ring.defaultLevels,
   ): Promise<ItemOutcome> {
     const args = encodeOperation(key, operation, name);
-    return this.#outcomeIn(await this.#command(ring, name, args, levels));
+    return this.#outcomeIn(await this.#command(ring, name, args, levels, origin));
   }
 
   async #runInLog(
     strict: StrictItems,
     key: Uint8Array,
     operation: ItemOperation,
+    origin: Origin | undefined,
   ): Promise<ItemOutcome> {
     const words = encodeOperation(key, operation);
-    return this.#outcomeIn(await strict.run(words, operation.do === "read"));
+    return this.#outcomeIn(await strict.run(words, operation.do === "read", origin));
   }
 
   #outcomeIn(reply: Uint8Array): ItemOutcome {
@@ -178,6 +187,7 @@ export class Items {
     name: string,
     args: readonly Uint8Array[],
     { read, write } = ring.defaultLevels,
+    origin?: Origin,
   ): Promise<Uint8Array> {
     const client = {
       ...({ database: DATABASE, protocol: 3, noTouch: false } as const),
@@ -185,7 +195,7 @@ export class Items {
       writeLevel: write,
     };
     if (ring.hasEnded?.()) throw new ItemError(`${CONVERTING}; nothing was done. Try again`);
-    const reply = await ring.commands.run({ name, args, client })!;
+    const reply = await ring.commands.run({ name, args, client, origin })!;
     // The members may have found the database empty before this write arrived.
     if (ring.hasEnded?.()) throw new ItemError(`${CONVERTING}; the outcome is unknown. Try again`);
     return reply;

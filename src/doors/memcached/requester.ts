@@ -1,10 +1,13 @@
 // The view of a client that memcached commands work with, and the result of running a request.
 
+import type { Origin } from "../../engine/origin.ts";
 import type { ReplyBuffer } from "./reply-buffer.ts";
 
 /** The client that sent a request. */
 export interface Requester {
   readonly replies: ReplyBuffer;
+  /** Set for a network client of a cluster member. */
+  readonly origin?: Origin | undefined;
   /** Number of keys of the current request that have been answered. */
   keysDone: number;
   /** Returns true if the next reply, or a value of this size, must wait until output has drained. */

@@ -146,9 +146,13 @@ export class SimulatedRing {
   }
 
   /** Opens a stream to a node's client port, and returns the client that `start` makes of it. */
-  async dial<Client>(node: SimNode, start: (stream: ByteStream) => Client): Promise<Client> {
+  async dial<Client>(
+    node: SimNode,
+    start: (stream: ByteStream) => Client,
+    port = node.target.address.port,
+  ): Promise<Client> {
     let client: Client | undefined;
-    void this.#clients.dial(node.target.address, LONG_MS).then((stream) => {
+    void this.#clients.dial({ ...node.target.address, port }, LONG_MS).then((stream) => {
       client = start(stream);
     });
     await this.until(() => client !== undefined);

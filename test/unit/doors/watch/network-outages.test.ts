@@ -3,7 +3,9 @@
  * when input was sent, so input that a test sends after an outage stands for a retransmission.
  */
 import { describe, expect, it } from "vitest";
+import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { ABANDONED } from "../../../../src/base/outcome-texts.ts";
+import { MEMCACHED_PORT } from "../../../../src/sim/places.ts";
 import { groupOf, strictRing } from "../../ring/membership/strict-ring.ts";
 import { QUORUM, SimulatedRing, THREE } from "../../ring/simulated-ring.ts";
 import { RawClient } from "./watched-cluster.ts";
@@ -11,8 +13,8 @@ import { RawClient } from "./watched-cluster.ts";
 const NOT_RUN = `-${ABANDONED}\r\n`;
 
 const MODES = {
-  strict: () => strictRing(THREE, { groupHeartbeatMs: 200, groupElectionMs: 600 }),
-  ring: () => SimulatedRing.start(THREE, QUORUM),
+  strict: (facts = {}) => strictRing(THREE, { groupHeartbeatMs: 200, groupElectionMs: 600 }, facts),
+  ring: (facts = {}) => SimulatedRing.start(THREE, QUORUM, facts),
 };
 
 async function start(ring: SimulatedRing, member = ring.nodes[0]!) {
@@ -197,3 +199,29 @@ it("a deposed leader passes on a batch without the write of a closed client", as
   expect([patient.text, leaving.text]).toEqual([":1\r\n", expect.stringMatching(/^-UNKNOWN /)]);
   expect(await other.run("GET key")).toEqual("new");
 });
+
+it.each(["strict", "ring"] as const)(
+  "drops a memcached write that has waited for the other members: %s",
+  async (mode) => {
+    const ring = await MODES[mode]({ memcached: true });
+    const { member, other } = await start(ring);
+    let text = "";
+    const stream = await ring.dial(member, (opened) => opened, MEMCACHED_PORT);
+    const received = (bytes: Uint8Array) => {
+      text += latin1(bytes);
+    };
+    stream.start({ received, ended() {}, drained() {}, closed() {} });
+    ring.partition("block", member);
+    await ring.settle(900);
+    stream.write(fromLatin1("set key 0 0 3\r\nold\r\n"));
+    await ring.settle(1100);
+    stream.end(60_000);
+    await ring.settle(100);
+    ring.partition("unblock", member);
+    await ring.until(() => text !== "");
+    expect([text, await other.run("EXISTS key")]).toEqual([
+      expect.stringMatching(/^SERVER_ERROR/),
+      0,
+    ]);
+  },
+);
