@@ -7,6 +7,7 @@ import { Worker } from "node:worker_threads";
 import { messageOf } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { HttpHandler } from "../../doors/http/stats.ts";
+import { processBudget } from "../../runtime/node/descriptors/needs.ts";
 import type { ListenerExtension } from "../../runtime/node/net/listener-extension.ts";
 import { LAST_ANSWER, PROBE_PATHS, SAMPLE_MS } from "./busy.ts";
 import { PortStream } from "./port-stream.ts";
@@ -14,6 +15,10 @@ import { SLOT, SLOT_COUNT, type ThreadData, type ThreadMessage } from "./shared.
 
 /** tools/bundle.mjs builds this file from thread.ts. */
 const THREAD_FILE = new URL("../../lib/probe-thread.js", import.meta.url);
+/** By default, a thread reserves 512 MiB of address space for code, which `ulimit -v` may deny. */
+const THREAD_LIMITS = { codeRangeSizeMb: 16, maxYoungGenerationSizeMb: 3 } as const;
+/** The most connections that the thread holds, unless file descriptors are scarce. */
+const MAX_CONNECTIONS = 64;
 /** The thread starts after this many passed probes. A script that awaits the start causes one. */
 const PROBES_BEFORE_START = 2;
 /** Without a probe for this long, the heartbeats stop, so that an idle node stays idle. In ms. */
@@ -109,9 +114,15 @@ export class ProbeListener implements ListenerExtension {
 
   #startThread(): Promise<Worker> {
     return new Promise((resolve, reject) => {
-      const workerData: ThreadData = { fd: this.#fd, shared: this.#shared };
+      const maxConnections = Math.min(MAX_CONNECTIONS, processBudget().operators);
+      const workerData: ThreadData = { fd: this.#fd, shared: this.#shared, maxConnections };
       // The thread loads none of the modules that the process preloads.
-      const thread = new Worker(THREAD_FILE, { workerData, execArgv: [], env: {} });
+      const thread = new Worker(THREAD_FILE, {
+        workerData,
+        execArgv: [],
+        env: {},
+        resourceLimits: THREAD_LIMITS,
+      });
       thread.on("error", reject).on("message", (message: ThreadMessage) => {
         if (message === "listening") return resolve(thread);
         const { port, ...addresses } = message;

@@ -11,6 +11,8 @@ export interface ThreadData {
   /** The file descriptor of the main thread's listening socket. */
   readonly fd: number;
   readonly shared: Int32Array;
+  /** Above this number of connections, the oldest is closed, preferably a probe. */
+  readonly maxConnections: number;
 }
 
 /** A connection that the probe thread has accepted, and that the main thread is to serve. */

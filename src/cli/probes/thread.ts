@@ -10,8 +10,6 @@ import { answerWhileBusy, MainThreadWatch, PROBE_PATHS, SAMPLE_MS } from "./busy
 import { PortStream } from "./port-stream.ts";
 import { SLOT, type ThreadData, type ThreadMessage } from "./shared.ts";
 
-/** Above this number of connections, the oldest is closed, preferably a probe. */
-const MAX_CONNECTIONS = 64;
 /** The processor time that is attributed to this thread for each connection, in ms. */
 const CONNECTION_MS = 1;
 /** A connection that has sent nothing for this long is closed, in ms. */
@@ -31,14 +29,16 @@ interface WaitingRequest {
 
 class ProbeThread {
   readonly #shared: Int32Array;
+  readonly #maxConnections: number;
   readonly #watch = new MainThreadWatch();
   readonly #sockets = new Set<Socket>();
   /** The requests that have no response yet. */
   readonly #waiting = new Map<Socket, WaitingRequest>();
   #accepted = 0;
 
-  constructor({ fd, shared }: ThreadData) {
+  constructor({ fd, shared, maxConnections }: ThreadData) {
     this.#shared = shared;
+    this.#maxConnections = maxConnections;
     const server = createServer({ allowHalfOpen: true }, (socket) => this.#accept(socket));
     server.listen({ fd }, () => {
       // An exit of this thread would close the main thread's socket too.
@@ -73,7 +73,7 @@ class ProbeThread {
 
   #accept(socket: Socket): void {
     this.#accepted++;
-    if (this.#sockets.size >= MAX_CONNECTIONS) {
+    if (this.#sockets.size >= this.#maxConnections) {
       const all = [...this.#sockets];
       const oldest = all.find((other) => this.#waiting.get(other)?.probe) ?? all[0]!;
       this.#sockets.delete(oldest);
