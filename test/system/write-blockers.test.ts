@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { type ClusterMember, places, startCluster } from "./cluster-harness.ts";
+import { startNode } from "./harness.ts";
 import { serveInProcess } from "./in-process.ts";
 import { temporaryFolder } from "./restartable-server.ts";
 import { runInProcess } from "./run-in-process.ts";
@@ -61,6 +62,24 @@ it("reports the fsync policy of each database, and keeps it when it is written b
   await strict.config("SET", "appendfsync", "everysec");
   expect(await policies()).toEqual(["everysec", "everysec"]);
 });
+
+it.skipIf(process.platform === "win32")(
+  "strict databases return to their own default if appendfsync is removed from the file",
+  async () => {
+    const folder = temporaryFolder();
+    const conf = join(folder, "redis.conf");
+    writeFileSync(conf, "timeout 0\nappendfsync no\n");
+    const node = await startNode({
+      flags: ["--strict", "all", "--data", join(folder, "data"), "--conf-file", conf],
+    });
+    const redis = connect(node);
+    const policy = async () => (await redis.config("GET", "appendfsync"))[1];
+    expect(await policy()).toBe("no");
+    writeFileSync(conf, "timeout 0\n");
+    node.process.kill("SIGHUP");
+    await expect.poll(policy).toBe("always");
+  },
+);
 
 // Only Linux has a boot ID that a test can replace.
 it.runIf(process.platform === "linux")(
