@@ -15,7 +15,6 @@ import type { RingletNode } from "../node/node.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Disk } from "../store/disk/disk.ts";
-import type { FsyncMode } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { strictFsync } from "../store/fsync-policy.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
@@ -45,17 +44,8 @@ import type { Shards } from "./shards/shards.ts";
 
 export interface OpeningParts {
   readonly node: RingletNode;
-  /**
-   * The storage, or undefined without persistence. `fsync` is undefined unless it was set
-   * explicitly.
-   */
-  readonly disk:
-    | {
-        readonly disk: Disk;
-        readonly persistence: Persistence;
-        readonly fsync: FsyncMode | undefined;
-      }
-    | undefined;
+  /** The storage, or undefined without persistence. */
+  readonly disk: { readonly disk: Disk; readonly persistence: Persistence } | undefined;
   /** Undefined without --strict-shards. */
   readonly shards?: Shards | undefined;
   /** Creates a kernel with all data types, for one table. */
@@ -238,9 +228,7 @@ function followDatabases({ settings, ring }: RingletNode) {
   return sets;
 }
 
-/**
- * Creates the store for the log. Locks and counters depend on it, so --fsync defaults to "always".
- */
+/** Creates the store for the log. */
 function storeOf(
   { node, disk }: OpeningParts,
   fullName: string,

@@ -230,7 +230,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     strict = module.openStrict({
       shards,
       node: node!,
-      disk: data && { disk: data.disk, persistence: data.persistence, fsync: settings.fsync },
+      disk: data && { disk: data.disk, persistence: data.persistence },
       makeKernel: loadTypes,
     });
     return strict!;
