@@ -1,4 +1,5 @@
 /** Detects a disk that has stopped completing syncs, without any I/O of its own. */
+import type { Logger } from "../base/logger.ts";
 import type { DiskMeter } from "../store/disk/disk-meter.ts";
 
 /**
@@ -14,10 +15,15 @@ const MAX_STEP_MS = 500;
 
 export class HungDisk {
   isHung = false;
+  readonly #log: Logger;
   #sampledAt: number | undefined;
   #endedSyncs = 0;
   #stalledMs = 0;
   #slowAt = 0;
+
+  constructor(log: Logger) {
+    this.#log = log;
+  }
 
   /** Must be called several times per second. `now` is in ms of Runtime.monotonic(). */
   sample({ pendingMs, syncs }: Pick<DiskMeter, "pendingMs" | "syncs">, now: number): void {
@@ -28,7 +34,14 @@ export class HungDisk {
     this.#endedSyncs = endedSyncs;
     this.#stalledMs = isStalled ? this.#stalledMs + passedMs : 0;
     if (pendingMs >= SLOW_SYNC_MS) this.#slowAt = now;
-    if (this.#stalledMs >= HUNG_MS) this.isHung = true;
-    else if (now - this.#slowAt >= RECOVERY_MS) this.isHung = false;
+    if (!this.isHung && this.#stalledMs >= HUNG_MS) {
+      this.isHung = true;
+      this.#log.warn(
+        "The disk does not respond, so this member's latest writes are not on it. Check the volume and the system log.",
+      );
+    } else if (this.isHung && now - this.#slowAt >= RECOVERY_MS) {
+      this.isHung = false;
+      this.#log.info("The disk responds again.");
+    }
   }
 }

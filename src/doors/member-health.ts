@@ -40,7 +40,7 @@ export function watchHealth(served: HealthSource): () => ClusterHealth {
   const { node, dispatcher, metrics } = served;
   let published = "";
   let checkAt = 0;
-  const disk = new HungDisk();
+  const disk = new HungDisk(node.log);
   const publish = () => {
     checkAt = node.runtime.monotonic() + CHECK_MS;
     const meter = node.persisted?.disk.meter;

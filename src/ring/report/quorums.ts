@@ -145,6 +145,8 @@ function faultOf(view: SeenMember): Fault | undefined {
   if (view.condition?.hasDiskFailure) return failed("cannot write to its disk");
   if (view.condition?.hasHungDisk) return failed("has a disk that does not respond");
   if (view.refuses !== undefined) return failed("has a backend that refuses commands");
+  // Such a member serves no clients, but may still store and vote.
+  if (view.condition?.hasSteppedAside) return { kind: "slow", text: "has stepped aside" };
   return view.isSlow ? { kind: "slow", text: "is slow" } : undefined;
 }
 

@@ -103,6 +103,8 @@ export function bottleneckNote(ring: RingDescription, isUnavailable: boolean): s
 function resourceNote(ring: RingDescription, isUnavailable: boolean): string {
   const causes = causesAmong(reporting(ring)).map(({ bottleneck }) => bottleneck);
   const isSlow = withSlowWrites(ring).length > 0;
+  // A broken or slow link is a cause too, and has its own advice.
+  if (causes.length === 0 && ring.badLinks !== undefined) return "";
   if (isSlow && !isUnavailable) return remediesFor(causes);
   const clauses = causeClauses(ring, isUnavailable ? undefined : "disk");
   if (clauses.length === 0) return "";

@@ -71,6 +71,7 @@ it("reports the hung disk of another member, although writes are fast", async ()
   await expect
     .poll(statusAfterWrite, { interval: 500 })
     .toMatch(new RegExp(`^Degraded: \\S+:${hung.port} has a disk that does not respond`));
+  expect(hung.log).toContain("The disk does not respond");
   rmSync(marker);
   await expect.poll(statusAfterWrite, { interval: 500 }).toMatch(/^Healthy/);
 });

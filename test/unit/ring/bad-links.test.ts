@@ -1,5 +1,8 @@
 // Tests that every member counts the broken and slow links of all members, and only lasting ones.
 import { expect, it } from "vitest";
+import { bottleneckNote } from "../../../src/ring/report/slow-writes.ts";
+import { tolerancesOf } from "../../../src/ring/report/tolerance.ts";
+import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../src/sim/network/shared-link.ts";
 import { breadth } from "../../breadth.ts";
@@ -66,6 +69,22 @@ it("a saturated link from the strict leader is named by status, errors and the l
     new RegExp(`the link to \\S*${leader.host}\\S* is slow`),
   );
   expect(linkWarnings(ring)[0]!.message).toContain("is slow");
+  const description = describeRing(third.served!.ring!);
+  const members = description.members.map((one) => ({ ...one, slowWrites: "slow" as const }));
+  expect(bottleneckNote({ ...description, members }, false)).not.toContain("No slow disk");
+});
+
+it("a member that has stepped aside adds no tolerance", async () => {
+  const view = (await SimulatedRing.start(THREE, QUORUM)).nodes[0]!.served!.ring!;
+  const condition = { ...view.members()[0]!.condition!, isCatchingUp: false, lacksVotes: false };
+  const toleranceIf = (hasSteppedAside: boolean) => {
+    const members = view.members().map((one, i) => ({
+      ...one,
+      condition: { ...condition, hasSteppedAside: hasSteppedAside && i === 2 },
+    }));
+    return tolerancesOf(view, members).availability.members;
+  };
+  expect([false, true].map(toleranceIf)).toEqual([1, 0]);
 });
 
 it("restarts, pauses, a member that is cut off and short cuts are not taken for bad links", async () => {
