@@ -34,9 +34,11 @@ async function start(settings: Partial<SettingValues> = {}) {
     expectSameTerm: () => expect(terms()).toEqual(termsBefore),
     expectCalm() {
       expect(terms()).toEqual(termsBefore);
-      // The ring rightly warns of full links and slow members.
+      // The ring rightly warns of full or slow links, and of slow members.
       expect(
-        warningsOf(ring, since).filter((text) => !/ is slow: |arrive too late/.test(text)),
+        warningsOf(ring, since).filter(
+          (text) => !/ is slow: |link to a member is slow|arrive too late/.test(text),
+        ),
       ).toEqual([]);
     },
     async expectFailover() {
