@@ -10,8 +10,8 @@ export interface Call {
   readonly began: number;
   readonly ended: number;
   readonly error?: string;
-  /** The call may take effect once more until this time, because an attempt had no reply. */
-  readonly lateUntil?: number | undefined;
+  /** For each attempt without a reply, the time until which it may still take effect. */
+  readonly lateUntil?: readonly number[];
 }
 
 export interface Violation {
@@ -31,7 +31,7 @@ export function findViolations(
   { hasMonotonicReads = true } = {},
 ): Violation[] {
   const wasRunning = ({ began, ended }: Call) => faults.some((at) => began <= at && at <= ended);
-  const all = calls.map((call) => (wasRunning(call) ? { ...call, lateUntil: Infinity } : call));
+  const all = calls.map((call) => (wasRunning(call) ? { ...call, lateUntil: [Infinity] } : call));
   return [...new Set(calls.map(({ key }) => key))].flatMap((key) => {
     const own = all.filter((call) => call.key === key);
     return [...undoneWrites(own, hasMonotonicReads), ...lostJobs(own)];
@@ -44,17 +44,17 @@ function undoneWrites(calls: readonly Call[], hasMonotonicReads: boolean): Viola
   /** The values of the writes that have failed since the last acknowledged write. */
   let failed: (string | null)[] = [];
   /** The writes that may still take effect after the last acknowledged write. */
-  let late: Call[] = [];
+  let late: { value: string | null; until: number }[] = [];
   for (const call of calls) {
     const { command, key, value, error } = call;
     if (command === "SET" || command === "DEL") {
       if (error === undefined) {
         [current, failed] = [value, []];
-        late = late.filter(({ lateUntil }) => lateUntil! >= call.began);
+        late = late.filter(({ until }) => until >= call.began);
       } else {
         failed.push(value);
       }
-      if (call.lateUntil !== undefined) late.push(call);
+      for (const until of call.lateUntil ?? []) late.push({ value, until });
     } else if (command === "GET" && error === undefined && value !== current) {
       if (take(failed, (each) => each === value)) {
         if (!hasMonotonicReads) failed.push(current);
@@ -73,7 +73,7 @@ function lostJobs(calls: readonly Call[]): Violation[] {
   return calls
     .filter(({ command, error }) => command === "LPUSH" && error === undefined)
     .filter(({ value }) => !received.has(value))
-    .slice(pops.filter(({ lateUntil }) => lateUntil !== undefined).length)
+    .slice(pops.flatMap(({ lateUntil }) => lateUntil ?? []).length)
     .map(({ key, value }) => ({ kind: "lost job", text: `nobody received ${value} of ${key}` }));
 }
 

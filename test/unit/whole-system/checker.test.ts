@@ -186,6 +186,14 @@ describe("an abandoned write", () => {
   });
 });
 
+it("each abandoned attempt of a pop may take one job", () => {
+  const withPushes = (...jobs: string[]) =>
+    rulesBrokenBy((history) =>
+      addCalls(history, ...jobs.map((job) => call("LPUSH", job, 1)), call("RPOP", null, 6, 9)),
+    );
+  expect([withPushes("a"), withPushes("a", "b")]).toEqual([[], ["lost job"]]);
+});
+
 it("a failed write may be read and then disappear only in a ring", () => {
   const failed = (value: string, at: number) => ({ ...call("SET", value, at), error: "no quorum" });
   const calls = [call("SET", "1", 1), failed("2", 9), call("GET", "2", 10), call("GET", "1", 11)];

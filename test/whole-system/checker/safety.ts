@@ -28,15 +28,8 @@ export function checkSafety(history: History): Violation[] {
   ];
 }
 
-/** Returns the time until which a call may take effect without a reply, if it may do so at all. */
-function lateUntil({ faults, mode }: History, client: Client, call: Call): number | undefined {
-  const wasRunning = faults.some(({ announced, began }) =>
-    overlap(call, { began: announced, ended: began }),
-  );
-  // In a ring, a write with an unknown outcome counts as older than later writes.
-  const isUnknown = mode === "strict" && /^UNKNOWN|outcome.* is unknown/.test(call.error ?? "");
-  if (wasRunning || isUnknown) return Infinity;
-
+/** Returns, for each attempt of a call that may have run without a reply, until when it may do so. */
+function lateUntil({ faults, mode }: History, client: Client, call: Call): number[] {
   /** Returns true if the member of a session cannot have read the call before it saw the close. */
   const wasHeld = ({ member, closed }: Session) =>
     faults.some(
@@ -46,9 +39,14 @@ function lateUntil({ faults, mode }: History, client: Client, call: Call): numbe
         fault.began <= call.began &&
         fault.ended >= Math.max(call.began + DROPPED_AFTER_MS, closed! + CLOSE_MS),
     );
+  const wasRunning = faults.some(({ announced, began }) =>
+    overlap(call, { began: announced, ended: began }),
+  );
+  // In a ring, a write with an unknown outcome counts as older than later writes.
+  const isUnknown = mode === "strict" && /^UNKNOWN|outcome.* is unknown/.test(call.error ?? "");
   const abandoned = client.sessions.filter(({ closed }) => closed && contains(call, closed));
-  const mayHaveRun = call.error !== undefined || !abandoned.every(wasHeld);
-  return mayHaveRun ? call.ended + EXCHANGED_MS : undefined;
+  const attempts = abandoned.filter((session) => !wasHeld(session)).length + (call.error ? 1 : 0);
+  return Array(attempts).fill(wasRunning || isUnknown ? Infinity : call.ended + EXCHANGED_MS);
 }
 
 function checkOrder({ client, messages }: Subscriber): Violation[] {
