@@ -99,6 +99,8 @@ export interface History {
   slowCommandRuns?: number;
   /** The times at which the test's own process did not run. */
   readonly stalls: Interval[];
+  /** The times in which a member mostly waited for a processor. */
+  readonly overloads: Interval[];
 }
 
 export function emptyHistory(mode: Mode, limits: History["limits"]): History {
@@ -111,5 +113,5 @@ export function emptyHistory(mode: Mode, limits: History["limits"]): History {
     peakMemoryMiB: 0,
   }));
   const lists = { faults: [], clients: [], workloads: [], subscribers: [], wrongBytes: [] };
-  return { mode, limits, members, ...lists, isReadBack: false, stalls: [] };
+  return { mode, limits, members, ...lists, isReadBack: false, stalls: [], overloads: [] };
 }

@@ -1,7 +1,7 @@
 // One built member on its own machine, started as the manual describes it.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { HOSTS } from "./network.ts";
@@ -95,9 +95,17 @@ export class Member {
 
   /** Returns the peak of the process's resident memory, or 0 if it does not run. */
   peakMemoryMiB(): number {
-    if (this.#child === undefined) return 0;
-    const status = readFileSync(`/proc/${this.#child.pid}/status`, "latin1");
-    return Number(/^VmHWM:\s*(\d+)/m.exec(status)?.[1] ?? 0) / 1024;
+    return Number(/^VmHWM:\s*(\d+)/m.exec(this.#processFile("status"))?.[1] ?? 0) / 1024;
+  }
+
+  /** Returns how long the main thread has waited for a processor since its start. */
+  processorWaitMs(): number {
+    return Number(this.#processFile("schedstat").split(" ")[1] ?? 0) / 1e6;
+  }
+
+  #processFile(name: string): string {
+    const path = `/proc/${this.#child?.pid}/${name}`;
+    return existsSync(path) ? readFileSync(path, "latin1") : "";
   }
 
   /** Requests an HTTP endpoint on a new connection. Resolves to undefined if there is no answer. */

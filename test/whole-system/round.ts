@@ -12,6 +12,7 @@ import { startWorkers } from "./clients/workers.ts";
 import type { Cluster } from "./cluster.ts";
 import { causeFault } from "./faults.ts";
 import type { History } from "./history.ts";
+import { watchMachine } from "./machine-watch.ts";
 import { CLIENT_PORT } from "./member.ts";
 import type { Plan } from "./plan.ts";
 
@@ -20,9 +21,6 @@ const BALANCER_DELAY_MS = 700;
 const WARM_UP_MS = 1500;
 /** A command that TCP has delivered late takes effect within this time, and a user then reads it. */
 const AFTERMATH_MS = 1500;
-const STALL_TICK_MS = 100;
-/** A pause of the test's own process counts as a stall of the machine from this length on. */
-const STALL_MS = 1000;
 
 let rounds = 0;
 
@@ -44,7 +42,7 @@ export async function runRound(cluster: Cluster, plan: Plan, history: History): 
     watchExits(cluster, plan, history);
     await sleep(WARM_UP_MS);
     const byRole = await cluster.untilHealthy();
-    watchStalls(connections);
+    watchMachine(connections, cluster.members);
 
     const stage = { plan, cluster, history, byRole, users, slowCommand };
     await Promise.all(plan.faults.map((fault) => causeFault(stage, fault)));
@@ -91,13 +89,4 @@ function watchExits({ members }: Cluster, { faults }: Plan, history: History): v
       history.members[member.index]!.incidents.push({ at: performance.now(), text });
     };
   }
-}
-
-function watchStalls(connections: Connections): void {
-  let began = performance.now();
-  connections.every(STALL_TICK_MS, () => {
-    const ended = performance.now();
-    if (ended - began >= STALL_MS) connections.history.stalls.push({ began, ended });
-    began = ended;
-  });
 }

@@ -11,7 +11,7 @@ type Event = readonly [at: number, text: string];
 
 /** Each line begins with the seconds since the first fault, and the time of day of the logs. */
 export function timelineOf(history: History): string[] {
-  const { faults, stalls, members, clients } = history;
+  const { faults, stalls, overloads, members, clients } = history;
   const events: Event[] = [
     ...faults.flatMap(({ kind, member, peers, began, ended }): Event[] => {
       const fault = `${kind} at member ${[member, ...peers].map((index) => index + 1).join(" with ")}`;
@@ -22,6 +22,9 @@ export function timelineOf(history: History): string[] {
     }),
     ...stalls.map(
       (stall): Event => [stall.began, `STALL of the machine: ${seconds(lengthOf(stall))}`],
+    ),
+    ...overloads.map(
+      (load): Event => [load.began, `OVERLOAD of the machine: ${seconds(lengthOf(load))}`],
     ),
     ...members.flatMap((member, index) =>
       eventsOfMember(member).map(([at, text]): Event => [at, `member ${index + 1}: ${text}`]),

@@ -216,6 +216,17 @@ it("a stall of the machine makes a round inconclusive, unless it cannot explain 
   ]);
 });
 
+it("an overload of the machine explains only a missed limit of ten seconds", () => {
+  const resultWith = (change: (history: History) => unknown) => {
+    const history = goodHistory();
+    history.overloads.push({ began: s(7), ended: s(10) });
+    change(history);
+    return judge(history).result;
+  };
+  const changes = [() => {}, BROKEN.progress, BROKEN.answers, BROKEN["undone write"]];
+  expect(changes.map(resultWith)).toEqual(["passed", "inconclusive", "failed", "failed"]);
+});
+
 it("the test and its checker share no code with the product", () => {
   const files = readdirSync("test/whole-system", { recursive: true, encoding: "utf8" });
   const importing = files

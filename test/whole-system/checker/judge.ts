@@ -14,6 +14,14 @@ export interface Judgement {
 
 /** No stall of the machine can explain a violation of these rules. */
 const UNTIMED: readonly Rule[] = ["wrong bytes", "message order", "memory"];
+/** A member that is short of processor time can miss these limits, but still recovers. */
+const WITHIN_TEN_SECONDS: readonly Rule[] = [
+  "progress",
+  "readiness",
+  "closed subscribers",
+  "delivered messages",
+  "false Healthy",
+];
 
 export function judge(history: History): Judgement {
   const checks = [checkProgress, checkRecovery, checkTruth, checkSafety, checkBounds];
@@ -21,7 +29,12 @@ export function judge(history: History): Judgement {
   if (violations.length === 0 && !history.isReadBack) {
     violations.push({ rule: "recovery", text: "the users could not read their data back" });
   }
-  const isCertain = history.stalls.length === 0 || violations.some((v) => UNTIMED.includes(v.rule));
-  if (!isCertain) return { result: "inconclusive", violations };
-  return { result: violations.length === 0 ? "passed" : "failed", violations };
+  const breaksOnly = (rules: readonly Rule[]) =>
+    violations.every(({ rule }) => rules.includes(rule));
+  const mayBeStall =
+    history.stalls.length !== 0 && !violations.some((v) => UNTIMED.includes(v.rule));
+  if (mayBeStall) return { result: "inconclusive", violations };
+  if (violations.length === 0) return { result: "passed", violations };
+  const mayBeOverload = history.overloads.length !== 0 && breaksOnly(WITHIN_TEN_SECONDS);
+  return { result: mayBeOverload ? "inconclusive" : "failed", violations };
 }
