@@ -1,8 +1,11 @@
 /** Lists the paths that the commands of a member's clients take, each with its probe. */
+
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { RingletNode } from "../../node/node.ts";
 import type { ReplicaSet } from "../../ring/placement/topology.ts";
+import { isDiskOutdone } from "../../ring/report/tolerance.ts";
+import type { RingView } from "../../ring/report/view.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { CHEAP_READ } from "../../server/shards/all-shards.ts";
 import { NOBODY } from "../../server/shards/calls.ts";
@@ -28,11 +31,13 @@ export class CommandPaths {
   ringFailures = 0;
   readonly #node: RingletNode;
   readonly #host: Dispatcher;
+  readonly #view: RingView;
   readonly #startedAt: number;
   #wasReady = false;
   #keys: { readonly of: readonly ReplicaSet[]; readonly all: readonly string[] } | undefined;
 
-  constructor(node: RingletNode, host: Dispatcher) {
+  constructor(node: RingletNode, host: Dispatcher, view: RingView) {
+    this.#view = view;
     this.#node = node;
     this.#host = host;
     this.#startedAt = node.runtime.monotonic();
@@ -49,6 +54,12 @@ export class CommandPaths {
     this.#wasReady ||= isReady;
     if (isReady || group.leader !== undefined) return false;
     return this.#wasReady || this.#node.runtime.monotonic() - this.#startedAt >= START_MS;
+  }
+
+  /** True if this member refuses the ring's writes before it routes them, and others store them. */
+  get refusesWrites(): boolean {
+    const view = this.#view;
+    return view.writeRefusal !== undefined && isDiskOutdone(view, view.members());
   }
 
   list(): CommandPath[] {
@@ -83,6 +94,7 @@ export class CommandPaths {
     const session = { ...NOBODY, database: this.#ringDatabase, levels: { read, write } };
     return this.#keysOfRanges().map((key) =>
       this.#path(`${ring!.topology.self.datacenter} ${read} ${write} ${key}`, "ring", async () => {
+        if (this.refusesWrites) return "failed";
         const reply = await keyspace.runFor(session, name, [name, key].map(fromLatin1), undefined)!;
         if (isError(reply)) this.ringFailures++;
         return resultOf(reply);

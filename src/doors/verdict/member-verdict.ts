@@ -54,7 +54,7 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     const { node, dispatcher } = served;
     this.#served = served;
     this.#clock = new RunningClock(node, dispatcher);
-    this.#paths = new CommandPaths(node, dispatcher);
+    this.#paths = new CommandPaths(node, dispatcher, served.ring!);
     this.#waiting = new WaitingClients(connections, dispatcher.clients);
     this.#reports = new Reports(node.ring!, node.runtime, (member, report) =>
       this.#verdict.heard(member, report),
@@ -123,19 +123,20 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   /** Returns true if commands wait or fail here, or would if a client sent any. */
   #hasTrouble(): boolean {
     const { node, ring } = this.#served;
-    const areStrictOut = this.#paths.areStrictOut();
-    if (node.ring!.rest.isOn && this.#waiting.longestMs === 0) return areStrictOut;
+    const isOut = this.#paths.areStrictOut() || this.#paths.refusesWrites;
+    if (node.ring!.rest.isOn && this.#waiting.longestMs === 0) return isOut;
     this.#waiting.sample(node.pauses.runningMs(MAX_TICK_MS));
     const failures =
       ring!.counter("quorumsRefused") + ring!.counter("slotsFailed") - this.#paths.ringFailures;
     const hasFailures = failures > this.#ringFailures;
     this.#ringFailures = failures;
-    return areStrictOut || hasFailures || this.#waiting.longestMs >= WAITING_MS;
+    return isOut || hasFailures || this.#waiting.longestMs >= WAITING_MS;
   }
 
   #canTakeClients(now: number): boolean {
     const { node, dispatcher, ring, isDraining } = this.#served;
     const { state, access, strict, pause } = dispatcher;
+    if (ring!.writeRefusal !== undefined) return false;
     // Between two long commands, probes complete here although they wait everywhere else.
     if (pause.mode !== undefined || now - this.#clock.resumedAt < PROMPT_MS) return false;
     const { settings, groups, backend } = node;

@@ -75,6 +75,17 @@ it("a ring member that has stepped aside names another member to Sentinel client
   expect(scene.others(victim).map((node) => node.host)).toContain(host);
 });
 
+it("a ring member that refuses writes for a full disk closes its subscribers", async () => {
+  const scene = await Scene.start("ring", { diskReserveBytes: 65_536 });
+  const victim = scene.nodes[2];
+  const subscriber = await scene.connect(victim, "SUBSCRIBE news");
+  await scene.write(scene.others(victim), 20_000);
+  victim.disk!.maxBytes = victim.disk!.usedBytes;
+  await scene.run(8000, victim, () => subscriber.isClosed);
+  expect(whyNotReady(victim)).toMatch(/^disk: /);
+  expect([subscriber.isClosed, scene.steppedAside]).toEqual([true, new Set([victim])]);
+});
+
 it("a reply that waits for a hung disk does not keep its connection open", async () => {
   const scene = await Scene.start("ring");
   const victim = scene.nodes[2];
