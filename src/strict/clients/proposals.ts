@@ -93,6 +93,10 @@ export class Proposals implements ProposalTaker {
   /** The replies of the last local read. #long is set if the read is unfinished. */
   readonly #replies: Replies;
   #long: LongRead | undefined;
+  /** Set while a single read sends its reply directly, which saves a copy of a large value. */
+  #recipient: SessionClient | undefined;
+  /** True once the lease has been confirmed for that reply. */
+  #isSending = false;
   /** The slice for the table that was read last. */
   #slice: (ReadSlice & { readonly store: EmbeddedStore }) | undefined;
   /** The time after the first command on the host of the running read. */
@@ -233,7 +237,10 @@ export class Proposals implements ProposalTaker {
     }
     if (proposal.isRead && proposal.reads !== "logged") {
       const needsLog = !this.#needsNoLog(proposal);
-      const replies = needsLog ? undefined : this.#readNow(proposal, this.#sliceNow());
+      // A script or an earlier command may still turn out to need the log.
+      const isSingle = count === 1 && !proposal.runsLua && client.session.observer === undefined;
+      const recipient = isSingle ? client : undefined;
+      const replies = needsLog ? undefined : this.#readNow(proposal, this.#sliceNow(), recipient);
       if (replies !== undefined) return this.#send(client, replies);
       client.awaitAnswer();
       // The socket's buffer is valid only during this turn.
@@ -507,18 +514,39 @@ export class Proposals implements ProposalTaker {
 
   /**
    * Runs a read under the leader's lease. The replies are valid until the next read. Returns
-   * undefined if this member has no lease and must request a read index first.
+   * undefined if this member has no lease and must request a read index first. The replies
+   * go to `recipient` instead, if there is one.
    */
-  #readNow(proposal: Proposal, slice?: ReadSlice): Uint8Array | undefined {
+  #readNow(
+    proposal: Proposal,
+    slice?: ReadSlice,
+    recipient?: SessionClient,
+  ): Uint8Array | undefined {
     const { member } = this.#parts;
     if (!member.isLinearizable) return undefined;
-    const replies = this.#read(proposal, slice);
+    this.#recipient = recipient;
+    this.#isSending = false;
+    let replies: Uint8Array;
+    try {
+      replies = this.#read(proposal, slice);
+    } finally {
+      this.#recipient = undefined;
+    }
     // Check the lease again: the process may have paused, and another member may have become
     // leader. The remaining parts of a long read also reflect this moment.
-    if (member.isLinearizable) return replies;
+    if (this.#isSending || member.isLinearizable) return replies;
     this.#abandonLong();
     return undefined;
   }
+
+  /** Takes the next bytes of a read's replies. The table does not change until the read returns. */
+  readonly #take = (bytes: Uint8Array): void => {
+    const recipient = this.#recipient;
+    if (recipient !== undefined && this.#replies.length === 0)
+      this.#isSending ||= this.#parts.member.isLinearizable;
+    if (recipient !== undefined && this.#isSending) recipient.send(bytes);
+    else this.#replies.take(bytes);
+  };
 
   /** Answers a client's reads slice by slice, once the local table is `recent` enough. */
   async #answerLater(
@@ -575,7 +603,7 @@ export class Proposals implements ProposalTaker {
     this.#replies.clear();
     this.#sliceAt = undefined;
     this.#long = undefined;
-    const outcome = machine.read(proposal, this.#replies.take, slice);
+    const outcome = machine.read(proposal, this.#take, slice);
     this.#replies.releaseSoon();
     if (outcome === undefined) return this.#replies.all;
     const { consumed, later } = outcome;
