@@ -58,6 +58,8 @@ export class RespConnection
   #runningBytes = 0;
   /** The size of the transaction and the state when the account last counted them. */
   #countedBytes = 0;
+  /** True if the host has run a command since then. The account's tick counts the fast paths. */
+  #mayHaveNewState = false;
   /** True if the running feed waits for a command of the host, and not for a fast path. */
   #waitsOnHost = false;
   /** True if that command has not begun its reply, which may therefore be a refusal. */
@@ -167,6 +169,7 @@ export class RespConnection
   }
 
   #countState(): void {
+    this.#mayHaveNewState = false;
     const bytes = this.session.stateBytes + this.session.transactionBytes + this.#runningBytes;
     if (bytes === this.#countedBytes) return;
     this.#countedBytes = bytes;
@@ -325,6 +328,7 @@ export class RespConnection
     this.#finder?.ranOnHost();
     if (mayRunScript && outcome instanceof Promise) this.output.awaitsScript = true;
     this.#waitsOnHost = outcome !== undefined;
+    this.#mayHaveNewState = true;
     if (outcome instanceof Promise) this.#runningBytes += args.totalBytes;
     if (isInTransaction) return outcome;
     if (outcome !== undefined) this.#awaitsWholeReply = !hasBegunReply(reply, before);
@@ -655,7 +659,7 @@ export class RespConnection
       return undefined;
     }
     const { later, stopped, again } = outcome;
-    this.#countState();
+    if (this.#mayHaveNewState || this.#countedBytes !== 0) this.#countState();
     if (output.isForeseen) {
       if (later !== undefined || this.awaitsReply) output.awaitReply();
       else output.endReply();
@@ -861,7 +865,7 @@ export class RespConnection
   #isAnswered(): void {
     this.#awaitsSeveral = false;
     this.#runningBytes = 0;
-    this.#countState();
+    if (this.#countedBytes !== 0) this.#countState();
     if (!this.#isPausing) this.origin?.noteAnswer();
     this.#isPausing = false;
     if (this.#nextAnswer === undefined) this.output.awaitsScript = false;

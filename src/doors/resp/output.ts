@@ -206,9 +206,10 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
   }
 
   override write(bytes: Uint8Array): void {
-    const { subscriptions } = this;
-    if (subscriptions === undefined) this.#writeOrHold(bytes);
-    else subscriptions.write(bytes);
+    const subscriptions = this.#client.session.subscriber && this.subscriptions;
+    if (subscriptions !== undefined) subscriptions.write(bytes);
+    else if (this.#held === undefined) super.write(bytes);
+    else this.#writeOrHold(bytes);
   }
 
   #writeOrHold(bytes: Uint8Array): void {
