@@ -43,6 +43,8 @@ const MARGIN = { share: 0.13, minBytes: 4 * MIB, maxBytes: 256 * MIB } as const;
 const DENSE_SHARE = 0.9;
 /** The kernel takes its budget as a 32-bit number. */
 const MAX_BUDGET_BYTES = 2 ** 32 - 1;
+/** The used shares of the margin at which the container counts as short of memory, and as exhausted. */
+const USED_MARGIN = { short: 1 / 4, exhausted: 2 / 3 } as const;
 /** The use is measured again after writes that could have taken this share of the free memory. */
 const UNMEASURED_SHARE = 1 / 16;
 const MIN_UNMEASURED_BYTES = 256 * 1024;
@@ -57,12 +59,16 @@ export class ContainerLimit {
   isGuarding = false;
   /** True if the node's own table was full at the latest check. */
   isFull = false;
+  /** True if what the limit does not refuse, such as deletions, has taken a part of the margin. */
+  isShort = false;
   readonly #parts: ContainerLimitParts;
   /** The most pages that each table had held at any measurement, in bytes. */
   readonly #peaks = new WeakMap<LimitedTable, number>();
   #container: ContainerMemory | undefined;
   /** The container's free memory without the margin, at the latest measurement. May be negative. */
   #freeBytes = Number.POSITIVE_INFINITY;
+  /** True if the margin is nearly gone. Writes then fail even if the table has unused pages. */
+  #isExhausted = false;
   /** The size of the writes after which the use is measured again. */
   #unmeasuredBytes = 0;
 
@@ -84,7 +90,8 @@ export class ContainerLimit {
   /** Returns the bytes of pages by which a table can grow. The result may be negative. */
   freeBytesFor(table: LimitedTable): number {
     if (this.container === undefined) return Number.POSITIVE_INFINITY;
-    return this.#freeBytes + (this.#peaks.get(table) ?? 0) - heldBy(table);
+    const freeBytes = this.#freeBytes + (this.#peaks.get(table) ?? 0) - heldBy(table);
+    return this.#isExhausted ? Math.min(0, freeBytes) : freeBytes;
   }
 
   /** Returns true if a write of this size fits into a table. May move records. */
@@ -94,6 +101,7 @@ export class ContainerLimit {
     this.#unmeasuredBytes -= bytes;
     const missingBytes = neededBytes - this.freeBytesFor(table);
     if (missingBytes <= 0) return true;
+    if (this.#isExhausted) return false;
     table.kernel.shrinkTo(Math.max(0, table.kernel.heldBytes() - missingBytes));
     return neededBytes <= this.freeBytesFor(table);
   }
@@ -130,6 +138,8 @@ export class ContainerLimit {
     const { limitBytes = Number.POSITIVE_INFINITY, usedBytes = 0 } = this.#container ?? {};
     const margin = Math.max(MARGIN.minBytes, Math.min(dataBytes * MARGIN.share, MARGIN.maxBytes));
     this.#freeBytes = limitBytes - usedBytes - margin;
+    this.isShort = this.#freeBytes < -margin * USED_MARGIN.short;
+    this.#isExhausted = this.#freeBytes < -margin * USED_MARGIN.exhausted;
     for (const table of this.#container === undefined ? [] : tables()) {
       const budget = DENSE_SHARE * (this.#peaks.get(table)! + this.#freeBytes / members);
       table.kernel.setMemoryBudget(Math.max(MIB, Math.min(budget, MAX_BUDGET_BYTES)));

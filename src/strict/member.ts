@@ -113,6 +113,8 @@ export class StrictMember {
   isImporting = false;
   /** Called after entries are applied. */
   onApplied = (): void => {};
+  /** See LogLimitsParts.isShortOfMemory. */
+  isShortOfMemory = (): boolean => false;
   /** The last index loaded from disk. */
   #persistedUntil = 0;
   /**
@@ -148,6 +150,7 @@ export class StrictMember {
       mayBeLong: () =>
         machine.logVersion >= LOG_VERSION.longLogs && parts.store?.copyOf === undefined,
       freeDiskBytes: () => parts.store?.space.freeBytes ?? 0,
+      isShortOfMemory: () => this.isShortOfMemory(),
       maxLogBytes: parts.maxLogBytes,
     });
     this.#versions = new LogVersions(parts);

@@ -87,6 +87,11 @@ it.each([
   // The pages of deleted keys stay resident, and are used again.
   for (let key = 0; key < 400; key++) expect(await errorOf("DEL", key)).toBe("");
   await expect.poll(() => errorOf("SET", "again", VALUE)).toBe("");
+  // Those pages do not help if something else has taken the margin.
+  container.limitBytes = container.usedBytes() + MIB;
+  await expect.poll(() => errorOf("SET", "again", VALUE)).toMatch(REFUSED);
+  container.limitBytes = 100 * MIB;
+  await expect.poll(() => errorOf("SET", "again", VALUE)).toBe("");
   await fill();
   expect(container.usedBytes()).toBeLessThan(container.limitBytes);
   await node.execute(["CONFIG", "SET", "maxmemory", "0"]);
@@ -147,6 +152,10 @@ it("a strict member warns if a snapshot no longer fits, and applies the log when
   await write(8);
   await expect(limited!.set("key", "1")).rejects.toThrow(REFUSED);
   expect(await limited!.execute(["DBSIZE"])).toBe(16);
+  // Only the member that is short of memory discards the entries that no other member needs.
+  const logBytes = ({ served }: Node) => served.dispatcher.strict!.group.log!.bytes;
+  await expect.poll(() => logBytes(limited!)).toBeLessThan(2 * MIB);
+  expect(logBytes(other!)).toBeGreaterThan(8 * MIB);
 });
 
 it.each([

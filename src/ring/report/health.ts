@@ -144,7 +144,9 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
     return ["Degraded", `${node} is at its ${setting} limit, and rejects writes that do not fit`];
   }
   if (info.get("kernel_memory_full") === "1") {
-    const limits = `${setting} or the memory ceiling`;
+    const limits = info.get("memory_warning")?.includes("container")
+      ? "the limit of its container"
+      : `${setting} or the memory ceiling`;
     return ["Degraded", `${node} is out of memory (${limits}), and rejects writes that do not fit`];
   }
   const problem = standaloneClientProblem(node, info) ?? standaloneTimeProblem(info);
@@ -313,7 +315,11 @@ function memoryClause(ring: RingDescription): string | undefined {
     .map(({ address }) => clientAddressOf(ring, address));
   if (full.length === 0) return undefined;
   const who = `${full.join(", ")} ${full.length === 1 ? "is" : "are"}`;
-  return `${who} out of memory (${memoryRemedy(ring)}, or raise maxmemory or the memory ceiling)`;
+  const isOfContainer = ring.members.some(
+    (one) => one.outOfMemory && one.memoryWarning?.includes("container"),
+  );
+  const limit = isOfContainer ? "the limit of the container" : "maxmemory or the memory ceiling";
+  return `${who} out of memory (${memoryRemedy(ring)}, or raise ${limit})`;
 }
 
 /** Deleting keys only adds to the tombstones, which are freed when all replicas have them. */

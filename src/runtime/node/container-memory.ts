@@ -99,6 +99,7 @@ export function limitToContainer(
   store.containerLimit = limit;
   dispatcher.onStrict((strict) => {
     strict.containerLimit = limit;
+    strict.group.isShortOfMemory = () => limit.isShort;
   });
   const tick = () => limit.tick(store);
   node.onTick(tick, () => (limit.isGuarding ? 0 : Number.POSITIVE_INFINITY));

@@ -9,6 +9,8 @@ export interface PlainCommand {
   readonly writes: boolean;
   /** Whether the command changes data only with the option STORE or STOREDIST. */
   readonly needsStoreOption?: boolean | undefined;
+  /** False if the command never adds data. */
+  readonly grows?: boolean | undefined;
   /** See Proposal.readsClock. */
   readonly readsClock: boolean;
   readonly runsLua: boolean;
@@ -45,6 +47,7 @@ export function plainCommandOf(
     name,
     writes: flags.includes("write") || facts.changesValue === true,
     needsStoreOption: facts.withoutStore !== undefined,
+    grows: flags.includes("denyoom") || LUA_COMMANDS.has(name),
     readsClock: facts.readsClock === true,
     runsLua: LUA_COMMANDS.has(name),
     isEnabled: logVersion === undefined ? undefined : () => parts.machine.logVersion >= logVersion,

@@ -56,7 +56,7 @@ export interface ProposalsParts {
   readonly settings: Settings;
   /** Returns the limit that follows from the container, if the node has one. */
   readonly containerLimit?: (() => ContainerLimit | undefined) | undefined;
-  readonly space?: Pick<MajoritySpace, "growthError"> | undefined;
+  readonly space?: Pick<MajoritySpace, "growthError" | "writeError"> | undefined;
   /** Used to yield to other clients during a long read. If omitted, a long read blocks them. */
   readonly runtime?: Pick<Runtime, "after" | "buffers" | "monotonic" | "nextTurn">;
   /** Undefined without shards. */
@@ -166,8 +166,8 @@ export class Proposals implements ProposalTaker {
     return Math.max(machine.store?.replyLimitBytes ?? 0, settings.get("inFlightBudgetBytes"));
   }
 
-  mayGrow(bytes: number): boolean {
-    return this.growthError(bytes) === undefined;
+  admits(bytes: number, grows: boolean): boolean {
+    return (grows ? this.growthError(bytes) : this.#parts.space?.writeError(false)) === undefined;
   }
 
   /** Returns the error with which a write of this size is refused, or undefined if it fits. */

@@ -81,6 +81,8 @@ export class RequestScanner {
   runsLua = false;
   /** Like `writes`, but ignores commands such as SORT if they lack the option STORE. */
   changesData = false;
+  /** Whether any of those commands may add data. */
+  grows = false;
   /** Whether MULTI would certainly queue all of those commands. */
   areQueueable = false;
   /** The command at `end` and the offset after it, if the scan stopped only because it may block. */
@@ -145,6 +147,7 @@ export class RequestScanner {
     this.readsClock = false;
     this.runsLua = false;
     this.changesData = false;
+    this.grows = false;
     this.areQueueable = true;
     this.blocking = undefined;
     this.#firstWriteAt = from;
@@ -183,6 +186,7 @@ export class RequestScanner {
         running = known;
         if (known.readsClock) this.readsClock = true;
         if (known.runsLua) this.runsLua = true;
+        if (known.grows) this.grows = true;
         this.#runs[runs] = known;
         this.#before[runs++] = count;
       }
@@ -372,6 +376,7 @@ function byHash(commands: Iterable<PlainCommand>): KnownByHash {
       isCostly: isCostly(name),
       readsWholeValue: readsWholeValue(name),
       hasOneKey: typeof keys === "object" && keys.first === keys.last,
+      grows: command.grows !== false,
       keys,
       writes,
       needsStoreOption: command.needsStoreOption,

@@ -27,8 +27,8 @@ export interface ProposalTaker {
   readonly maxRequestBytes: number;
   /** The maximum size of the requests that enter the log together. */
   readonly maxProposalBytes: number;
-  /** Returns true if there is enough free memory and disk space for a write of this size. */
-  mayGrow(bytes: number): boolean;
+  /** Returns true if there is enough memory and disk space for writes, which add data if `grows`. */
+  admits(bytes: number, grows: boolean): boolean;
   /** The table, unless it is missing or must not be read now. */
   readonly settledStore: EmbeddedStore | undefined;
   /** The slots whose commands may run here. Undefined without shards. */
@@ -194,7 +194,7 @@ export class StrictDriver implements RequestDriver {
           ? this.#fit(client, bytes, at)
           : undefined;
       const { end, count, writes } = scanner;
-      if (end === at || (writes && (isMoved || !databases.mayGrow(end - at)))) break;
+      if (end === at || (writes && (isMoved || !databases.admits(end - at, scanner.grows)))) break;
       // The host proposes the requests one by one, so that only those that are too long fail.
       if (isLogged && count > 1 && end - at > databases.maxProposalBytes) break;
       if (writes) session.hasStrictWrite = true;
@@ -294,7 +294,8 @@ export class StrictDriver implements RequestDriver {
     const { writes, readsClock, runsLua } = scanner;
     // READONLY allows stale reads, but a transaction always sees the newest data.
     if (!writes && session.reads === "here" && track === undefined) return undefined;
-    if (writes && (session.isMoved || !databases.mayGrow(run.body.length))) return undefined;
+    if (writes && (session.isMoved || !databases.admits(run.body.length, scanner.grows)))
+      return undefined;
     for (const { kind, commands } of run.units) {
       this.#requests += kind === "transaction" ? commands + 2 : commands;
     }

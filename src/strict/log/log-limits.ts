@@ -12,6 +12,8 @@ const MIB = 1024 * 1024;
 /** The range of the log in memory while no member lags. Within it, the log is half of the data. */
 const MIN_RETAINED_BYTES = 16 * MIB;
 const MAX_RETAINED_BYTES = 128 * MIB;
+/** The limit while memory is short. Deletions are never refused, so their entries must stay few. */
+const SHORT_OF_MEMORY_BYTES = MIB;
 /** The log in memory may be this many times larger while a member catches up. */
 const CATCH_UP_FACTOR = 3;
 /** The log in memory never exceeds this size for the sake of a lagging member. */
@@ -45,6 +47,8 @@ export interface LogLimitsParts {
   /** Returns false if a restart, possibly of an earlier release, would read the whole log into memory. */
   mayBeLong(): boolean;
   freeDiskBytes(): number;
+  /** Returns true if the process is about to exceed the memory limit of its container. */
+  isShortOfMemory?(): boolean;
   /** Replaces the limits that follow from the data and --rewrite-min. For tests. */
   readonly maxLogBytes: number | undefined;
 }
@@ -76,13 +80,17 @@ export class LogLimits {
 
   /** The limit of the log in memory while no member needs older entries. */
   get retainedBytes(): number {
+    return this.#parts.isShortOfMemory?.() === true ? SHORT_OF_MEMORY_BYTES : this.#usualBytes;
+  }
+
+  get #usualBytes(): number {
     const { dataBytes, maxLogBytes } = this.#parts;
     return maxLogBytes ?? retainedBytesFor(dataBytes());
   }
 
   /** The limit of the log in memory while a member lags or copies a snapshot. */
   get catchUpBytes(): number {
-    return Math.min(this.retainedBytes * this.#catchUpFactor, MAX_LOG_BYTES);
+    return Math.min(this.#usualBytes * this.#catchUpFactor, MAX_LOG_BYTES);
   }
 
   /**

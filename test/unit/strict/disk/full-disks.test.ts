@@ -76,7 +76,12 @@ it.each([
   );
   expect(await run("GET 0")).toBe(valueFor(0));
   const deleted = Math.floor(keys / 2);
-  for (let key = 0; key < deleted; key++) expect(await client.run(`DEL ${key}`)).toBe(1);
+  const { log } = groupOf(ring.nodes.at(-1)!).own.raft!;
+  const before = log.last.index;
+  client.send(...Array.from({ length: deleted }, (_, key) => `DEL ${key}`));
+  for (let key = 0; key < deleted; key++) expect(await client.read()).toBe(1);
+  // A pipeline of deletions shares its entries, as it does while there is space.
+  expect(log.last.index - before).toBeLessThan(3);
   await ring.settle(2500);
   expect(await run(`SET again ${valueFor(1)}`)).toBe("OK");
   expect(summaryAt(ring.nodes[0]!)).toMatch(/^Healthy/);
