@@ -212,6 +212,17 @@ export class RingCommands {
     return this.#answer(found, (deadline) => this.#runParts(found, parts, command, deadline));
   }
 
+  /** Like run(), for a command on keys that no client has sent. Its failure is not counted. */
+  probe(command: ClientCommand): Promise<Uint8Array> {
+    const { commands, port, runtime, requestTimeoutMs } = this.#context;
+    const found = commands.get(command.name)!;
+    return this.#reply(found.name, async () => {
+      if (port.refusal !== undefined) throw notCoordinating(port.refusal);
+      const parts = partsOf(found.command, command.args, (key) => port.replicasOf(key));
+      return this.#runParts(found, parts, command, runtime.monotonic() + requestTimeoutMs());
+    });
+  }
+
   /**
    * Runs a command from a Dynomite peer (see peer-commands.ts), and returns its reply in RESP 2. A
    * failure becomes an error reply. The caller must not modify `args` afterwards.

@@ -17,7 +17,7 @@ const SECTIONS: readonly (readonly [heading: string, exportedBy: string, words: 
   ["Persistence", "Nodes with `--data`", "disk"],
   ["Bucket", "Nodes with `--bucket`", "bucket"],
   ["Certificates", "Nodes and instances with TLS", "certificate"],
-  ["Cluster health", "Members of any cluster", "cluster members link"],
+  ["Cluster health", "Members of any cluster", "cluster members link stepped steps"],
   ["Ring", "Members of any cluster", "ring repair"],
   ["Strict databases", "Nodes with `--strict`. The label `group` is the shard, or 0", "strict"],
   ["Collections", "Nodes with [Raft groups](../library/raft-groups.md)", "group collection"],

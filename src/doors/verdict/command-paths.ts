@@ -27,8 +27,6 @@ function resultOf(reply: Uint8Array): ProbeResult {
 }
 
 export class CommandPaths {
-  /** The number of probes that the ring has counted among its failed commands, at most. */
-  ringFailures = 0;
   readonly #node: RingletNode;
   readonly #host: Dispatcher;
   readonly #view: RingView;
@@ -91,13 +89,12 @@ export class CommandPaths {
     const { read, write } = keyspace.defaultLevels;
     // PERSIST of a missing key runs at the executor, like any write. A backend would store a stamp.
     const name = proxy === undefined ? "persist" : "exists";
-    const session = { ...NOBODY, database: this.#ringDatabase, levels: { read, write } };
+    const client = { ...NOBODY, database: this.#ringDatabase, readLevel: read, writeLevel: write };
     return this.#keysOfRanges().map((key) =>
       this.#path(`${ring!.topology.self.datacenter} ${read} ${write} ${key}`, "ring", async () => {
         if (this.refusesWrites) return "failed";
-        const reply = await keyspace.runFor(session, name, [name, key].map(fromLatin1), undefined)!;
-        if (isError(reply)) this.ringFailures++;
-        return resultOf(reply);
+        const args = [name, key].map(fromLatin1);
+        return resultOf(await keyspace.commands.probe({ name, args, client }));
       }),
     );
   }

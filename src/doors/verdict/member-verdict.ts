@@ -47,7 +47,7 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   readonly #reports: Reports;
   readonly #verdict: Verdict;
   #troubledAt = Number.NEGATIVE_INFINITY;
-  /** The ring's failed commands without the probes, at the last tick. */
+  /** The ring's failed commands at the last tick. */
   #ringFailures = 0;
 
   constructor(served: ServedNode, connections: ConstructorParameters<typeof WaitingClients>[0]) {
@@ -126,8 +126,7 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     const isOut = this.#paths.areStrictOut() || this.#paths.refusesWrites;
     if (node.ring!.rest.isOn && this.#waiting.longestMs === 0) return isOut;
     this.#waiting.sample(node.pauses.runningMs(MAX_TICK_MS));
-    const failures =
-      ring!.counter("quorumsRefused") + ring!.counter("slotsFailed") - this.#paths.ringFailures;
+    const failures = ring!.counter("quorumsRefused") + ring!.counter("slotsFailed");
     const hasFailures = failures > this.#ringFailures;
     this.#ringFailures = failures;
     return isOut || hasFailures || this.#waiting.longestMs >= WAITING_MS;

@@ -62,6 +62,7 @@ it.each(MODES)("%s: probes change no data, and stop when the trouble has ended",
     scene.nodes.map(({ served }) => [
       totalOf(served!.metrics, "ringlet_keys"),
       served!.node.ring!.tombstones.keys,
+      served!.ring!.counter("quorumsRefused"),
       served!.dispatcher.statistics.commands("total"),
     ]);
   const before = data();
