@@ -68,8 +68,10 @@ export class CommandPaths {
   #strictPaths(strict: StrictKeyspace): CommandPath[] {
     const map = strict.shards?.map;
     const probeOwn = async (): Promise<ProbeResult> => {
-      // A member that loads or copies its state at the start is not ready for that reason.
-      if (!strict.group.isReady) return this.areStrictOut() ? "failed" : "declined";
+      const { isReady, hasState } = strict.group;
+      // A member that loads or copies its first state is not ready for that reason.
+      if (!isReady)
+        return this.areStrictOut() || (this.#wasReady && hasState) ? "failed" : "declined";
       return resultOf(await strict.runFor({ ...NOBODY, reads: "logged" }, CHEAP_READ, true));
     };
     if (map === undefined) return [this.#path("strict", "strict", probeOwn)];

@@ -9,7 +9,7 @@ import { addVerdictMetrics } from "../metrics/verdict-metrics.ts";
 import type { ServedNode } from "../served-node.ts";
 import type { SteppingAside } from "../watch/cut-off-clients.ts";
 import { CommandPaths } from "./command-paths.ts";
-import { PROMPT_MS } from "./probes.ts";
+import { type CommandPath, PROMPT_MS } from "./probes.ts";
 import { Reports } from "./reports.ts";
 import { RunningClock } from "./running-clock.ts";
 import { Verdict } from "./verdict.ts";
@@ -27,6 +27,8 @@ const PROBING_MS = 1000;
 const DOUBTING_MS = 10_000;
 /** A command that has no reply this many ms after its timeout will not get one soon. */
 const OVERDUE_MS = 1000;
+/** A member that is not ready anyway needs no report to close its clients after this many ms. */
+const UNREADY_STALL_MS = 5000;
 
 /** Starts the verdict of a cluster member. */
 export function watchVerdict(served: ServedNode): void {
@@ -46,6 +48,8 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   readonly #waiting: WaitingClients;
   readonly #reports: Reports;
   readonly #verdict: Verdict;
+  /** The paths whose clients must leave. */
+  #unserved: readonly CommandPath[] = [];
   #troubledAt = Number.NEGATIVE_INFINITY;
   /** The ring's failed commands at the last tick. */
   #ringFailures = 0;
@@ -69,6 +73,10 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     return this.#verdict.aside !== undefined;
   }
 
+  get closesClients(): boolean {
+    return this.#unserved.length !== 0;
+  }
+
   get isInDoubt(): boolean {
     return this.#verdict.isInDoubt;
   }
@@ -78,15 +86,17 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   }
 
   reason(databases?: "ring" | "strict"): string | undefined {
-    if (!this.#fails(databases)) return undefined;
+    if (!concerns(this.#verdict.aside?.paths ?? [], databases)) return undefined;
     return `stepped aside: commands have not completed at this member for seconds, while ${this.#verdict.aside!.witness} completed them. The member returns by itself when its commands complete again`;
   }
 
   affects({ database, reads, levels }: ClientState): boolean {
     const { strict, ring } = this.#served.dispatcher;
-    if (strict?.covers(database)) return this.#fails("strict") && reads !== "here";
+    if (strict?.covers(database)) return concerns(this.#unserved, "strict") && reads !== "here";
     const isWeakest = levels?.read === "DC_ONE" && levels.write === "DC_ONE";
-    return this.#fails("ring") && (!isWeakest || ring!.defaultLevels.write === "DC_ONE");
+    return (
+      concerns(this.#unserved, "ring") && (!isWeakest || ring!.defaultLevels.write === "DC_ONE")
+    );
   }
 
   isOverdue(connection: Parameters<SteppingAside["isOverdue"]>[0]): boolean {
@@ -107,17 +117,20 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     this.#clock.tick(isProbing);
     if (!isProbing) {
       if (!this.isAside) verdict.rest();
+      this.#unserved = verdict.aside?.paths ?? [];
       return;
     }
     const wasAside = this.isAside;
     verdict.tick(this.#paths.list());
     this.#reports.send(asks, () => verdict.report(this.#canTakeClients(now)));
+    this.#unserved = verdict.aside?.paths ?? this.#stalledWhileUnready();
     if (this.isAside !== wasAside) this.#log();
   }
 
-  #fails(databases: "ring" | "strict" | undefined): boolean {
-    const paths = this.#verdict.aside?.paths ?? [];
-    return paths.some((path) => path.databases === (databases ?? path.databases));
+  #stalledWhileUnready(): readonly CommandPath[] {
+    const stalled = this.#verdict.stalledFor(UNREADY_STALL_MS);
+    // Readiness may flap meanwhile, which must not restart the growing delay between closings.
+    return stalled.length !== 0 && (this.closesClients || !this.#isReady()) ? stalled : [];
   }
 
   /** Returns true if commands wait or fail here, or would if a client sent any. */
@@ -133,11 +146,15 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   }
 
   #canTakeClients(now: number): boolean {
-    const { node, dispatcher, ring, isDraining } = this.#served;
-    const { state, access, strict, pause } = dispatcher;
-    if (ring!.writeRefusal !== undefined) return false;
+    const { dispatcher, ring } = this.#served;
+    if (ring!.writeRefusal !== undefined || dispatcher.pause.mode !== undefined) return false;
     // Between two long commands, probes complete here although they wait everywhere else.
-    if (pause.mode !== undefined || now - this.#clock.resumedAt < PROMPT_MS) return false;
+    return now - this.#clock.resumedAt >= PROMPT_MS && this.#isReady();
+  }
+
+  #isReady(): boolean {
+    const { node, dispatcher, ring, isDraining } = this.#served;
+    const { state, access, strict } = dispatcher;
     const { settings, groups, backend } = node;
     const source = { settings, groups, backend, ring, state, access, strict: strict?.group };
     return whyNotReadyNow({ ...source, isDraining: () => isDraining }) === undefined;
@@ -156,3 +173,6 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     }
   }
 }
+
+const concerns = (paths: readonly CommandPath[], databases?: CommandPath["databases"]): boolean =>
+  paths.some((path) => path.databases === (databases ?? path.databases));

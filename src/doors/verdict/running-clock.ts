@@ -12,6 +12,8 @@ const PAUSE_MS = 500;
 const LARGE_FRAME_BYTES = 8 * 1024 * 1024;
 /** The clock stands still for as long as a large value takes at this speed, which is 32 Mbit/s. */
 const BYTES_PER_MS = 4000;
+/** A value that moves in parts excuses only the next tick, however much has arrived at once. */
+const PARTS_BYTES = 200 * BYTES_PER_MS;
 
 export class RunningClock {
   /** The Runtime.monotonic() time at which the process has last resumed after a pause. */
@@ -37,27 +39,33 @@ export class RunningClock {
     const movedBytes = bytesIn + bytesOut - this.#linkBytes;
     this.#linkBytes += movedBytes;
     const sinceTransferMs = Math.max(0, now - this.#transferEndsAt);
-    if (movedBytes > BYTES_PER_MS && this.#movesLargeValue())
-      this.#transferEndsAt = Math.max(this.#transferEndsAt, now + movedBytes / BYTES_PER_MS);
+    if (movedBytes > BYTES_PER_MS) {
+      const transferMs = Math.min(movedBytes, this.#largeValueBytes()) / BYTES_PER_MS;
+      this.#transferEndsAt = Math.max(this.#transferEndsAt, now + transferMs);
+    }
     if (pauses.gapMs > PAUSE_MS) this.resumedAt = now;
-    if (!isProbing || this.#isHeldUp(now - pauses.gapMs)) return;
+    if (!isProbing || this.#isHeldUp) return;
     this.#runningMs += Math.min(pauses.runningMs(PAUSE_MS), sinceTransferMs);
   }
 
-  #isHeldUp(since: number): boolean {
+  /** The long commands of other members need no exception, because they delay every member. */
+  get #isHeldUp(): boolean {
     const { strict, pause, state } = this.#host;
-    if (pause.mode !== undefined || state.busyText !== undefined) return true;
-    if (strict?.group.isHeldUp === true) return true;
-    return this.#node.ring!.peers.some(({ session }) => (session?.workedAt ?? since) > since);
+    return (
+      pause.mode !== undefined || state.busyText !== undefined || strict?.group.isHeldUp === true
+    );
   }
 
-  #movesLargeValue(): boolean {
+  /** Returns how many bytes of a large value may still be ahead of a probe, or 0 without one. */
+  #largeValueBytes(): number {
     const ring = this.#node.ring!;
-    if (this.#host.strict?.group.own.longWork.isDelaying === true) return true;
-    return ring.peers.some(({ member, session }) => {
-      if (session === undefined) return false;
+    let bytes = this.#host.strict?.group.own.longWork.isDelaying === true ? PARTS_BYTES : 0;
+    for (const { member, session } of ring.peers) {
+      if (session === undefined) continue;
       const sentBytes = session.bufferedBytes - session.queuedBytes;
-      return Math.max(sentBytes, ring.awaitedBytes(member)) >= LARGE_FRAME_BYTES;
-    });
+      if (sentBytes >= LARGE_FRAME_BYTES) bytes = Math.max(bytes, sentBytes);
+      if (ring.awaitedBytes(member) >= LARGE_FRAME_BYTES) bytes = Math.max(bytes, PARTS_BYTES);
+    }
+    return bytes;
   }
 }

@@ -74,6 +74,11 @@ export class Verdict {
     return this.aside !== undefined || this.#probes.some(({ stalledMs }) => stalledMs >= DOUBT_MS);
   }
 
+  /** Returns the paths on which no probe has been answered in time for `ms`. */
+  stalledFor(ms: number): CommandPath[] {
+    return this.#probes.filter(({ stalledMs }) => stalledMs >= ms).map(({ path }) => path);
+  }
+
   /** Probes the paths, and updates the verdict. Call it several times a second, or call rest(). */
   tick(paths: readonly CommandPath[]): void {
     this.#probes = paths.map(

@@ -21,7 +21,7 @@ export interface Majorities {
 
 /** The verdict on this member's commands. See ../verdict/. */
 export interface SteppingAside extends Pick<Majorities, "isInDoubt" | "affects"> {
-  readonly isAside: boolean;
+  readonly closesClients: boolean;
   /** Returns true if a connection has got no reply, not even an error, long after the timeout. */
   isOverdue(connection: RespConnection): boolean;
 }
@@ -65,7 +65,7 @@ export class CutOffClients {
   /** Must be called several times a second. */
   tick(): void {
     const { runtime, watch, majorities, connections } = this.#parts;
-    const isCutOff = majorities.isCutOff || this.verdict?.isAside === true;
+    const isCutOff = majorities.isCutOff || this.verdict?.closesClients === true;
     const mayRefuse = isCutOff || majorities.isInDoubt || this.verdict?.isInDoubt === true;
     // The kernel also marks refusals between outages, and those do not count.
     if (mayRefuse !== watch.mayRefuse) for (const one of connections) one.forgetRefusal();

@@ -6,7 +6,7 @@ import { RunningClock } from "../../../../src/doors/verdict/running-clock.ts";
 const MIB = 1024 * 1024;
 
 function member() {
-  const session = { workedAt: 0, bufferedBytes: 0, queuedBytes: 0 };
+  const session = { bufferedBytes: 0, queuedBytes: 0 };
   const counters = { bytesIn: 0, bytesOut: 0 };
   const group = { isHeldUp: false, own: { longWork: { isDelaying: false } } };
   const pause = { mode: undefined as string | undefined };
@@ -25,7 +25,7 @@ it.each<[string, (one: Member) => unknown, number]>([
   ["a pause of the process", (one) => Object.assign(one, { tickMs: 5000 }), 0],
   ["CLIENT PAUSE", ({ pause }) => Object.assign(pause, { mode: "write" }), 0],
   ["a long entry", ({ group }) => Object.assign(group, { isHeldUp: true }), 0],
-  ["a long command elsewhere", (one) => Object.assign(one.session, { workedAt: one.now + 1 }), 0],
+  ["large entries that have arrived", (one) => largeEntry(one.now === 0 ? 64 * MIB : 0)(one), 4],
   ["a large entry on a fast link", largeEntry(MIB), 0],
   ["a large entry on a saturated link", largeEntry(10_000), 4],
   ["many small values", (one) => Object.assign(one.counters, { bytesIn: one.now * MIB }), 5],

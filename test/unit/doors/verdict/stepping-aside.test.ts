@@ -86,6 +86,17 @@ it("a ring member that refuses writes for a full disk closes its subscribers", a
   expect([subscriber.isClosed, scene.steppedAside]).toEqual([true, new Set([victim])]);
 });
 
+it("a member without a leader closes its subscribers even if no report reaches it", async () => {
+  const scene = await Scene.start("strict", {}, { older: [0, 1] });
+  const victim = scene.nodes[2];
+  const subscriber = await scene.connect(victim, "SUBSCRIBE news");
+  FAULTS["one broken link"](scene, victim);
+  await scene.run(4000, victim);
+  expect(subscriber.isClosed).toBe(false);
+  await scene.run(3000, victim);
+  expect([isAside(victim), subscriber.isClosed]).toEqual([false, true]);
+});
+
 it("a reply that waits for a hung disk does not keep its connection open", async () => {
   const scene = await Scene.start("ring");
   const victim = scene.nodes[2];
