@@ -29,6 +29,8 @@ const DOUBTING_MS = 10_000;
 const OVERDUE_MS = 1000;
 /** A member that is not ready anyway needs no report to close its clients after this many ms. */
 const UNREADY_STALL_MS = 5000;
+const STALLED =
+  "stalled: no command has completed at this member since it was last not ready. It is ready again when one completes";
 
 /** Starts the verdict of a cluster member. */
 export function watchVerdict(served: ServedNode): void {
@@ -86,7 +88,12 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   }
 
   reason(databases?: "ring" | "strict"): string | undefined {
-    if (!concerns(this.#verdict.aside?.paths ?? [], databases)) return undefined;
+    if (!this.isAside) {
+      // A saturated link brings a leader or a majority back for moments, in which nothing completes.
+      const stalled = this.#unserved.filter((path) => !this.#verdict.failsEverywhere(path));
+      return concerns(stalled, databases) ? STALLED : undefined;
+    }
+    if (!concerns(this.#verdict.aside!.paths, databases)) return undefined;
     return `stepped aside: commands have not completed at this member for seconds, while ${this.#verdict.aside!.witness} completed them. The member returns by itself when its commands complete again`;
   }
 

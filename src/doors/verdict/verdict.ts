@@ -79,6 +79,12 @@ export class Verdict {
     return this.#probes.filter(({ stalledMs }) => stalledMs >= ms).map(({ path }) => path);
   }
 
+  /** Returns true if there are reports, and none of them serves a path. */
+  failsEverywhere({ name }: CommandPath): boolean {
+    const reports = [...this.#witnesses.values()];
+    return reports.length !== 0 && reports.every(({ report }) => report.unserved.includes(name));
+  }
+
   /** Probes the paths, and updates the verdict. Call it several times a second, or call rest(). */
   tick(paths: readonly CommandPath[]): void {
     this.#probes = paths.map(

@@ -97,6 +97,19 @@ it("a member without a leader closes its subscribers even if no report reaches i
   expect([isAside(victim), subscriber.isClosed]).toEqual([false, true]);
 });
 
+it("a throttled member that no report reaches does not flap between ready and unready", async () => {
+  const scene = await Scene.start("strict", {}, { older: [0, 1] });
+  const victim = scene.nodes[2];
+  await scene.write(scene.nodes, 20_000);
+  const undo = scene.onLinks(scene.others(victim), [victim], { bytesPerSecond: 30_000 });
+  await scene.run(7000, victim);
+  expect(await scene.run(3000, victim)).toMatch(/^u+$/);
+  scene.stopWriting();
+  undo();
+  await scene.run(20_000, victim, () => whyNotReady(victim) === undefined);
+  expect(await scene.run(3000, victim)).toMatch(/r$/);
+});
+
 it("a reply that waits for a hung disk does not keep its connection open", async () => {
   const scene = await Scene.start("ring");
   const victim = scene.nodes[2];
