@@ -70,7 +70,8 @@ part_long() { suite long "${vitest[@]}" --project long --shard="$index/$count"; 
 # The randomized test of the whole system. Before you add a fixed seed, see it pass ten times in a
 # row beside other work. Together, the fixed seeds must take less than three minutes.
 part_whole() {
-  local rounds=(--seed 8,3,14)
+  # Strict: a frozen leader, a hung disk, and a broken link between followers. Ring: an outage.
+  local rounds=(--seed 702317757,715168179,715168178,715168214)
   if $full; then rounds=(--seed "$seed" --minutes 25); fi
   whole_system "${rounds[@]}"
 }
