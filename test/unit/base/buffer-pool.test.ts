@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { BufferPool } from "../../../src/base/buffer-pool.ts";
 import { GrowingBytes } from "../../../src/base/growing-bytes.ts";
 import { ReplyTooLong, RespWriter } from "../../../src/codec/resp-writer.ts";
+import type { ClientMemory } from "../../../src/doors/client-memory.ts";
 import { InputBlocks } from "../../../src/doors/resp/input-blocks.ts";
 import { processBuffers } from "../../../src/runtime/node/process-buffers.ts";
 import { LogMemory } from "../../../src/strict/log/log-memory.ts";
@@ -100,10 +101,14 @@ describe("the borrowers", () => {
   });
 
   it("InputBlocks limits the memory for input that has only been announced", () => {
-    const blocks = new InputBlocks(newPool(0).pool);
+    // A connection reports the whole length of its block to the account.
+    const memory = { inputBytes: 0, limits: { inFlightBudgetBytes: 256 * MIB } };
+    const blocks = new InputBlocks(memory as ClientMemory, newPool(0).pool);
     const block = blocks.lendLong(40 * MIB)!;
+    memory.inputBytes = block.length;
     expect(blocks.lendLong(40 * MIB) === undefined).toBe(true);
     blocks.takeBack(block);
+    memory.inputBytes = 0;
     expect(blocks.lendLong(40 * MIB)?.length).toBe(40 * MIB);
   });
 });
