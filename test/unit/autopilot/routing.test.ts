@@ -28,6 +28,9 @@ const given = { ...SETTINGS, strictDatabases: "all", linkTimeoutMs: 3000 };
 const LOCAL = { consistency: "DC_ONE", as: "text" } as const;
 /** Longer than a standby waits before it follows a new leader, in ms. */
 const FOLLOW_MS = 2500;
+const HEARTBEATS = ["heartbeat", "alive"];
+/** The Raft messages that members exchange periodically, also without calls. */
+const PERIODIC = [...HEARTBEATS, "ask-read", "read"];
 
 /** Connects an application to a simulated instance, as joinCluster() does. */
 function applicationOn(instance: SimInstance) {
@@ -156,18 +159,30 @@ async function whileCounting({ client, instance }: Application, action: () => Pr
 }
 
 /** Returns the mean number of messages between instances per call, without heartbeats. */
-async function messagesPer(call: () => Promise<unknown>): Promise<number> {
+async function measure(call: () => Promise<unknown>) {
   const calls = breadth(20, 50);
   for (let i = 0; i < 10; i++) await finish(call());
   const packets = vi.spyOn(OwnMember.prototype, "send");
   const frames = vi.spyOn(SessionStream.prototype, "write");
   for (let i = 0; i < calls; i++) await finish(call());
-  const counted = packets.mock.calls.filter(
-    ([, packet]) => packet.type !== "raft" || !["heartbeat", "alive"].includes(packet.message.type),
+  const types = packets.mock.calls.map(([, packet]) =>
+    packet.type === "raft" ? packet.message.type : packet.type,
   );
+  const counted = types.filter((type) => !HEARTBEATS.includes(type));
   const count = counted.length + frames.mock.calls.length;
   vi.restoreAllMocks();
-  return count / calls;
+  return { mean: count / calls, hasPeriodicTraffic: types.some((type) => PERIODIC.includes(type)) };
+}
+
+const messagesPer = async (call: () => Promise<unknown>) => (await measure(call)).mean;
+
+/** Measures between two rounds of periodic traffic, which also send the leader's deferred entries. */
+async function ownMessagesPer(call: () => Promise<unknown>): Promise<number> {
+  for (let series = 0; series < 20; series++) {
+    const { mean, hasPeriodicTraffic } = await measure(call);
+    if (!hasPeriodicTraffic) return mean;
+  }
+  return expect.unreachable("the calls themselves cause heartbeats or reads");
 }
 
 async function settled(): Promise<void> {
@@ -222,11 +237,11 @@ it("a standby's GET takes two messages with any leader, and a follower's SET tak
   for (const next of [...followers(), leader()]) {
     await transferTo(next);
     await advance(FOLLOW_MS);
-    expect(await messagesPer(() => standby.client.get("key"))).toBeLessThan(2.2);
-    expect(await messagesPer(() => standby.client.set("key", "new"))).toBeLessThan(4.4);
+    expect(await ownMessagesPer(() => standby.client.get("key"))).toBeLessThan(2.2);
+    expect(await ownMessagesPer(() => standby.client.set("key", "new"))).toBeLessThan(4.4);
   }
   for (const { client } of followers()) {
-    expect(await messagesPer(() => client.set("key", "new"))).toBeLessThan(4.6);
+    expect(await ownMessagesPer(() => client.set("key", "new"))).toBeLessThan(4.6);
   }
 });
 
