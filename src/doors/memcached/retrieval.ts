@@ -29,7 +29,7 @@ export class Retrieval {
     while (client.keysDone < keys.length) {
       if (client.mustWait?.()) return "held";
       const key = keys[client.keysDone]!;
-      const outcome = this.#items.run(key, operation, cas);
+      const outcome = this.#runItem(key, operation, cas, client);
       if (outcome instanceof Promise) {
         const all = keys.slice(client.keysDone).map((each) => each.slice());
         return this.#getElsewhere(all, outcome, operation, cas, client);
@@ -42,6 +42,16 @@ export class Retrieval {
     return "answered";
   }
 
+  /** A gat changes the expiry time, so it is dropped like other writes if its client has gone. */
+  #runItem(
+    key: Uint8Array,
+    operation: ItemOperation,
+    cas: boolean,
+    { origin }: Requester,
+  ): ItemOutcome | Promise<ItemOutcome> {
+    return this.#items.run(key, operation, cas, operation.do === "read" ? undefined : origin);
+  }
+
   /** Fetches a batch of keys concurrently. `first` is the pending outcome of the first key. */
   async #getElsewhere(
     keys: readonly Uint8Array[],
@@ -52,7 +62,7 @@ export class Retrieval {
   ): Promise<Ran> {
     const asked: (ItemOutcome | Promise<ItemOutcome>)[] = [first];
     for (const key of keys.slice(1, KEYS_AT_ONCE)) {
-      const outcome = this.#items.run(key, operation, cas);
+      const outcome = this.#runItem(key, operation, cas, client);
       asked.push(outcome instanceof Promise ? outcome : copyOfOutcome(outcome));
     }
     try {
