@@ -4,6 +4,8 @@ export interface Origin {
   readonly isGone: boolean;
   /** Returns a promise while `isGone` may be out of date, as it is directly after a stall. */
   untilChecked(): Promise<void> | undefined;
+  /** The promise of untilChecked() does not resolve before this time, in ms of Runtime.monotonic(). */
+  readonly checkEndsAt?: number | undefined;
   /** True while this member may be unable to serve, so that refusals are recorded (refusals.ts). */
   readonly mayBeRefused?: boolean;
   /** True if a command of the client has failed because this member lacks a majority. */

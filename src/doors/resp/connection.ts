@@ -38,6 +38,7 @@ import { MessageFinder } from "./message-finder.ts";
 import { MAX_AHEAD_BYTES, RespOutput } from "./output.ts";
 import { PendingInput, splitParts } from "./pending-input.ts";
 import { PipelineSlice } from "./pipeline-slice.ts";
+import { isReadOnlyInput } from "./read-only-input.ts";
 import { SkippedReplies } from "./skipped-replies.ts";
 
 /** Text encoder for the few replies that do not come from a writer. */
@@ -244,6 +245,13 @@ export class RespConnection
 
   protected get isEnding(): boolean {
     return this.session.closing;
+  }
+
+  /** Returns true if the next input would run only whole commands that change no data. */
+  onlyReads(bytes: Uint8Array): boolean {
+    if (this.waiting || this.pendingInputBytes !== 0) return false;
+    const { table } = this.#door.dispatcher;
+    return isReadOnlyInput(bytes, (name) => table.get(name)?.facts.flags);
   }
 
   protected take(bytes: Uint8Array): void {

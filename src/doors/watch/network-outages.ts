@@ -53,6 +53,8 @@ interface Blackout {
 export class NetworkOutages {
   /** When an outage was last noticed. The connections that have been quiet since then are in doubt. */
   noticedAt = Number.NEGATIVE_INFINITY;
+  /** Called whenever `noticedAt` advances. */
+  onNoticed: (() => void) | undefined;
   readonly #signs: OutageSigns;
   #tickedAt = Number.NEGATIVE_INFINITY;
   #isLinked = false;
@@ -81,14 +83,14 @@ export class NetworkOutages {
       if (!wasLinked || !this.#isLinked || readAt - heardAt < this.#signs.pingMs + OVERDUE_MS)
         return;
       this.#silentSince = heardAt;
-      this.noticedAt = now;
+      this.#notice(now);
     }
     this.#silentAt = now;
     // Sparse clients would turn a lasting cut into a series of blackouts, so only the first counts.
     const hadBlackout =
       this.#blackout !== undefined && this.#blackout.startedAt >= this.#silentSince;
     if (hadBlackout || readAt - this.#clientHeardAt < DELAY_MS) return;
-    this.noticedAt = now;
+    this.#notice(now);
     this.#beginBlackout(Math.max(this.#silentSince, this.#clientHeardAt));
   }
 
@@ -137,6 +139,11 @@ export class NetworkOutages {
     const blackout = this.#blackout;
     if (blackout === undefined || heardAt >= this.noticedAt) return Number.NEGATIVE_INFINITY;
     return (blackout.endedAt ?? Number.POSITIVE_INFINITY) + LATE_CLOSE_MS;
+  }
+
+  #notice(now: number): void {
+    this.noticedAt = now;
+    this.onNoticed?.();
   }
 
   #endSilence(): void {

@@ -9,6 +9,8 @@ const QUIET_BYTES = 32 * 1024;
 /** A check ends after this many quiet steps in a row, or after MAX_STEPS. */
 const QUIET_STEPS = 3;
 const MAX_STEPS = 60;
+/** The approximate duration of a check in which no input arrives, in ms. */
+const QUIET_CHECK_MS = 50;
 /** The socket buffers of both ends hold less, so a client that sends more is still connected. */
 const MAX_CHECKED_BYTES = 16 * 1024 * 1024;
 /** Input that follows a reply within this many ms is most likely the client's reaction to it. */
@@ -28,6 +30,20 @@ export interface StreamWatch {
   forget(stream: WatchedStream): void;
 }
 
+interface StreamReader {
+  /** True while earlier commands delay new input. */
+  readonly waiting: boolean;
+  readonly pendingInputBytes?: number;
+  /** Returns true if the next input would run only whole commands that change no data. */
+  onlyReads?(bytes: Uint8Array): boolean;
+}
+
+/** The times that apply to input which an outage may have delayed. */
+interface Doubt {
+  readonly holdsUntil: number;
+  readonly closeDueAt: number;
+}
+
 interface Check {
   steps: number;
   quietSteps: number;
@@ -39,8 +55,7 @@ interface Check {
 }
 
 export class WatchedStream extends ForwardingStream implements StreamHandler, Origin {
-  /** The reader of this stream. `waiting` is true while earlier commands delay new input. */
-  reader: { readonly waiting: boolean; readonly pendingInputBytes?: number } | undefined;
+  reader: StreamReader | undefined;
   /** The time at which the connection was accepted, in ms of Runtime.monotonic(). */
   readonly acceptedAt: number;
   isRefused = false;
@@ -54,6 +69,8 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   #hasHadInput = false;
   /** Until this time, a close may follow the input that an outage has delayed. */
   #closeDueAt = Number.NEGATIVE_INFINITY;
+  /** Set while the delayed input has consisted of reads, because a write may still follow. */
+  #doubt: Doubt | undefined;
   #isDelayed = false;
   #hasLeft = false;
   #isPaused = false;
@@ -100,6 +117,10 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
     const dueAt = () => Math.max(this.#closeDueAt, outages.lateCloseDueAt(this.#heardAt));
     // The end of the peers' silence can also end the outage, which changes the time.
     if (now < dueAt() && !outages.arePeersSilent()) this.noteStall(dueAt());
+  }
+
+  get checkEndsAt(): number | undefined {
+    return this.#check?.until || undefined;
   }
 
   get isBeingChecked(): boolean {
@@ -168,7 +189,7 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   received(bytes: Uint8Array): void {
     const now = this.#watch.look();
     if (this.reader?.waiting !== true) this.#progressAt = now;
-    if (this.#watch.outages !== undefined) this.#checkAfterOutage(this.#watch.outages, now);
+    if (this.#watch.outages !== undefined) this.#checkAfterOutage(this.#watch.outages, bytes, now);
     if (this.#check === undefined) {
       this.#handler!.received(bytes);
       return;
@@ -179,17 +200,30 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   }
 
   /** Begins a check if an outage may have delayed the input that has just arrived. */
-  #checkAfterOutage(outages: NetworkOutages, now: number): void {
+  #checkAfterOutage(outages: NetworkOutages, bytes: Uint8Array, now: number): void {
     outages.noteClient(now);
     if (outages.mayHaveDelayed(this.#heardAt, now)) {
       const isReaction = now - this.#writtenAt <= REACTION_MS;
-      this.#closeDueAt = isReaction ? now : outages.closeDueAt(now);
-      this.noteStall(isReaction ? now : outages.holdsInputUntil(now));
+      this.#doubt = {
+        holdsUntil: isReaction ? now : outages.holdsInputUntil(now),
+        closeDueAt: isReaction ? now : outages.closeDueAt(now),
+      };
     } else if (!this.#hasHadInput && outages.mayHaveDelayedConnection(this.#heardAt)) {
       this.noteStall();
     }
     this.#heardAt = now;
     this.#hasHadInput = true;
+    if (this.#doubt !== undefined) this.#checkUnlessReading(this.#doubt, bytes, now);
+  }
+
+  /** Lets reads run at once. A write that follows them waits as if it had arrived with the first. */
+  #checkUnlessReading({ holdsUntil, closeDueAt }: Doubt, bytes: Uint8Array, now: number): void {
+    const isOver = now > Math.max(holdsUntil, closeDueAt) + QUIET_CHECK_MS;
+    if (!isOver && this.#check === undefined && this.reader?.onlyReads?.(bytes) === true) return;
+    this.#doubt = undefined;
+    if (isOver) return;
+    this.#closeDueAt = closeDueAt;
+    this.noteStall(holdsUntil);
   }
 
   ended(): void {

@@ -25,7 +25,7 @@ import type { Forwarding } from "../requests/forwarding.ts";
 import type { RingContext } from "../ring-context.ts";
 import { failureText } from "../ring-error.ts";
 import type { EntryReplies, EntryRoute, EntrySender, KeyedEntry, RoutedEntry } from "./entries.ts";
-import { ClientsGone, requireClients } from "./gone-clients.ts";
+import { failsRunOf, requireClients } from "./gone-clients.ts";
 import { HostRunWriter } from "./host-run.ts";
 import type { RunExecutor } from "./run-executor.ts";
 import {
@@ -379,8 +379,7 @@ export class RunBatches implements EntrySender {
         recycle(lane, left);
         break;
       } catch (error) {
-        const isFailed = ({ origin }: WaitingRun) =>
-          !(error instanceof ClientsGone) || origin?.isGone === true;
+        const isFailed = ({ origin }: WaitingRun) => failsRunOf(origin, error, deadline);
         const failed = { ...left, runs: left.runs.filter(isFailed) };
         left = without(left, isFailed);
         this.#fail(failed, error, deadline);
@@ -420,7 +419,7 @@ export class RunBatches implements EntrySender {
 
   #send(to: Destination, batch: Batch, deadline: number): Promise<Uint8Array> {
     const runs = batch.bytes.taken;
-    const confirm = () => requireClients(batch.runs);
+    const confirm = () => requireClients(batch.runs, deadline);
     const { set, writes, first } = to;
     const level = LEVELS[to.level]!;
     // Forwarding replaces `startBy` in a copy, which is ten times slower if the field is missing.

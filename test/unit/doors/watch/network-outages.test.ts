@@ -86,6 +86,23 @@ describe.each(["strict", "ring"] as const)("%s", (mode) => {
     expect([await other.run("EXISTS key"), await other.run("LLEN jobs")]).toEqual([0, 1]);
   });
 
+  it("answers reads at once after an outage, and still drops a write that follows them", async () => {
+    const ring = await MODES[mode]();
+    const { other, outage, sendAndClose, connect } = await start(ring);
+    const [reader, leaving, mixed] = [await connect(), await connect(), await connect()];
+    await outage(2000);
+    await ring.settle(4000);
+    for (const client of [reader, leaving]) client.send("PING", "GET key");
+    mixed.send("GET key", "SET key old");
+    await ring.settle(100);
+    expect([reader.text, leaving.text]).toEqual(Array(2).fill("+PONG\r\n$-1\r\n"));
+    mixed.end();
+    expect(await sendAndClose(leaving, 500)).toBe(NOT_RUN);
+    expect(await other.run("EXISTS key")).toBe(0);
+    await ring.settle(300);
+    expect(await sendAndClose(reader)).toBe("+OK\r\n");
+  });
+
   it("drops the messages behind a dropped write", async () => {
     const ring = await MODES[mode]();
     const { member, connect } = await start(ring);
@@ -137,7 +154,7 @@ it("idle clients of a member that is cut off only from its peers do not wait", a
   const [first, second] = [await connect(), await connect()];
   ring.partition("block", member);
   await ring.settle(3000);
-  first.send("PING");
+  first.send("SET key 0");
   await ring.until(() => first.text !== "");
   second.send("SET key 1");
   await ring.settle(100);
@@ -160,6 +177,21 @@ it("waits for the close after input that arrives just before the peers return", 
   leaving.end();
   await ring.until(() => leaving.text !== "");
   expect([leaving.text, await other.run("EXISTS key")]).toEqual([NOT_RUN, 0]);
+});
+
+it("fails a ring write by its deadline if the wait for a close would last longer", async () => {
+  const ring = await SimulatedRing.start(THREE, { ...QUORUM, requestTimeoutMs: 2500 });
+  const { member, other, connect } = await start(ring);
+  const patient = await connect();
+  ring.partition("block", member);
+  await ring.settle(900);
+  patient.send("SET key old");
+  await ring.settle(1500);
+  ring.partition("unblock", member);
+  await ring.settle(1050);
+  expect(patient.text).toMatch(/^-.*nothing was done/);
+  await ring.settle(2000);
+  expect(await other.run("EXISTS key")).toBe(0);
 });
 
 it("doubts new connections for as long again as the outage only if a handshake may be incomplete", async () => {
@@ -200,11 +232,17 @@ it("a deposed leader passes on a batch without the write of a closed client", as
   expect(await other.run("GET key")).toEqual("new");
 });
 
-it.each(["strict", "ring"] as const)(
-  "drops a memcached write that has waited for the other members: %s",
-  async (mode) => {
+it.each([
+  ["strict", "set key 0 0 3\r\nold"],
+  ["ring", "set key 0 0 3\r\nold"],
+  ["strict", "gat 100 key"],
+  ["ring", "gat 100 key"],
+] as const)(
+  "drops a memcached write that has waited for the other members: %s, %j",
+  async (mode, request) => {
     const ring = await MODES[mode]({ memcached: true });
     const { member, other } = await start(ring);
+    await other.run("SET key new");
     let text = "";
     const stream = await ring.dial(member, (opened) => opened, MEMCACHED_PORT);
     const received = (bytes: Uint8Array) => {
@@ -213,15 +251,16 @@ it.each(["strict", "ring"] as const)(
     stream.start({ received, ended() {}, drained() {}, closed() {} });
     ring.partition("block", member);
     await ring.settle(900);
-    stream.write(fromLatin1("set key 0 0 3\r\nold\r\n"));
+    stream.write(fromLatin1(`${request}\r\n`));
     await ring.settle(1100);
     stream.end(60_000);
     await ring.settle(100);
     ring.partition("unblock", member);
     await ring.until(() => text !== "");
-    expect([text, await other.run("EXISTS key")]).toEqual([
+    expect([text, await other.run("GET key"), await other.run("TTL key")]).toEqual([
       expect.stringMatching(/^SERVER_ERROR/),
-      0,
+      "new",
+      -1,
     ]);
   },
 );
