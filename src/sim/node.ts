@@ -77,6 +77,8 @@ export class SimNode {
   #pausedMs: number | undefined;
   /** The intervals in which the node was paused. */
   readonly pauses: { readonly fromMs: number; readonly toMs: number }[] = [];
+  /** The times at which the node noticed that it heard no other member. */
+  readonly isolatedMs: number[] = [];
   /** Number of times that the node has started. */
   starts = 0;
   /** True if the node is no longer a member. */
@@ -316,6 +318,8 @@ export class SimNode {
         member: memberDoors,
       });
       this.#served = served;
+      const outages = served.watch?.clients.outages;
+      if (outages !== undefined) outages.onNoticed = () => this.isolatedMs.push(world.nowMs);
       if (met !== undefined) await usersOf(served.dispatcher).open(persistence);
       await node.start();
       await services?.strict?.group.start();

@@ -450,6 +450,9 @@ class Run {
     const pauses = this.#cluster.nodes.flatMap((node) =>
       node.pauses.map((pause) => ({ node: node.host, ...pause })),
     );
+    const isolations = [...this.#cluster.nodes, ...this.#cluster.departed.keys()].flatMap((node) =>
+      node.isolatedMs.map((atMs) => ({ node: node.host, atMs })),
+    );
     this.#cluster.end();
     this.#problems.push(
       ...checkErrors(operations, {
@@ -467,6 +470,7 @@ class Run {
         requestTimeoutMs: this.#requestTimeoutMs,
         slackMs: SLACK_MS,
         pauses,
+        isolations,
         slowDisks: injector?.slowDisks,
         endMs: nowMs,
       }),

@@ -4,6 +4,7 @@
  * connection one at a time.
  */
 import type { Operation } from "../history.ts";
+import { CloseWaits, type Isolation } from "./close-waits.ts";
 import type { Problem } from "./problem.ts";
 
 const CHECKER = "deadlines";
@@ -30,6 +31,7 @@ export interface DeadlineFacts {
   readonly slackMs: number;
   readonly pauses: readonly Pause[];
   readonly slowDisks?: readonly SlowDisk[] | undefined;
+  readonly isolations?: readonly Isolation[] | undefined;
   /** The time at which the run ended. */
   readonly endMs: number;
 }
@@ -37,6 +39,7 @@ export interface DeadlineFacts {
 export function checkDeadlines(operations: readonly Operation[], facts: DeadlineFacts): Problem[] {
   const problems: Problem[] = [];
   const answered = new Map<string, number>();
+  const closeWaits = new Map<string, CloseWaits>();
   for (const operation of operations) {
     const connection = `${operation.client} ${operation.connection}`;
     const startMs = Math.max(operation.invokedMs, answered.get(connection) ?? 0);
@@ -45,11 +48,15 @@ export function checkDeadlines(operations: readonly Operation[], facts: Deadline
     // A lost connection ends the operation, but says nothing about how long the reply would have
     // taken.
     if (operation.givenUp === "lost") continue;
-    const allowedMs =
+    const usualMs =
       facts.requestTimeoutMs +
       facts.slackMs +
       pausedMs(facts.pauses, operation, startMs, endMs) +
       syncMs(facts.slowDisks ?? [], operation, startMs + facts.requestTimeoutMs);
+    const waits =
+      closeWaits.get(connection) ?? new CloseWaits(facts.isolations ?? [], facts.slackMs);
+    closeWaits.set(connection, waits);
+    const allowedMs = usualMs + waits.take(operation, startMs, endMs, endMs - startMs - usualMs);
     if (endMs - startMs <= allowedMs) continue;
     const took = (endMs - startMs).toFixed(1);
     const what = operation.endedMs === undefined ? "has had no answer for" : "took";

@@ -49,6 +49,43 @@ describe("deadlines", () => {
     }
   });
 
+  const isolated = { isolations: [{ node: "n1", atMs: 1500 }] };
+
+  it("allow the first write of a quiet connection to wait once after its node was isolated", () => {
+    const history = new HistoryBuilder()
+      .add("SET r 1", [0, 10], "OK")
+      .add("SET r 2", [2000, 2810], "OK")
+      .add("SET r 3", [2000, 2921], "OK")
+      .add("SET r 4", [5000, 5111], "OK");
+    expect(late(history, isolated)).toEqual([2, 3]);
+    expect(late(history)).toEqual([1, 2, 3]);
+    expect(late(history, { isolations: [{ node: "n2", atMs: 1500 }] })).toEqual([1, 2, 3]);
+    expect(late(new HistoryBuilder().add("SET r 1", [2000, 2811], "OK"), isolated)).toEqual([0]);
+  });
+
+  it("pass that wait from a read to a write only if the write follows within the wait", () => {
+    const writeAt = (ms: number) =>
+      new HistoryBuilder().add("GET r", [2000, 2001], null).add("SET r 1", [ms, ms + 500], "OK");
+    expect(late(writeAt(2200), isolated)).toEqual([]);
+    expect(late(writeAt(2701), isolated)).toEqual([1]);
+  });
+
+  it("allow no wait to a connection that was in use during the isolation", () => {
+    const history = new HistoryBuilder()
+      .add("GET r", [1200, 1201], null)
+      .add("SET r 1", [1600, 1711], "OK");
+    expect(late(history, isolated)).toEqual([1]);
+  });
+
+  it("allow a queued request to wait once if its node was isolated meanwhile", () => {
+    const history = new HistoryBuilder()
+      .add("SET r 1", [1450, 1550], "OK")
+      .add("SET r 2", [1450, 3360], "OK")
+      .add("SET r 3", [1450, 3471], "OK");
+    expect(late(history, isolated)).toEqual([2]);
+    expect(late(history)).toEqual([1, 2]);
+  });
+
   it("do not count the time in which the node did not run", () => {
     const history = new HistoryBuilder().add("GET r", [0, 205], null);
     const pause = { node: "n1", fromMs: 50, toMs: 150 };
