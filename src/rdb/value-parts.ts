@@ -19,7 +19,7 @@ export const IDLE_READER_MS = 30_000;
 /** Beyond this number of values, the one whose reader has been silent for longest is released. */
 export const MAX_FROZEN_VALUES = 16;
 
-/** After an error with this code, the export of any release reads the key with DUMP instead. */
+/** After an error with this code, the export of any release can read the key with DUMP instead. */
 const NO_BUDGET =
   "ERR the cursors and other state of all clients fill their budget (in-flight-budget); nothing was read. Read open cursors to the end, or use DUMP";
 
@@ -47,6 +47,10 @@ export class ValueParts {
     return bytes;
   }
 
+  get #holdsLargeCopy(): boolean {
+    return [...this.#readings.values()].some(({ reading }) => reading.copyBytes > PART_BYTES);
+  }
+
   run(call: Call, batch: FreezeOptions["batch"]): void {
     const { args, database, reply, store } = call;
     if (args.length > 5 || (args.length === 5 && args.word(4) !== "redis")) throw syntaxError();
@@ -63,7 +67,9 @@ export class ValueParts {
         isForRedis: args.length === 5,
         isAtOnce: this.#wasLost(database, key),
         beforeCopy: (bytes: number) => {
-          if (bytes > PART_BYTES && !this.#admits(bytes)) throw new CommandError(NO_BUDGET);
+          // One copy may exceed the budget, so that an export works whatever other clients hold.
+          if (bytes > PART_BYTES && this.#holdsLargeCopy && !this.#admits(bytes))
+            throw new CommandError(NO_BUDGET);
         },
       };
       const value = FrozenValue.of(store, database, key, options);
@@ -143,9 +149,12 @@ class Reading {
     return this.#part?.isLast === true;
   }
 
+  get copyBytes(): number {
+    return this.isComplete || this.isLost ? 0 : this.#value.heldBytes;
+  }
+
   get heldBytes(): number {
-    const valueBytes = this.isComplete || this.isLost ? 0 : this.#value.heldBytes;
-    return valueBytes + this.#key.length + (this.#part?.bytes.length ?? 0);
+    return this.copyBytes + this.#key.length + (this.#part?.bytes.length ?? 0);
   }
 
   isOf(database: Database, key: Uint8Array): boolean {

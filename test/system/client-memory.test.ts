@@ -1,12 +1,16 @@
 // Tests with real sockets that the clients of all ports and their cursors share one budget.
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Outages } from "../../src/migration/rdb/outage.ts";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import { unfriendlyBytes } from "../unfriendly-data.ts";
+import { type Endpoint, exportFrom, importInto, startStandalone } from "./migration/servers.ts";
 import { useMode } from "./modes.ts";
+import { temporaryFolder } from "./restartable-server.ts";
 import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
@@ -86,6 +90,52 @@ it("a subscriber that reads 64 KiB every 100 ms outlasts one that has stalled", 
     for (const channel of ["slow", "slow", "stalled"]) await client.publish(channel, text);
   await until(async () => (await numberOf(client, "evicted_clients")) !== 0);
   expect(await client.pubsub("NUMSUB", "slow", "stalled")).toEqual(["slow", 1, "stalled", 0]);
+});
+
+describe("an export with a small budget", () => {
+  async function startSource() {
+    const source = await startStandalone({ inFlightBudget: MIB });
+    for (const seed of [1, 2, 3])
+      await source.client.set(`large${seed}`, unfriendlyBytes(seed, 1.25 * MIB));
+    return source;
+  }
+
+  async function importedCopy(source: Endpoint): Promise<string> {
+    const path = join(temporaryFolder(), "dump.rdb");
+    await exportFrom(source, path);
+    return importInto(await startStandalone(), path);
+  }
+
+  const part = async ({ client }: Endpoint, cursor: string, index: number) =>
+    ((await client.call("DUMPPART", "large1", cursor, index)) as string[])[0]!;
+
+  function spyOnPause() {
+    const pause = vi.spyOn(Outages.prototype, "pause");
+    onTestFinished(() => pause.mockRestore());
+    return pause;
+  }
+
+  it("has the digests of values that exceed the budget, also beside other state", async () => {
+    const source = await startSource();
+    await source.client.client("SETNAME", "n".repeat(MIB));
+    expect(await importedCopy(source)).toMatch(/verified 3 keys$/);
+  });
+
+  it("waits for the cursor of another client, and then has all digests", async () => {
+    const [source, pause] = [await startSource(), spyOnPause()];
+    let cursor = await part(source, "0", 0);
+    const summary = importedCopy(source);
+    await until(() => pause.mock.calls.length !== 0);
+    for (let index = 1; cursor !== "0"; index++) cursor = await part(source, cursor, index);
+    expect(await summary).toMatch(/verified 3 keys$/);
+  });
+
+  it("is complete but not verified if that cursor outlasts the wait", async () => {
+    const source = await startSource();
+    spyOnPause().mockResolvedValue(false);
+    await part(source, "0", 0);
+    expect(await importedCopy(source)).toMatch(/^imported 3 keys.*not verified/);
+  });
 });
 
 describe.each(["standalone", "strict", "ring"] as const)("at a %s node,", (mode) => {

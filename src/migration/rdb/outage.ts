@@ -18,10 +18,13 @@ export class Outages {
   /** How long one outage may last, in ms. */
   maxMs = 60_000;
   readonly #progress: Progress;
+  readonly #subject: string;
   #since: number | undefined;
 
-  constructor(progress: Progress) {
+  /** `subject` names what is unavailable, for messages. */
+  constructor(progress: Progress, subject = "the cluster") {
     this.#progress = progress;
+    this.#subject = subject;
   }
 
   /** Pauses before the next attempt. Resolves to false if the outage has lasted too long. */
@@ -29,7 +32,7 @@ export class Outages {
     if (this.#since === undefined) {
       this.#since = performance.now();
       this.#progress.note(
-        `waiting up to ${this.maxMs / 1000} seconds for the cluster to become available: ${reason}`,
+        `waiting up to ${this.maxMs / 1000} seconds for ${this.#subject} to become available: ${reason}`,
       );
     }
     if (performance.now() - this.#since > this.maxMs) return false;
@@ -39,7 +42,7 @@ export class Outages {
 
   /** Records that a repeated attempt has succeeded. */
   end(): void {
-    if (this.#since !== undefined) this.#progress.note("the cluster is available again");
+    if (this.#since !== undefined) this.#progress.note(`${this.#subject} is available again`);
     this.#since = undefined;
   }
 }

@@ -6,6 +6,7 @@ import { RdbError } from "../../rdb/rdb-error.ts";
 import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import type { ExportTarget } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import { Outages } from "./outage.ts";
 
 export interface ValuePart {
   /** The next bytes of the value, as in a DUMP payload. */
@@ -45,12 +46,15 @@ export class PartReader {
   refusal: string | undefined;
   readonly #node: NodeConnection;
   readonly #options: readonly string[];
+  /** Waits longer than an abandoned cursor lives. After one wait in vain, it waits no more. */
+  readonly #shortage: Outages;
   /** The number of keys to ask for at once, which grows while values have a single part. */
   #openKeys = 1;
 
   constructor(node: NodeConnection, target: ExportTarget | undefined) {
     this.#node = node;
     this.#options = target === "redis" ? ["REDIS"] : [];
+    this.#shortage = new Outages(node.progress, "memory for a large value");
   }
 
   /** Yields the parts of the keys that still exist. Returns the keys that the node has refused. */
@@ -62,25 +66,29 @@ export class PartReader {
       const replies = await Promise.all(some.map((key) => this.#ask(UNSUPPORTED, key, "0", 0)));
       this.#openKeys = Math.min(MAX_OPEN_KEYS, 2 * this.#openKeys);
       for (const [at, key] of some.entries()) {
-        const error = errorOf(replies[at]!);
-        if (error === undefined) yield* this.#readValue(key, replies[at]!);
-        else if (some.length > 1 && NO_BUDGET.test(error)) {
+        if (some.length > 1 && lacksBudget(replies[at]!)) {
           unread.unshift(key);
           this.#openKeys = 1;
-        } else {
-          refused.push(key);
-          this.refusal = error;
+          continue;
         }
+        const error = yield* this.#readValue(key, replies[at]!);
+        if (error === undefined) continue;
+        refused.push(key);
+        this.refusal = error;
       }
     }
     return refused.concat(unread);
   }
 
-  async *#readValue(key: Uint8Array, firstReply: RespValue): AsyncGenerator<PartOfKey[]> {
-    let reply = firstReply;
+  /** Returns the error if the node refuses to read the value in parts. */
+  async *#readValue(
+    key: Uint8Array,
+    firstReply: RespValue,
+  ): AsyncGenerator<PartOfKey[], string | undefined> {
+    let reply = await this.#awaitBudget(key, firstReply);
     for (let attempt = 1; reply.type === "array"; attempt++) {
       const error = yield* this.#readParts(key, reply);
-      if (error === undefined) return;
+      if (error === undefined) return undefined;
       if (attempt === ATTEMPTS) {
         throw new RdbError(
           "RDB_REFUSED",
@@ -88,8 +96,19 @@ export class PartReader {
         );
       }
       yield [{ key, part: "cancelled" }];
-      reply = await this.#ask(undefined, key, "0", 0);
+      reply = await this.#awaitBudget(key, await this.#ask(NO_BUDGET, key, "0", 0));
     }
+    return errorOf(reply);
+  }
+
+  /** Asks for the first part again while other cursors hold the memory, because DUMP has no digest. */
+  async #awaitBudget(key: Uint8Array, firstReply: RespValue): Promise<RespValue> {
+    let reply = firstReply;
+    while (lacksBudget(reply) && (await this.#shortage.pause(errorOf(reply)!))) {
+      reply = await this.#ask(UNSUPPORTED, key, "0", 0);
+      if (!lacksBudget(reply)) this.#shortage.end();
+    }
+    return reply;
   }
 
   /** Returns the error if the node no longer holds the value. */
@@ -125,6 +144,8 @@ export class PartReader {
     return this.#node.allowing(expected, "DUMPPART", key, cursor, index, ...this.#options);
   }
 }
+
+const lacksBudget = (reply: RespValue) => NO_BUDGET.test(errorOf(reply) ?? "");
 
 const missingPart = (key: Uint8Array) =>
   new RdbError(
