@@ -27,10 +27,12 @@ const PROBING_MS = 1000;
 const DOUBTING_MS = 10_000;
 /** A command that has no reply this many ms after its timeout will not get one soon. */
 const OVERDUE_MS = 1000;
-/** A member that is not ready anyway needs no report to close its clients after this many ms. */
+/** A member that is not ready anyway, or is cut off, needs no report to close its clients after this many ms. */
 const UNREADY_STALL_MS = 5000;
+/** A member whose ping takes this many ms is too far away for any command. */
+const UNANSWERED_MS = 4000;
 const STALLED =
-  "stalled: no command has completed at this member since it was last not ready. It is ready again when one completes";
+  "stalled: no command has completed at this member for seconds, and it was not ready or could not reach a majority in time. It is ready again when a command completes";
 
 /** Starts the verdict of a cluster member. */
 export function watchVerdict(served: ServedNode): void {
@@ -136,8 +138,27 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
 
   #stalledWhileUnready(): readonly CommandPath[] {
     const stalled = this.#verdict.stalledFor(UNREADY_STALL_MS);
+    if (stalled.length === 0) return stalled;
     // Readiness may flap meanwhile, which must not restart the growing delay between closings.
-    return stalled.length !== 0 && (this.closesClients || !this.#isReady()) ? stalled : [];
+    if (this.closesClients || !this.#isReady()) return stalled;
+    return this.#isOutOfReach()
+      ? stalled.filter((path) => !this.#verdict.failsEverywhere(path))
+      : [];
+  }
+
+  /**
+   * Returns true if this member is cut off in effect: its links are open, but so full that neither
+   * the answers of a majority nor a report can pass. DC_ONE needs no majority.
+   */
+  #isOutOfReach(): boolean {
+    const { node, dispatcher } = this.#served;
+    if (dispatcher.ring!.defaultLevels.write === "DC_ONE") return false;
+    const { peers, topology } = node.ring!;
+    const near = peers.filter(({ member }) => member.datacenter === topology.self.datacenter);
+    const answering = near.filter(
+      ({ session }) => session && (session.delayMs ?? 0) < UNANSWERED_MS,
+    );
+    return (answering.length + 1) * 2 < near.length + 1;
   }
 
   /** Returns true if commands wait or fail here, or would if a client sent any. */

@@ -42,6 +42,16 @@ it.each(MODES)("%s: a pause of the process or of the clients is no reason", asyn
   expect(scene.steppedAside.size).toBe(0);
 });
 
+it.each([
+  ["at quorum levels, if pings take under 4 s", {}, 1500],
+  ["at DC_ONE", { readConsistency: "dc_one", writeConsistency: "dc_one" }, 2500],
+] as const)("a ring whose links are all slow stays ready %s", async (_, levels, delayMs) => {
+  const scene = await Scene.start("ring", levels, { older: [0, 1] });
+  await scene.write();
+  scene.onLinks(scene.nodes, scene.nodes, { delayMs });
+  expect(await scene.run(9000, scene.nodes[2])).toMatch(/^r+$/);
+});
+
 it("the silence of older members is no confirmation that they serve", async () => {
   const scene = await Scene.start("ring", {}, { older: [0, 1] });
   const victim = scene.nodes[2];

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { totalOf } from "../../../../src/doors/metrics/totals.ts";
 import { breadth } from "../../../breadth.ts";
-import { FAULTS } from "./faults.ts";
+import { bothWays, FAULTS } from "./faults.ts";
 import { isAside, Scene, whyNotReady } from "./scene.ts";
 
 const DC_ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" } as const;
@@ -108,6 +108,22 @@ it("a throttled member that no report reaches does not flap between ready and un
   undo();
   await scene.run(20_000, victim, () => whyNotReady(victim) === undefined);
   expect(await scene.run(3000, victim)).toMatch(/r$/);
+});
+
+it("a ring member whose links are too full for any report is cut off, and the others are not", async () => {
+  const scene = await Scene.start("ring");
+  const victim = scene.nodes[2];
+  const subscriber = await scene.connect(victim, "SUBSCRIBE news");
+  await scene.write(scene.nodes, 600_000);
+  const undo = bothWays({ bytesPerSecond: 30_000 })(scene, victim);
+  await scene.run(7000, victim);
+  expect(await scene.run(2000, victim)).toMatch(/^u+$/);
+  expect(whyNotReady(victim)).toMatch(/^stalled: /);
+  expect(subscriber.isClosed).toBe(true);
+  expect(scene.others(victim).map(whyNotReady)).toEqual([undefined, undefined]);
+  scene.stopWriting();
+  undo();
+  expect(await scene.run(60_000, victim, () => whyNotReady(victim) === undefined)).toMatch(/r$/);
 });
 
 it("a reply that waits for a hung disk does not keep its connection open", async () => {
