@@ -55,6 +55,12 @@ const APART = {
   msgpack: "collections/codec/msgpack",
 };
 
+/**
+ * Modules that the CLI loads at startup, and the library only on first use. Without a file of their
+ * own they would be part of the CLI's entry point.
+ */
+const SHARED_WITH_CLI = { "listener-extension": "runtime/node/net/listener-extension" };
+
 /** The module that prints --help. It is bundled separately, with the descriptions of the settings. */
 const HELP = "cli/arguments/help";
 
@@ -119,12 +125,27 @@ async function bundleLibrary() {
     { name: "codec-wasm", modules: new Set([`${WASM_PREFIX}codec`]) },
     ...filesOfNode(),
   ];
-  const code = await joined({ ...EXPORTS, ...APART, main: "cli/main" }, files, plugins);
+  const entries = { ...EXPORTS, ...APART, ...SHARED_WITH_CLI, main: "cli/main" };
+  const code = await joined(entries, files, plugins);
+  requireLibraryWithoutCli(code);
   const chunks = [...code, await offlinePage(), await wsAsModule(), ...optionalImporters()];
   chunks.push(...(await testClient("ioredis")), ...(await testClient("redis")));
   chunks.push(await reactHook(), ...(await localDatabase()), await playgroundPage());
   chunks.push(await workersClient(), workersOnNode(code));
   return chunks;
+}
+
+/** Throws if the library can load the CLI's entry point, which would run it in the application. */
+function requireLibraryWithoutCli(chunks) {
+  const byName = new Map(chunks.map((chunk) => [chunk.fileName, chunk]));
+  const loaded = new Set(Object.keys(EXPORTS).map((name) => `lib/${name}.js`));
+  for (const name of loaded) {
+    const { imports = [], dynamicImports = [] } = byName.get(name) ?? {};
+    if (imports.includes("cli/main.js")) {
+      throw new Error(`${name} imports the CLI. Add the module that they share to SHARED_WITH_CLI`);
+    }
+    for (const imported of [...imports, ...dynamicImports]) loaded.add(imported);
+  }
 }
 
 /** The module that guardLateImports() applies, and the folders whose imports it guards. */
