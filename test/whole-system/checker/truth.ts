@@ -24,8 +24,10 @@ function checkFailingMember(history: History, member: MemberHistory, index: numb
   const hasServingPeer = (at: number) =>
     history.members.some((other) => other !== member && serves(other, windowUntil(at)));
   // A member that cannot run or reach its clients cannot close them. Nor can a member act while it
-  // runs a slow command.
-  const isBusy = (fault: Fault) => fault.kind === "slow-command";
+  // runs a slow command, which it continues after a freeze although its client has left.
+  const isSlow = ({ kind }: Fault) => kind === "slow-command";
+  const isBusy = (fault: Fault) =>
+    isSlow(fault) || (fault.kind === "freeze" && history.faults.some(isSlow));
   const isIsolated = (fault: Fault) => fault.isolates && fault.member === index;
   const meets = (at: number, test: (fault: Fault) => boolean) =>
     history.faults.some((fault) => test(fault) && overlap(fault, windowUntil(at)));
