@@ -1,6 +1,7 @@
 /** Limits or warns a node that its container would kill before it reaches its own memory limit. */
 import type { Logger } from "../../base/logger.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
+import { retainedBytesFor } from "../../base/retained-log.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
@@ -9,7 +10,6 @@ import { ContainerLimit } from "../../store/container-limit.ts";
 import { OOM_ERROR } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
-import { retainedBytesFor } from "../../strict/log/log-limits.ts";
 import { memoryLimit, readOrEmpty, watchMemory } from "./cgroups.ts";
 import { mayRead } from "./process-facts.ts";
 import { warnVisibly } from "./visible-warning.ts";

@@ -7,6 +7,7 @@
 import { type Crc32, crc32With } from "../../base/crc32.ts";
 import type { Logger } from "../../base/logger.ts";
 import { runInSlices } from "../../base/pausable.ts";
+import { retainedBytesFor } from "../../base/retained-log.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { writeEntry, writeSnapshot } from "../../group/links/packets.ts";
 import { DiskRetries } from "../../group/storage/disk-retries.ts";
@@ -21,7 +22,6 @@ import type { Disk, DiskFile } from "../../store/disk/disk.ts";
 import { abandonFile, recreateFile, removeIfPresent } from "../../store/disk/leftovers.ts";
 import type { FsyncMode } from "../../store/disk/persisted-table.ts";
 import type { Persistence } from "../../store/persistence.ts";
-import { retainedBytesFor } from "../log/log-limits.ts";
 import type { StatePart } from "../transfer/moving-state.ts";
 import { Slices, type SlicesRuntime } from "../transfer/slices.ts";
 import { FailedEntries } from "./failed-entries.ts";

@@ -6,12 +6,10 @@
  * member's restart, and is replaced by a snapshot independently of the log in memory. Both
  * are also limited by the run time of their entries, because a short command can be slow.
  */
+import { retainedBytesFor } from "../../base/retained-log.ts";
 import type { LogIndex, NodeId } from "../../raft/position.ts";
 
 const MIB = 1024 * 1024;
-/** The range of the log in memory while no member lags. Within it, the log is half of the data. */
-const MIN_RETAINED_BYTES = 16 * MIB;
-const MAX_RETAINED_BYTES = 128 * MIB;
 /** The limit while memory is short. Deletions are never refused, so their entries must stay few. */
 const SHORT_OF_MEMORY_BYTES = MIB;
 /** The log in memory may be this many times larger while a member catches up. */
@@ -34,10 +32,6 @@ export const ENTRY_OBJECT_BYTES = 160;
 const MIN_REPLAY_MS = 2000;
 /** That time grows with the data, so that it remains several times the cost of a snapshot. */
 const REPLAY_MS_PER_MIB = 20;
-
-/** Returns the limit of the log in memory while no member needs older entries. */
-export const retainedBytesFor = (dataBytes: number): number =>
-  Math.max(MIN_RETAINED_BYTES, Math.min(dataBytes / 2, MAX_RETAINED_BYTES));
 
 export interface LogLimitsParts {
   /** Returns the memory that the keys and values use, in bytes. */
