@@ -306,10 +306,11 @@ describe("a member that leaves its rack", () => {
       ...settings,
     });
     const leaving = ring.nodes[at]!;
-    const writer = await ring.connect(leaving);
-    await writer.run("RINGLET CONSISTENCY DC_ONE");
     await ring.settle(2000);
     await ring.cutOff(leaving);
+    // The member closes an older connection once it has refused a write for the keys of others.
+    const writer = await ring.connect(leaving);
+    await writer.run("RINGLET CONSISTENCY DC_ONE");
     const keys: string[] = [];
     // About half of the keys belong to the member. Their hints exceed one batch of 256 KiB.
     const count = breadth(100, 200);
