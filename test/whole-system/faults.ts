@@ -4,13 +4,17 @@ import { stallClients, vanishClients } from "./clients/misbehaving.ts";
 import type { SlowCommand } from "./clients/slow-command.ts";
 import type { Users } from "./clients/users.ts";
 import type { Cluster } from "./cluster.ts";
-import type { History } from "./history.ts";
+import type { History, Interval } from "./history.ts";
 import type { Member } from "./member.ts";
+import type { Network } from "./network.ts";
 import type { Plan, PlannedFault } from "./plan.ts";
 
 /** Twice the default of --drain-timeout-ms. */
 const STOP_TIMEOUT_MS = 20_000;
 const [MIN_LINK_KBIT, MAX_LINK_KBIT] = [64, 400];
+/** A link is saturated while its queue needs this long to drain. */
+const SATURATED_MS = 1500;
+const QUEUE_SAMPLE_MS = 500;
 const [MIN_SYNC_MS, MAX_SYNC_MS] = [1000, 4000];
 /** From this severity on, a hung disk also blocks writes, and with them the whole process. */
 const BLOCKING_SEVERITY = 0.7;
@@ -29,7 +33,7 @@ type Repair = () => unknown;
 
 /** Resolves when the fault has been repaired. */
 export async function causeFault(stage: Stage, planned: PlannedFault): Promise<void> {
-  const { kind, afterMs, durationMs } = planned;
+  const { kind, afterMs } = planned;
   const member = stage.byRole[planned.role]!;
   const peers = planned.peers.map((role) => stage.byRole[role]!);
   await sleep(afterMs);
@@ -42,7 +46,7 @@ export async function causeFault(stage: Stage, planned: PlannedFault): Promise<v
   const { announced, began, repair } = await (holdsCalls
     ? stage.users.betweenCalls(timedBegin)
     : timedBegin());
-  await (kind === "slow-command" ? stage.slowCommand!.run() : sleep(durationMs));
+  const costly = await last(stage, planned);
   stage.history.faults.push({
     kind,
     announced,
@@ -51,7 +55,7 @@ export async function causeFault(stage: Stage, planned: PlannedFault): Promise<v
     member: member.index,
     peers: peers.map(({ index }) => index),
     isolates: isolates(planned),
-    costsRedundancy: costsRedundancy(stage.plan, planned),
+    costly,
   });
   await repair();
 }
@@ -63,8 +67,6 @@ async function begin(
   peers: readonly Member[],
 ): Promise<Repair> {
   const { host, volume, index } = member;
-  const scaled = (mild: number, severe: number) =>
-    Math.round(mild + planned.severity * (severe - mild));
   const fromPeers = peers.map((peer) => ({ from: peer.host, to: host }));
   switch (planned.kind) {
     case "kill":
@@ -88,10 +90,10 @@ async function begin(
       return network.drop(fromPeers);
     case "slow-link": {
       const others = peers.map((peer) => peer.index);
-      return network.throttle(index, others, scaled(MAX_LINK_KBIT, MIN_LINK_KBIT));
+      return network.throttle(index, others, kbitPerSecond(planned));
     }
     case "slow-disk":
-      return volume.delay(scaled(MIN_SYNC_MS, MAX_SYNC_MS));
+      return volume.delay(scaled(planned, MIN_SYNC_MS, MAX_SYNC_MS));
     case "hung-disk":
       return volume.delay(isolates(planned) ? "writes hang" : "syncs hang");
     case "full-disk":
@@ -110,19 +112,39 @@ function isolates({ kind, severity }: PlannedFault): boolean {
   return kind === "kill" || kind === "restart" || kind === "freeze" || kind === "outage";
 }
 
-function costsRedundancy({ mode }: Plan, { kind, role, peers }: PlannedFault): boolean {
-  switch (kind) {
-    case "slow-command":
-    case "stalled-clients":
-    case "vanished-clients":
-      return false;
-    // No write passes between two followers, so their link is not saturated.
-    case "slow-link":
-      return mode === "ring" || role === 0 || peers.includes(0);
-    // A ring acknowledges writes before it syncs them.
-    case "slow-disk":
-      return mode === "strict";
-    default:
-      return true;
+const scaled = ({ severity }: PlannedFault, mild: number, severe: number): number =>
+  Math.round(mild + severity * (severe - mild));
+
+const kbitPerSecond = (planned: PlannedFault): number =>
+  scaled(planned, MAX_LINK_KBIT, MIN_LINK_KBIT);
+
+/** Waits for as long as a fault lasts. Resolves to the times in which it has cost redundancy. */
+async function last(stage: Stage, planned: PlannedFault): Promise<Interval[]> {
+  const { kind, durationMs } = planned;
+  if (kind === "slow-link") return whileSaturated(stage.cluster.network, planned);
+  const began = performance.now();
+  await (kind === "slow-command" ? stage.slowCommand!.run() : sleep(durationMs));
+  const isOfClients = ["slow-command", "stalled-clients", "vanished-clients"].includes(kind);
+  // A ring acknowledges writes before it syncs them.
+  const isHarmless = isOfClients || (kind === "slow-disk" && stage.plan.mode === "ring");
+  return isHarmless ? [] : [{ began, ended: performance.now() }];
+}
+
+/** A slow link does harm only while writes saturate it, which they do not between two followers. */
+async function whileSaturated(network: Network, planned: PlannedFault): Promise<Interval[]> {
+  const saturatedBytes = (kbitPerSecond(planned) / 8) * SATURATED_MS;
+  const deadline = performance.now() + planned.durationMs;
+  const intervals: Interval[] = [];
+  let began: number | undefined;
+  for (; performance.now() < deadline; await sleep(QUEUE_SAMPLE_MS)) {
+    const at = performance.now();
+    if ((await network.longestQueue()) < saturatedBytes) {
+      began = undefined;
+      continue;
+    }
+    if (began !== undefined) intervals.pop();
+    began ??= performance.now();
+    intervals.push({ began, ended: at });
   }
+  return intervals;
 }

@@ -16,8 +16,8 @@ export interface Fault extends Interval {
   readonly peers: readonly number[];
   /** True if the member could not run, or could not reach any client. */
   readonly isolates: boolean;
-  /** True if the cluster could have survived less than without the fault. */
-  readonly costsRedundancy: boolean;
+  /** The times in which the cluster could have survived less than without the fault. */
+  readonly costly: readonly Interval[];
 }
 
 /** One connection of a client, from its login on. */

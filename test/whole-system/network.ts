@@ -24,7 +24,7 @@ export class Network {
   /** For each machine, the words before a command that runs on it. */
   readonly prefixes: string[][] = [];
   readonly #losses = new Set<readonly Direction[]>();
-  #applied = Promise.resolve();
+  #applied: Promise<unknown> = Promise.resolve();
 
   static async create(): Promise<Network> {
     const network = new Network();
@@ -45,7 +45,7 @@ export class Network {
   }
 
   /** Drops packets in the bridge, so that the sender gets no error. Resolves to the repair. */
-  async drop(directions: readonly Direction[]): Promise<() => Promise<void>> {
+  async drop(directions: readonly Direction[]): Promise<() => Promise<unknown>> {
     this.#losses.add(directions);
     await this.#applyLosses();
     return () => {
@@ -54,7 +54,7 @@ export class Network {
     };
   }
 
-  #applyLosses(): Promise<void> {
+  #applyLosses(): Promise<unknown> {
     const rules = [...this.#losses]
       .flat()
       .map(
@@ -73,7 +73,7 @@ export class Network {
     machine: number,
     peers: readonly number[],
     kbitPerSecond: number,
-  ): Promise<() => Promise<void>> {
+  ): Promise<() => Promise<unknown>> {
     const limit = (to: number, senders: readonly number[]) => [
       `tc qdisc add dev port${to} root handle 1: htb`,
       `tc class add dev port${to} parent 1: classid 1:1 htb rate ${kbitPerSecond}kbit`,
@@ -85,6 +85,15 @@ export class Network {
     const commands = [...limit(machine, peers), ...peers.flatMap((peer) => limit(peer, [machine]))];
     await sh(commands.join("\n"));
     return () => sh([machine, ...peers].map((to) => `tc qdisc del dev port${to} root`).join("\n"));
+  }
+
+  /** Resolves to the longest queue of a throttled link, in bytes. */
+  async longestQueue(): Promise<number> {
+    const queues: { kind: string; backlog: number }[] = JSON.parse(await sh("tc -s -j qdisc show"));
+    return Math.max(
+      0,
+      ...queues.filter(({ kind }) => kind === "htb").map(({ backlog }) => backlog),
+    );
   }
 
   /** Returns true while TCP may still deliver what a client has sent before it closed. */

@@ -27,7 +27,7 @@ export class Volume {
     await sh(`mount -t tmpfs -o size=${SIZE} tmpfs '${this.#path}'`);
   }
 
-  unmount(): Promise<void> {
+  unmount(): Promise<unknown> {
     return sh(`umount --lazy '${this.#path}'`);
   }
 
@@ -62,7 +62,7 @@ export class Volume {
     };
   }
 
-  #resize(size: number | string): Promise<void> {
+  #resize(size: number | string): Promise<unknown> {
     return sh(`mount --options-mode ignore -o remount,size=${size} '${this.#path}'`);
   }
 }

@@ -19,7 +19,7 @@ const between = (from: number, to: number) => (at: number) => at > s(from) && at
 
 function fault(kind: Fault["kind"], member: number, more: Partial<Fault> = {}): Fault {
   const times = { announced: s(5), began: s(5.05), ended: s(25) };
-  return { kind, member, peers: [], isolates: false, costsRedundancy: true, ...times, ...more };
+  return { kind, member, peers: [], isolates: false, costly: [times], ...times, ...more };
 }
 
 function client(route: Client["route"], sessions: Session[] = [{ opened: 0 }]): Client {
@@ -141,7 +141,7 @@ describe("progress", () => {
   it("is not required while two members are harmed, or during a slow command", () => {
     expect(withSecondFault(fault("kill", 1))).toEqual([]);
     expect(withSecondFault(fault("broken-link", 1, { peers: [2] }))).toEqual([]);
-    expect(withSecondFault(fault("slow-command", 1, { costsRedundancy: false }))).toEqual([]);
+    expect(withSecondFault(fault("slow-command", 1, { costly: [] }))).toEqual([]);
   });
 
   it("is required if both faults can be blamed on one member, or if clients misbehave", () => {
@@ -158,6 +158,15 @@ it("a member may be ready without success while no other member serves", () => {
     }
   });
   expect(rules).toEqual([]);
+});
+
+it("a member may say Healthy for 10 s after the affected member has restarted", () => {
+  const afterRestartOf = (member: number) =>
+    rulesBrokenBy((history) => {
+      BROKEN["false Healthy"](history);
+      history.faults.push(fault("restart", member, { isolates: true, ended: s(8), costly: [] }));
+    });
+  expect([afterRestartOf(0), afterRestartOf(1)]).toEqual([[], ["false Healthy"]]);
 });
 
 it("a member that does not serve need not hear or be heard", () => {

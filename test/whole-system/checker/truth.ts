@@ -1,6 +1,6 @@
 // Checks that readiness, status and open subscriptions tell the truth about the members.
 import type { Fault, History, Interval, MemberHistory, Probe } from "../history.ts";
-import { contains, gapsIn, lengthOf, longestGap, overlap, spanOf } from "./intervals.ts";
+import { contains, gapsIn, lengthOf, longestGap, overlap, spanOf, without } from "./intervals.ts";
 import { seconds, type Violation } from "./violation.ts";
 
 /** The time that a member has to notice a fault. */
@@ -117,9 +117,15 @@ function windowsIn({ began, ended }: Interval): Interval[] {
 function checkVerdicts(faults: readonly Fault[], member: MemberHistory, index: number) {
   const healthy = member.verdicts.filter(({ text }) => text === "healthy");
   const violations: Violation[] = [];
-  for (const fault of faults.filter(({ costsRedundancy }) => costsRedundancy)) {
-    const answer = healthy.find(
-      ({ began, ended }) => began >= fault.began + NOTICE_MS && ended < fault.ended,
+  for (const fault of faults) {
+    // A member that returns needs its own time to notice the fault of its links or its disk.
+    const absences = faults.filter(
+      (other) =>
+        other !== fault && other.isolates && [fault.member, ...fault.peers].includes(other.member),
+    );
+    const lasting = fault.costly.flatMap((interval) => without(interval, absences));
+    const answer = healthy.find(({ began, ended }) =>
+      lasting.some((interval) => began >= interval.began + NOTICE_MS && ended < interval.ended),
     );
     if (answer === undefined) continue;
     const text = `member ${index + 1} said Healthy ${seconds(answer.began - fault.began)} into the ${fault.kind}`;
