@@ -276,13 +276,11 @@ it("a broadcast of an acknowledged write precedes the reply to the client's next
   const [executor, second, third] = ring.executorFirst("key");
   const client = await track(ring, third, "BCAST");
   const writer = await ring.connect(second);
-  // Only the second member's report arrives, so a quorum is not yet known to hold the write.
-  ring.network.block(executor.host, third.host);
+  // The second member's report arrives first, when a quorum is not yet known to hold the write.
+  ring.network.delay(executor.host, third.host, 40);
   await writer.run("INCR key");
   await ring.settle(1);
   client.send("PING");
-  await ring.settle(10);
-  ring.network.unblock(executor.host, third.host);
   expect(await client.take(500)).toEqual([invalidate("key"), "PONG"]);
 });
 
@@ -291,12 +289,10 @@ it("an invalidation that is due precedes the replies to a pipeline", async () =>
   const [executor, second, third] = ring.executorFirst("key");
   const client = await track(ring, third, "BCAST");
   const writer = await ring.connect(second);
-  ring.network.block(executor.host, third.host);
+  ring.network.delay(executor.host, third.host, 40);
   await writer.run("INCR key");
   await ring.settle(1);
   client.send("GET key", "GET other");
-  await ring.settle(10);
-  ring.network.unblock(executor.host, third.host);
   expect(await client.take(500)).toEqual([invalidate("key"), "1", null]);
 });
 
