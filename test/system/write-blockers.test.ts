@@ -114,7 +114,9 @@ it.runIf(process.platform === "linux")(
     for (const restarted of [cluster.members, [first!]]) {
       await restart(restarted);
       await first!.logs(reason);
-      expect(await status()).toMatch(/^Unavailable: the strict databases wait for --accept-data/);
+      expect(await status()).toMatch(
+        /^Unavailable: [^.]*the strict databases wait for --accept-data/,
+      );
     }
     expect(await get(first!)).toMatch(reason);
     writeFileSync(conf, "accept-data-loss yes\n");
