@@ -225,7 +225,7 @@ it("a stall of the machine makes a round inconclusive, unless it cannot explain 
   ]);
 });
 
-it("an overload of the machine explains only a missed limit of ten seconds", () => {
+it("an overload of the machine explains a missed time limit, but no hang and no lost data", () => {
   const resultWith = (change: (history: History) => unknown) => {
     const history = goodHistory();
     history.overloads.push({ began: s(7), ended: s(10) });

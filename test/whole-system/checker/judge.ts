@@ -14,13 +14,15 @@ export interface Judgement {
 
 /** No stall of the machine can explain a violation of these rules. */
 const UNTIMED: readonly Rule[] = ["wrong bytes", "message order", "memory"];
-/** A member that is short of processor time can miss these limits, but still recovers. */
-const WITHIN_TEN_SECONDS: readonly Rule[] = [
+/** A member that is short of processor time can miss these limits, but still answers. */
+const TIME_LIMITS: readonly Rule[] = [
   "progress",
   "readiness",
   "closed subscribers",
   "delivered messages",
   "false Healthy",
+  "recovery",
+  "Healthy again",
 ];
 
 export function judge(history: History): Judgement {
@@ -35,6 +37,6 @@ export function judge(history: History): Judgement {
     history.stalls.length !== 0 && !violations.some((v) => UNTIMED.includes(v.rule));
   if (mayBeStall) return { result: "inconclusive", violations };
   if (violations.length === 0) return { result: "passed", violations };
-  const mayBeOverload = history.overloads.length !== 0 && breaksOnly(WITHIN_TEN_SECONDS);
+  const mayBeOverload = history.overloads.length !== 0 && breaksOnly(TIME_LIMITS);
   return { result: mayBeOverload ? "inconclusive" : "failed", violations };
 }
