@@ -118,10 +118,12 @@ function checkVerdicts(faults: readonly Fault[], member: MemberHistory, index: n
   const healthy = member.verdicts.filter(({ text }) => text === "healthy");
   const violations: Violation[] = [];
   for (const fault of faults) {
-    // A member that returns needs its own time to notice the fault of its links or its disk.
+    // A member that returns, or has run a slow command, needs its own time to notice a fault.
+    const affected = [fault.member, ...fault.peers];
     const absences = faults.filter(
       (other) =>
-        other !== fault && other.isolates && [fault.member, ...fault.peers].includes(other.member),
+        other !== fault &&
+        (other.kind === "slow-command" || (other.isolates && affected.includes(other.member))),
     );
     const lasting = fault.costly.flatMap((interval) => without(interval, absences));
     const answer = healthy.find(({ began, ended }) =>
