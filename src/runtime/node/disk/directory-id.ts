@@ -26,7 +26,7 @@ export interface OpenedRecords {
 
 /** LMDB has no checksums. With two copies, a flipped bit does not make the records look foreign. */
 const ID_KEYS = [Uint8Array.of(AREA.identity, 0xfd), Uint8Array.of(AREA.identity, 0xfe)];
-const ID_BYTES = 16;
+const DIRECTORY_ID_BYTES = 16;
 const ALL_AREAS = { from: Uint8Array.of(0), to: Uint8Array.of(0xff) };
 
 /**
@@ -68,7 +68,7 @@ export async function checkDirectoryId(
 export async function assignDirectoryId(records: OpenedRecords): Promise<void> {
   if (records.disk.directoryId !== undefined) return;
   // A node must start on a full disk.
-  await storeId(records, randomBytes(ID_BYTES).toString("hex")).catch(() => {});
+  await storeId(records, randomBytes(DIRECTORY_ID_BYTES).toString("hex")).catch(() => {});
 }
 
 async function storeId(
