@@ -33,9 +33,11 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "transport/closing.ts": "--web-message-bytes",
   // Only a server has these features.
   "group/groups.ts": "--group-ticket --group-ticket-keys",
+  "group/status/unavailable-reason.ts": "--accept-data-loss --fsync",
   "link/opening.ts": "--peer-tls-cert-file",
   "ring/ring-assembly.ts": "--strict",
   "server/clustering/clustering.ts": "--cluster-redirects",
+  "store/container-limit.ts": "--maxmemory",
   // These messages are about other nodes or a whole cluster, which may have servers.
   "group/membership/operator.ts": "--group-readers",
   "node/start/meet-cluster.ts": "--dyn-listen --hash",
