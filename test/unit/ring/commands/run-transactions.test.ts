@@ -2,6 +2,7 @@
 
 import { expect, it } from "vitest";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { CALM_PATH } from "../../../../src/sim/network.ts";
 import { recordStamp } from "../../../../src/store/replication/record-frames.ts";
 import { type Command, type RingOptions, startRing, TWO_PER_RACK } from "./simulated-ring.ts";
 
@@ -124,7 +125,9 @@ it("pops available elements in the run of the earlier commands", async () => {
 });
 
 it("a pop in a run does not overtake a blocked client", async () => {
-  const { nodes, ask, connect, finish, world } = await startRing();
+  // With jitter, the woken client's pop can arrive later, and then rightly finds nothing.
+  const path = { ...CALM_PATH, jitterMs: 0 };
+  const { nodes, ask, connect, finish, world } = await startRing({ path });
   const blocked = (await connect(nodes[1]))(["BRPOP", "q", "0"]);
   await world.advance(100);
   expect(await ask(nodes[1], ...lines("LPUSH q a", "BRPOP q 1"))).toEqual([1, null]);

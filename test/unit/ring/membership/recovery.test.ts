@@ -84,11 +84,15 @@ it("continues a forced recovery only after the new topology is stored", async ()
   const keeper = keeperOf(ring, 0);
   const asked = vi.spyOn(keeper, "ask");
   const askedWhileStoring: unknown[] = [];
-  const persist = vi.spyOn(keeper, "persist").mockImplementation(async () => {
+  // Concurrent calls share one write, because two timers for the same time fire in any order.
+  let storing: Promise<void> | undefined;
+  const store = async () => {
     const before = asked.mock.calls.length;
     await new Promise<void>((done) => ring.node(0).process!.after(200, done));
     askedWhileStoring.push(...asked.mock.calls.slice(before));
-  });
+    storing = undefined;
+  };
+  const persist = vi.spyOn(keeper, "persist").mockImplementation(() => (storing ??= store()));
   await start(ring, lost);
   expect(persist).toHaveResolved();
   expect(askedWhileStoring).toEqual([]);
