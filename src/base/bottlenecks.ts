@@ -11,7 +11,7 @@ export interface WriteFindings {
   readonly slowWrites?: "slow" | "timing-out" | undefined;
   /** The slow resources of this node. They may delay the clients of other members, or nobody. */
   readonly bottlenecks?: readonly Bottleneck[] | undefined;
-  /** What blocks all writes of this node's clients. Omitted up to release 0.8.0. */
+  /** The script or pause that blocks all client writes here. Omitted up to release 0.8.0. */
   readonly blockedBy?: WriteBlockers | undefined;
 }
 

@@ -42,7 +42,7 @@ export interface Holder {
   evict(heldBytes: number): void;
 }
 
-/** What was counted for one client, in bytes. `replies` is a part of `output`. */
+/** The memory accounted to one client, in bytes. `output` includes `replies`. */
 interface Entry {
   readonly client: Holder;
   input: number;

@@ -2,8 +2,8 @@
  * The memory limit that a server derives from the limit of its container. It only admits or refuses
  * the writes of clients. The kernel does not know it, so it never limits applying, copying or loading.
  *
- * What a process needs apart from its data varies too much for a formula, so the limit follows the
- * container's measured use. A table can grow into the container's free memory, and into the pages
+ * The memory overhead of a process varies too much for a formula, so the limit is based on the
+ * container's measured usage. A table can grow into the container's free memory, and into the pages
  * that it has used before, because those stay resident.
  */
 import { bytesText } from "../base/quantity-texts.ts";

@@ -17,7 +17,7 @@ export const PROBE_PATHS = ["/healthz", "/readyz", "/readyz/ring", "/readyz/orde
 export const BUSY_REASON =
   "busy: a long command is running, and the node was not known to be ready when it began";
 
-/** What the main thread last answered to a probe. It is stored in shared memory. */
+/** The main thread's last answer to a health check, as stored in shared memory. */
 export const LAST_ANSWER = { unknown: 0, passed: 1, failed: 2, draining: 3 } as const;
 
 /** Returns the status and the body for `path`, given the last answer for each of PROBE_PATHS. */

@@ -1,6 +1,7 @@
 /**
- * The clock by which a member's probes are late. It stands still while they wait for a pause, a long
- * command or a large value, because stepping aside would only move that work to another member.
+ * Measures the time that counts towards the timeout of a member's probes. The clock stops during a
+ * pause, a long command or the transfer of a large value, because stepping aside would only move
+ * that work to another member.
  */
 import type { RingletNode } from "../../node/node.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";

@@ -8,7 +8,7 @@
  */
 import { type CommandPath, type Moment, PathProbes } from "./probes.ts";
 
-/** What a member reports about its probes. A member that is not ready serves no path. */
+/** The probe results that a member sends to others. An unready member lists no served path. */
 export interface Report {
   /** The names of the paths whose probes complete promptly, and of all other paths. */
   readonly served: readonly string[];

@@ -2,9 +2,9 @@
  * Shares the notify-keyspace-events setting of each member with the others. A command produces its
  * notifications at the member that runs it, so that member must know what the others ask for.
  *
- * A member sends its setting whenever the setting changes or a link opens: among its Pub/Sub frames,
- * which can be relayed, or else as text in a one-way request. The setting of a member counts only
- * while its frames arrive.
+ * A member sends its setting whenever the setting changes or a link opens. The setting travels in a
+ * Pub/Sub frame, which a third member can relay, or otherwise as text in a one-way request. A
+ * member's setting applies only while that member's frames arrive.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { encodeRequest } from "../../link/host-frame.ts";

@@ -21,7 +21,7 @@ import {
 } from "./relay-packets.ts";
 import { isSound, ROUTE_TIMEOUT_MS } from "./route.ts";
 
-/** What relaying needs to know beyond the links. */
+/** The member state and the limits that the relay needs in addition to the links. */
 export interface RelayOptions {
   readonly runId: string;
   /** Returns true if a member may be running, according to the failure detector. */

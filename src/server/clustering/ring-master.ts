@@ -4,7 +4,7 @@ import type { ServingMember } from "./serving-members.ts";
 /**
  * `near` are the members of this datacenter, and `previous` is the last result. A member names
  * itself unless it is shutting down or has stepped aside. With `prefersOther`, it names another
- * ready member, so that a client hears of a frozen master from a process that still runs.
+ * ready member, so that this Sentinel can still notify its clients if the master freezes.
  */
 export function ringMaster(
   near: readonly ServingMember[],

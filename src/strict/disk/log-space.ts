@@ -22,7 +22,7 @@ const TIGHT_BYTES = 256 * 1024 * 1024;
 /** A snapshot is abandoned before it takes these last bytes, so that the member need not withdraw. */
 const LEFT_FOR_LOG_BYTES = 256 * 1024;
 
-/** What the space depends on, apart from the disk. */
+/** The data size and the reserve, from which the required disk space is calculated. */
 export interface SpaceUser {
   /** Returns the memory that the keys and values use, in bytes. */
   dataBytes(): number;

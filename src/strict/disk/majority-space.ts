@@ -71,7 +71,7 @@ export class MajoritySpace {
   /** The reports other than PLENTY. */
   readonly #reports = new Map<string, Report & { readonly loggedBytes: number }>();
   #sent = { text: JSON.stringify(PLENTY), at: 0 };
-  /** The space that a majority had at the latest update. Undefined if it had plenty. */
+  /** The free disk space on a majority of the voters at the last update. Undefined if not low. */
   #majority: (Report & { readonly spareBytes: number; readonly loggedBytes: number }) | undefined;
   #wasFull = false;
   #logAt = 0;

@@ -88,7 +88,7 @@ export class LockGuard {
     try {
       const isIncomplete = !this.#lock.isComplete() && !this.#directory.isReplaced();
       this.#incompleteTicks = isIncomplete ? this.#incompleteTicks + 1 : 0;
-      // A socket that returned at once would make the removal of the whole directory fail.
+      // Wait for a second tick: a socket that is recreated at once would make `rm -r` fail.
       if (this.#incompleteTicks < 2 || !(await this.#lock.renew())) return;
       this.#hasReportedFailure = false;
       if (this.check()) return;
