@@ -51,10 +51,12 @@ export const LOG_VERSION = {
   forgetsFloors: 9,
   /** The log on disk can be as large as the data. Earlier releases read all of it into memory. */
   longLogs: 9,
+  /** The state includes the number of databases, which an entry can raise above 16. */
+  moreDatabases: 10,
 } as const;
 
 /** The newest log version that this release can apply. */
-export const LATEST_LOG_VERSION: number = LOG_VERSION.keyDigests;
+export const LATEST_LOG_VERSION: number = LOG_VERSION.moreDatabases;
 
 /** The log version with which a shard begins. Every release that has shards supports it. */
 export const SHARD_LOG_VERSION: number = LOG_VERSION.trimPolicies;
