@@ -107,6 +107,14 @@ export const CLIENT_SETTINGS = {
     description:
       "Kind of Redis server that clients detect. any: the client port answers CLUSTER and SENTINEL. plain: it refuses both, and every member is a master. cluster: it is a Redis Cluster node, which implies --cluster-redirects. sentinel: it is a master or a replica, and --sentinel-port is a Sentinel. Set it on all members.",
   },
+  oneServer: {
+    type: "boolean",
+    default: false,
+    flag: "one-server",
+    atRunTime: false,
+    description:
+      "Make a strict cluster behind a load balancer act as one server. CLIENT LIST, KILL, UNBLOCK, PAUSE and TRACKING REDIRECT cover the clients of all members, and CONFIG SET changes maxmemory and some other limits on all members. Set it on all members.",
+  },
   sentinelPort: {
     type: "integer",
     default: 0,

@@ -105,6 +105,16 @@ const REQUIREMENTS: readonly Requirement[] = [
     reason: "this is a standalone node. Set --peers or --join to form a cluster",
   },
   {
+    of: ["oneServer"],
+    isMet: ({ isMember }) => isMember,
+    reason: "a standalone node is one server already. Remove the setting",
+  },
+  {
+    of: ["oneServer"],
+    isMet: (_, settings) => settings.get("strictDatabases") !== "",
+    reason: "the cluster has no strict databases. Set --strict",
+  },
+  {
     of: ["primaryPassword", "primaryUser"],
     isMet: ({ isMember, hasBackend }) => !isMember && !hasBackend,
     reason:

@@ -54,7 +54,7 @@ const IN_ANY_OBJECT: readonly (readonly [RegExp, string])[] = [
   [/^gossipJson|^mapMaxVersionAhead$/, "has no gossip JSON connections"],
   [/^maxVersion1Connections$/, "cannot connect to Dynomite nodes"],
   [/^blockedRetryMs$/, "has no proxy mode"],
-  [/^strictClock$/, "has no strict databases"],
+  [/^(strictClock|oneServer)$/, "has no strict databases"],
   [/^leave/, "is stopped without notice. Use ringlet member leave"],
 ];
 
