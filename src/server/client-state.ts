@@ -107,6 +107,8 @@ export class ClientState implements Client {
   hasStrictWrite = false;
   /** True for a connection of the application that embeds the node. */
   isTrusted = false;
+  /** True for the state in which scripts run commands about the connection or the node. */
+  isOfScripts = false;
   origin: Origin | undefined;
   /**
    * True once a CLIENT command has returned the ID, or has redirected invalidations to it. HELLO does

@@ -241,6 +241,7 @@ class ServerScriptHost implements ScriptHost {
     if (connection === 0) throw store.outOfMemory();
     const facts = { id: 0, remoteAddress: "", localAddress: "", connectedAt: runtime.now() };
     this.#session = new ClientState(store, connection, facts, true);
+    this.#session.isOfScripts = true;
     return this.#session;
   }
 }

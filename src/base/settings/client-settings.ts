@@ -115,6 +115,16 @@ export const CLIENT_SETTINGS = {
     description:
       "Make a strict cluster behind a load balancer act as one server. CLIENT LIST, KILL, UNBLOCK, PAUSE and TRACKING REDIRECT cover the clients of all members, and CONFIG SET changes maxmemory and some other limits on all members. Set it on all members.",
   },
+  redisVersion: {
+    type: "text",
+    default: "7.4.0",
+    secret: false,
+    form: { pattern: /^[1-9]\d?(\.\d{1,3}){0,2}$/, wanted: "a version such as 8.4.0" },
+    flag: "redis-version",
+    atRunTime: true,
+    description:
+      "Redis version that INFO and HELLO report, for applications that check it. It enables no command, and scripts always see 7.4.0. Set it on all members.",
+  },
   sentinelPort: {
     type: "integer",
     default: 0,

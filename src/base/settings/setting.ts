@@ -57,6 +57,8 @@ export interface TextSetting extends SettingMetadata {
   readonly default: string;
   /** True if the value must never be logged. */
   readonly secret: boolean;
+  /** The form that the value must have, with its description for error messages. */
+  readonly form?: { readonly pattern: RegExp; readonly wanted: string };
 }
 
 /** A boolean, written as "yes" or "no". */
@@ -90,7 +92,7 @@ export function wantedBy(setting: Setting, value: string): string {
     case "choice":
       return `one of ${setting.choices.join(", ")}${nearestOf(value, setting.choices)}`;
     case "text":
-      return "text";
+      return setting.form?.wanted ?? "text";
   }
 }
 

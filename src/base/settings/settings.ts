@@ -141,7 +141,7 @@ function parseText(name: SettingName, text: string): string | number | boolean {
     case "choice":
       return text.trim().toLowerCase();
     case "text":
-      return text;
+      return setting.form === undefined ? text : text.trim();
   }
 }
 
@@ -175,6 +175,9 @@ function checkSetting(name: SettingName, value: unknown): void {
       return;
     case "text":
       if (typeof value !== "string") throw new SettingError(name, "argument must be text");
+      if (setting.form?.pattern.test(value) === false) {
+        throw new SettingError(name, `argument must be ${setting.form.wanted}`);
+      }
       return;
   }
 }

@@ -3,11 +3,11 @@
 
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { readInteger } from "../../commands/parse.ts";
-import { REDIS_VERSION } from "../../engine/versions.ts";
 import { CommandError, NO_KEYS } from "../../store/command.ts";
 import { checkClientName } from "../client-name.ts";
 import { replyModules } from "../modules.ts";
 import type { SessionCall, SessionCommand } from "../session-command.ts";
+import { reportedVersion } from "../withheld.ts";
 
 export const hello: SessionCommand = {
   name: "hello",
@@ -85,7 +85,7 @@ function describe({ host, session }: SessionCall, reply: RespWriter): void {
   // Clients expect "redis" here. INFO identifies the server as Ringlet.
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk(REDIS_VERSION);
+  reply.bulk(reportedVersion(host, session));
   reply.bulk("proto");
   reply.integer(session.protocol);
   reply.bulk("id");

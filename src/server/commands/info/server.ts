@@ -1,8 +1,8 @@
 // INFO server: the version, uptime and port of the node.
 
 import { uptimeMs } from "../../../base/application-time.ts";
-import { REDIS_VERSION } from "../../../engine/versions.ts";
 import { certificateProblem } from "../../certificate-status.ts";
+import { reportedVersion } from "../../withheld.ts";
 import type { Section } from "./section.ts";
 
 const withoutLineBreaks = (path = ""): string => path.replace(/[\r\n]/g, " ");
@@ -17,7 +17,7 @@ export const server: Section = {
     const problem = certificateProblem(host.state.certificates?.());
     return [
       // Clients check this version to decide which commands they can use.
-      ["redis_version", REDIS_VERSION],
+      ["redis_version", reportedVersion(host, session)],
       ["ringlet_version", facts.version],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],
