@@ -6,6 +6,8 @@ const DETACHED = 64;
 /** The databases of clients are followed by the kernel's hidden ones. See table.ts. */
 export const DATABASE_NUMBER = {
   count: DATABASES,
+  /** The standalone kernel has space for this many databases. */
+  most: 256,
   /** The number of detached databases. A database of watched keys for each client database follows. */
   detached: DETACHED,
   /** The database of the staging keys. */

@@ -226,5 +226,10 @@ export const POLICIES = {
 /** The name of an eviction policy. */
 export type MaxMemoryPolicy = keyof typeof POLICIES;
 
-/** The number of databases. */
+/**
+ * The number of databases that every node has, and the number that a ring has. A table can have
+ * more, so use the length of EmbeddedStore.databases for one.
+ */
 export const DATABASES = DATABASE_NUMBER.count;
+/** The largest number of databases of a standalone node or a strict cluster. */
+export const MAX_DATABASES = DATABASE_NUMBER.most;
