@@ -6,6 +6,9 @@
 # Add --env RINGLET_MEMBERS=4 before the first start to use four cores and up to 16 GiB.
 # See docs/operations/deployment.md.
 #
+# To replace the image of Redis or Valkey instead (docs/operations/redis-image.md):
+#   docker build --file deploy/Dockerfile --target redis --tag ringlet-redis .
+#
 # Choose a cluster's mode before the first start. Changing it later means copying the data.
 #   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
 #           Add --env RINGLET_STRICT=all on every member.
@@ -25,6 +28,33 @@ RUN node tools/setup.mjs \
   && npm prune --omit=dev --ignore-scripts \
   && mv node_modules package/
 
+# Replaces the images of Redis and Valkey, with their commands, port, user and volume.
+FROM node:24-bookworm-slim AS redis
+# The user comes first, because Debian's package would give it another number.
+RUN groupadd --system --gid 999 redis \
+  && useradd --system --gid 999 --uid 999 redis \
+  && groupadd --system --non-unique --gid 999 valkey \
+  && useradd --system --non-unique --gid 999 --uid 999 valkey \
+  && apt-get update \
+  && apt-get install --yes --no-install-recommends redis-tools \
+  && rm -rf /var/lib/apt/lists/*
+COPY --from=build /src/package /opt/ringlet
+COPY deploy/redis-image/ /usr/local/bin/
+# A new volume gets the mode of /data, so that every user of a container can write to it.
+RUN cd /usr/local/bin \
+  && chmod 755 docker-entrypoint.sh redis-server valkey-cli \
+  && ln -s /opt/ringlet/bin/ringlet.mjs ringlet \
+  && ln -s /usr/bin/redis-cli /usr/bin/redis-benchmark . \
+  && ln -s redis-server valkey-server \
+  && ln -s redis-benchmark valkey-benchmark \
+  && install -d -o 999 -g 999 -m 1777 /data
+WORKDIR /data
+VOLUME /data
+EXPOSE 6379
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["redis-server"]
+
+# The default target must be the last one.
 FROM node:24-bookworm-slim
 COPY --from=build /src/package /opt/ringlet
 RUN ln -s /opt/ringlet/bin/ringlet.mjs /usr/local/bin/ringlet \

@@ -18,6 +18,12 @@ async function begin(): Promise<void> {
     (await import("./members/member.ts")).runMember();
     return;
   }
+  // deploy/redis-image/redis-server passes this word.
+  if (process.argv[2] === "image-redis-server") {
+    const { redisServer } = await import("./redis-image/redis-server.ts");
+    process.exitCode = await redisServer(process.argv.slice(3));
+    return;
+  }
   const { env, stdout, stderr } = process;
   process.exitCode = await run(process.argv.slice(2), { env, stdout, stderr, takeOver });
 }

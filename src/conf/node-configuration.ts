@@ -21,8 +21,8 @@ export interface NodeConfiguration extends Omit<RedisConfiguration, "dataFolder"
 
 /** Reads the sources. Never throws: errors are reported in `diagnostics`. */
 export function readNodeConfiguration(sources: Sources, files: ConfFiles): NodeConfiguration {
-  const { file, given } = sources;
-  const isYaml = file !== undefined && !isRedisFormat(file.path, file.text);
+  const { file, given, isRedisServer } = sources;
+  const isYaml = file !== undefined && !isRedisServer && !isRedisFormat(file.path, file.text);
   const read = isYaml ? readConfiguration(file.text, { given }) : undefined;
   const yaml = read?.configuration;
   const { dataFolder, ...redis } = readRedisConfiguration(

@@ -29,6 +29,8 @@ export interface RdbFile {
   readonly status: SaveStatus;
   /** The node's count of changes when the last successful save started, or -1 if it is unknown. */
   readonly savedChanges: number;
+  /** Set by SHUTDOWN NOSAVE, for a server that writes the file when it stops. */
+  isSaveDeclined?: boolean;
   /** Resolves to the error reply, if there is one. Never rejects. */
   request(kind: SaveRequest): Promise<string | undefined>;
   /** Logs a warning if `dir` has append-only files, which the node never updates. */

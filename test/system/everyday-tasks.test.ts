@@ -1,8 +1,6 @@
 // Tests the manual's short answers to everyday tasks, and the messages that it quotes.
 import { readdirSync, readFileSync } from "node:fs";
-import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
-import { parse } from "yaml";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { pathOf } from "../../tools/docs/pages.ts";
 import { blocksOf, PageShell } from "./page-shell.ts";
@@ -50,21 +48,9 @@ it("consumes a stream with a group, and takes over the entry of a crashed worker
   expect(await shell.run(takeOver!.text)).toContain('"milk"');
 });
 
-it("serves clients on Redis's port with the command of the Compose service", async () => {
-  const { build, command } = parse(blocksOf(...DEPLOYMENT)[0]!.text).services.redis;
-  expect(read(build.dockerfile)).toContain('ENTRYPOINT ["ringlet"]');
-  expect(command).toContain("--port 6379");
-  const shell = new PageShell();
-  await shell.start(`npx ringlet ${command.replace("6379", await shell.port(6379))}`);
-  await shell.listens(6379);
-  const client = new Redis(await shell.port(6379), "127.0.0.1");
-  onTestFinished(() => client.disconnect());
-  expect(await client.config("GET", "protected-mode")).toEqual(["protected-mode", "no"]);
-});
-
 it("waits for the node in a CI job", async () => {
   const shell = new PageShell();
-  const output = await shell.start(`${blocksOf(...DEPLOYMENT)[1]!.text}echo "exit code $?"`);
+  const output = await shell.start(`${blocksOf(...DEPLOYMENT)[0]!.text}echo "exit code $?"`);
   await expect.poll(output).toContain("PONG\nexit code 0");
 });
 

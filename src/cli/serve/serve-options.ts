@@ -56,6 +56,8 @@ export interface ServeOptions {
   readonly logFile: string | undefined;
   /** The files of Redis to import at the first start, if there is a redis.conf or `--dir`. */
   readonly redisFiles: RedisFileNames | undefined;
+  /** True if a standalone node writes the RDB file when it stops, as redis-server does. */
+  readonly savesAtStop?: boolean;
   /** The warnings about the configuration file and the flags of redis-server. */
   readonly warnings: readonly Diagnostic[];
   /** The node's cluster. Undefined for a standalone node. */
@@ -88,8 +90,15 @@ export interface NodeServeOptions extends Omit<ServeOptions, "confFile"> {
 
 type ServeFlag = (typeof SERVE_FLAGS)[number]["name"];
 
-/** Reads the options of a node. Throws UsageError. */
-export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
+/**
+ * Reads the options of a node. With `imageDefaults`, the node has the port and the persistence of
+ * redis-server even without a file, and these settings as its defaults. Throws UsageError.
+ */
+export function readServe(
+  given: GivenFlags,
+  readFile: ReadFile,
+  imageDefaults?: Partial<SettingValues>,
+): ServeOptions {
   const flag = (name: ServeFlag) => SERVE_FLAGS.find((known) => known.name === name)!;
   const path = given.last(flag("conf-file"))?.value;
   const overridden = keysGiven(given);
@@ -97,6 +106,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
     flags: given.all(DIRECTIVES).map(({ value }) => JSON.parse(value)),
     listeners: readListeners(given),
     given: overridden,
+    isRedisServer: imageDefaults !== undefined,
   });
   const { yaml: conf, listeners, entries } = loaded;
 
@@ -112,6 +122,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   // The key has no flag, because other users can read the arguments of a process.
   const bucketKey = given.variable(KEY_VARIABLE)?.value;
   const settings = {
+    ...imageDefaults,
     // The node warns of an empty URL.
     ...(given.hasEmptyVariable("bucket") && { bucket: "" }),
     ...loaded.settings,
@@ -159,7 +170,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
             pool: conf?.pool,
             entries,
             overridden,
-            readAgain: () => readServe(given, readFile),
+            readAgain: () => readServe(given, readFile, imageDefaults),
           },
   };
 }

@@ -72,14 +72,23 @@ export async function serve(options: ServeOptions): Promise<number> {
   if (hasLeft) log.warn(`The node has left the cluster: ${HOW_TO_JOIN}.`);
   log.info(DRAINING, { reason, clients: node.served.clientCount });
   await drain(node, log);
+  const hasSaveFailed = options.savesAtStop === true && !(await saveLast(node));
   if (hasLeft) await keeper?.letGo();
   await node.close().catch((error) => {
     if (error?.code !== "BUCKET_UNSAVED") throw error;
     log.error(error.message, { code: error.code });
   });
-  if ((await node.closed) !== undefined) return FAILED;
+  if ((await node.closed) !== undefined || hasSaveFailed) return FAILED;
   log.info("Stopped.");
   return 0;
+}
+
+/** Writes the RDB file after the last client's write. Returns false if that failed, which is logged. */
+async function saveLast(node: Node): Promise<boolean> {
+  const file = node.served.dispatcher.state.rdbFile!;
+  if (file.isSaveDeclined) return true;
+  await file.request("last");
+  return !file.status.hasFailed;
 }
 
 /** Disconnects the clients after their replies. */
@@ -94,7 +103,7 @@ export async function drain(node: Node, log: Logger): Promise<void> {
 
 export const DRAINING =
   "Draining: new clients are refused, and commands that have arrived are answered.";
-/** The exit code after a kernel trap, or if a home lacks the last writes. */
+/** The exit code after a kernel trap, or if a home or the RDB file lacks the last writes. */
 const FAILED = 1;
 const STOPPED = "stopped";
 const LEFT = "it has left the cluster";

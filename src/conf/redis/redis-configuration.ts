@@ -33,6 +33,8 @@ export interface Sources {
   readonly listeners: ListenerChoice;
   /** The keys that flags, variables or options set. They override the file, which may omit them. */
   readonly given: ReadonlySet<string>;
+  /** True if the node runs as redis-server, whose defaults then also apply without a file. */
+  readonly isRedisServer?: boolean;
 }
 
 export interface RedisConfiguration {
@@ -68,7 +70,7 @@ const MAX_ERRORS = 20;
 export function readRedisConfiguration(sources: Sources, files: ConfFiles): RedisConfiguration {
   const findings = new Findings();
   const reader = new DirectiveReader(files, findings);
-  const { file, flags } = sources;
+  const { file, flags, isRedisServer = false } = sources;
   if (file !== undefined) {
     reader.addFile(file.path, file.text);
     if (reader.directives.length === 0 && !findings.hasErrors) {
@@ -106,14 +108,16 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
 
   const { values } = directives;
   const { dbfilename, appendonly, appenddirname, appendfilename, save } = values;
-  const usesFiles = file !== undefined || Boolean(values.dir || dbfilename || appendonly || save);
+  const usesFiles =
+    hasRedisDefaults(sources) || Boolean(values.dir || dbfilename || appendonly || save);
   const names = Object.entries({ dbfilename, appendonly, appenddirname, appendfilename, save });
   return {
     listeners,
     settings: Object.fromEntries(
       settingNames.filter((name) => name in values).map((name) => [name, values[name]]),
     ),
-    dataFolder: usesFiles && isPersistent(values) ? files.resolve(dir, "ringlet") : undefined,
+    dataFolder:
+      usesFiles && isPersistent(values, isRedisServer) ? files.resolve(dir, "ringlet") : undefined,
     redisFiles: usesFiles
       ? { dir, ...Object.fromEntries(names.filter(([, value]) => value !== undefined)) }
       : undefined,
@@ -126,16 +130,21 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
 
 /**
  * Returns false if both of Redis's ways to persist are off. With `dir`, `appendonly no` must be
- * explicit, because losing data is worse than storing it needlessly.
+ * explicit, because losing data is worse than storing it needlessly. redis-server has no such rule.
  */
-function isPersistent({ save, appendonly, dir }: DirectiveValues): boolean {
-  return save !== false || (appendonly ?? dir !== undefined);
+function isPersistent({ save, appendonly, dir }: DirectiveValues, isRedisServer: boolean): boolean {
+  return save !== false || (appendonly ?? (dir !== undefined && !isRedisServer));
 }
 
-function listenersOf(directives: Directives, { file, listeners: given }: Sources) {
+function hasRedisDefaults({ file, isRedisServer = false }: Sources): boolean {
+  return file !== undefined || isRedisServer;
+}
+
+function listenersOf(directives: Directives, sources: Sources) {
+  const { listeners: given } = sources;
   if (given.listen === false) return given;
   const { bind, port, tlsPort, unixsocket, unixsocketperm } = directives.values;
-  const defaults = file === undefined || given.listen !== undefined ? {} : REDIS_DEFAULTS;
+  const defaults = hasRedisDefaults(sources) && given.listen === undefined ? REDIS_DEFAULTS : {};
   const written = overrideListeners(defaults, { bind, port, tlsPort, unixsocket, unixsocketperm });
   const listeners = overrideListeners(written, given);
   const hasOther = given.listen !== undefined || listeners.tlsPort || listeners.unixsocket;

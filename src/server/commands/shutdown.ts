@@ -35,6 +35,7 @@ export const shutdown: SessionCommand = {
       session.closing = true;
       host.shutdown!();
     };
+    if (rdbFile !== undefined && options.has("nosave")) rdbFile.isSaveDeclined = true;
     if (rdbFile === undefined || !options.has("save")) return void stop();
     return rdbFile.request("last").then((error) => {
       if (error !== undefined && !options.has("force")) {

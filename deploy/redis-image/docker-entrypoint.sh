@@ -1,0 +1,31 @@
+#!/bin/sh
+# The entry point of the image that replaces those of Redis and Valkey. Compose files also call it by
+# this name. redis-server itself stops being root, so that also happens when a script starts it.
+
+# Keep new files private, unless the container has a mask of its own.
+[ "$(umask)" = 0022 ] && umask 0077
+
+# Flags or a configuration file alone are the arguments of the server.
+case $1 in
+  -* | *.conf) set -- redis-server "$@" ;;
+esac
+
+case ${1##*/} in
+  redis-server | valkey-server)
+    # Valkey's image appends the words of this variable. They are not file name patterns.
+    set -f
+    exec "$@" $VALKEY_EXTRA_FLAGS
+    ;;
+  sh | ash)
+    # Debian's sh stays the parent of a script's last command, and does not pass SIGTERM on. bash
+    # replaces itself with that command, as Alpine's sh does. xpg_echo gives it Debian's echo.
+    case "$2 $3" in
+      -*c\ *redis-server* | -*c\ *valkey-server*)
+        shift
+        exec bash --norc -O xpg_echo "$@"
+        ;;
+    esac
+    ;;
+esac
+
+exec "$@"

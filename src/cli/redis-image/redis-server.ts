@@ -1,0 +1,121 @@
+// Implements the `redis-server` program of the image that replaces those of Redis and Valkey. It runs
+// a standalone node with the defaults of those images. See docs/operations/redis-image.md.
+
+import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
+import { RINGLET_VERSION } from "../../base/version.ts";
+import { COMMAND_LINE, type Diagnostic } from "../../conf/diagnostic.ts";
+import { readTextFile, whyNot } from "../../runtime/node/files/named-file.ts";
+import { readCommandLine } from "../arguments/command-line.ts";
+import { GivenFlags, UsageError } from "../arguments/given.ts";
+import { commandHelp } from "../arguments/help.ts";
+import { CannotServeError } from "../refusals.ts";
+import { exitAfterOutput } from "../serve/output.ts";
+import { DIRECTIVES } from "../serve/redis-flags.ts";
+import { serve } from "../serve/serve.ts";
+import { readServe, type ServeOptions } from "../serve/serve-options.ts";
+import { readServerArguments } from "./arguments.ts";
+import { becomeServerUser, giveFilesToServer, SERVER_ID } from "./server-user.ts";
+
+/** A file, a flag or a variable overrides these settings. */
+const DEFAULTS = { protectedMode: false, redisVersion: "8.4.0" } as const;
+
+/** The variables with which other images, such as Bitnami's and Redis Stack's, set a password. */
+const FOREIGN_VARIABLES = ["REDIS_PASSWORD", "VALKEY_PASSWORD", "REDIS_ARGS"];
+
+const GOING_BACK =
+  "This is Ringlet, in place of Redis or Valkey. Going back takes more than changing the image, because Ringlet never updates their append-only files: follow the steps in docs/operations/redis-image.md#going-back-to-redis.";
+
+/** Returns the exit code. Like redis-server, the program exits with 1 if it cannot start. */
+export async function redisServer(args: readonly string[]): Promise<number> {
+  try {
+    const notes = [GOING_BACK];
+    const read = readOptions(args, notes);
+    if (typeof read === "string") {
+      process.stdout.write(read);
+      return 0;
+    }
+    // The configuration was read as root, because a script may have written it for root alone.
+    if (process.getuid?.() === 0) leaveRoot(read, notes);
+    const options = withUsableFolder(read, notes);
+    const warnings = [...notes.map(warningOf), ...options.warnings];
+    const savesAtStop = Boolean(options.settings.dataFolder);
+    return await exitAfterOutput(await serve({ ...options, warnings, savesAtStop }));
+  } catch (error) {
+    if (!(error instanceof UsageError || error instanceof CannotServeError)) throw error;
+    process.stderr.write(`ringlet: ${error.message}\n`);
+    return 1;
+  }
+}
+
+/** Returns the options, or the text that `--version` or `--help` asks for. Throws UsageError. */
+function readOptions(args: readonly string[], notes: string[]): ServeOptions | string {
+  const { confFile, directives, others } = readServerArguments(args, () => readFileSync(0, "utf8"));
+  const line = readCommandLine(["serve", ...others]);
+  if (line.asks === "help") return commandHelp("serve", line.isWhole);
+  if (line.asks === "version") {
+    return `Redis server v=${DEFAULTS.redisVersion} (Ringlet ${RINGLET_VERSION})\n`;
+  }
+  const flags = new Map(line.flags);
+  flags.set(
+    DIRECTIVES.name,
+    directives.map((directive) => JSON.stringify(directive)),
+  );
+  if (confFile !== undefined && isDirectory(confFile)) {
+    notes.push(
+      `The configuration file ${confFile} is a directory, so the defaults apply, as in Redis. Docker creates a directory if the mounted file does not exist.`,
+    );
+  } else if (confFile !== undefined) flags.set("conf-file", [confFile]);
+  const options = readServe(new GivenFlags(flags, process.env), readTextFile, DEFAULTS);
+  if (options.cluster || options.autopilot || options.settings.members || flags.has("test-conf")) {
+    throw new UsageError(
+      "redis-server only runs a standalone node. For a cluster, --members or --test-conf, run ringlet serve in the default image",
+    );
+  }
+  const foreign = FOREIGN_VARIABLES.find((name) => process.env[name]);
+  if (foreign !== undefined && !options.settings.password) {
+    notes.push(
+      `The variable ${foreign} has no effect, as in the official images of Redis and Valkey. To set a password, pass --requirepass.`,
+    );
+  }
+  return options;
+}
+
+function leaveRoot(options: ServeOptions, notes: string[]): void {
+  if (!process.env.SKIP_FIX_PERMS) giveFilesToServer(options);
+  if (becomeServerUser()) return;
+  notes.push(
+    `The server cannot stop being root, because the container lacks the capabilities SETUID and SETGID. Add them, or run the container as the user ${SERVER_ID}:${SERVER_ID}.`,
+  );
+}
+
+/**
+ * Turns persistence off if it is only the default, and `dir` cannot be written. Redis also serves
+ * in that case, and stores nothing. Throws CannotServeError if the user has asked for persistence.
+ */
+function withUsableFolder(options: ServeOptions, notes: string[]): ServeOptions {
+  const { dir, save, appendonly } = options.redisFiles!;
+  const { dataFolder, ...settings } = options.settings;
+  if (!dataFolder?.startsWith(`${dir}/`)) return options;
+  const exists = existsSync(dataFolder);
+  try {
+    accessSync(exists ? dataFolder : dir, constants.W_OK);
+    return options;
+  } catch (error) {
+    const problem = `cannot be written: ${whyNot(dataFolder, error)}. Give ${dir} to the user ${process.getuid!()} with chown -R, or start the container as root, which gives it to the user ${SERVER_ID}`;
+    if (save || appendonly || exists || dataFolder !== `${dir}/ringlet`) {
+      throw new CannotServeError(`the data directory ${problem}`, { cause: error });
+    }
+    notes.push(
+      `Nothing is persisted, and all writes are lost when the server stops, because the data directory ${problem}.`,
+    );
+    return { ...options, settings };
+  }
+}
+
+function isDirectory(path: string): boolean {
+  return existsSync(path) && statSync(path).isDirectory();
+}
+
+function warningOf(message: string): Diagnostic {
+  return { severity: "warning", file: COMMAND_LINE, line: 1, column: 1, key: undefined, message };
+}
