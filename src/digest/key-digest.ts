@@ -28,10 +28,6 @@ export const isSameKey = (one: KeyDigest, other: KeyDigest): boolean =>
   one.digest === other.digest &&
   (one.expiry === other.expiry || storedExpiry(one.expiry) === storedExpiry(other.expiry));
 
-/** Returns true if a key or one of its fields has expired at a time in ms since the epoch. */
-export const hasExpiredBy = ({ expiry, fieldExpiry }: KeyDigest, nowMs: number): boolean =>
-  (expiry !== 0n && expiry <= nowMs) || (fieldExpiry !== 0 && fieldExpiry <= nowMs);
-
 /** Decodes an item of MDIGEST. */
 export function decodeDigest(item: Uint8Array): StoredDigest {
   const view = new DataView(item.buffer, item.byteOffset, item.length);

@@ -2,10 +2,15 @@
 
 import { RingletError } from "../base/errors.ts";
 import { shownKey } from "../base/shown-key.ts";
+import { isDamage, type Verdict } from "./difference-rules.ts";
 
 /** The reasons why a key is not verified, as they follow a count, and as the only reason. */
 const REASONS = {
   expired: ["expired", "the keys have expired"],
+  clock: [
+    "expired only by a clock that is over 10 s ahead",
+    "the keys have expired only by a clock that is over 10 s ahead",
+  ],
   merged: ["merged with existing data", "the keys were merged with existing data"],
   superseded: ["superseded by other writes", "the keys were superseded by other writes"],
   backend: ["in a backend", "the keys are in a backend"],
@@ -31,6 +36,13 @@ export class Verification {
   /** Counts keys that are neither verified nor a failure. */
   skip(reason: Unverified, count = 1): void {
     if (count > 0) this.#skipped.set(reason, (this.#skipped.get(reason) ?? 0) + count);
+  }
+
+  /** Counts a key that does not match, by its verdict. */
+  count(verdict: Verdict, database: number, key: Uint8Array, how: Difference): void {
+    if (isDamage(verdict)) this.differs(database, key, how);
+    else if (verdict === "partlyExpired") this.skip("expired");
+    else this.skip(verdict === "undecided" ? "superseded" : verdict);
   }
 
   /** Records a failure. `key` is undefined if its name is not known. */

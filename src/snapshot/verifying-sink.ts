@@ -1,17 +1,17 @@
 /**
  * Reads the keys of a stream back after it has been stored, and compares them with its digests.
  *
- * A key that differs is a failure, unless there is evidence that this key has changed: it has expired,
- * the table has a newer write or more elements, or it was removed (record-evidence.ts). Commands have no
- * stamps, so their keys are also read as they are written (commands/checked-writes.ts). An excused key
- * must at least be intact in the stream.
+ * The rules of difference-rules.ts judge a key that differs. The evidence about writes comes from stamps
+ * (record-evidence.ts). Commands have no stamps, so their keys are also read as they are written
+ * (commands/checked-writes.ts). An excused key must at least be intact in the stream.
  */
 
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import { decodeDigest, hasExpiredBy, isSameKey } from "../digest/key-digest.ts";
+import { isDamage, judge, type Writes } from "../digest/difference-rules.ts";
+import { decodeDigest, isSameKey } from "../digest/key-digest.ts";
 import { Verification } from "../digest/verification.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
@@ -23,7 +23,12 @@ import { errorOf, itemsOf } from "./commands/reply-values.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { type DigestsMark, digestsIn } from "./marks.ts";
 import { readMarks } from "./read-marks.ts";
-import { type EvidenceParts, type Mismatch, RecordEvidence } from "./record-evidence.ts";
+import {
+  type Cause,
+  type EvidenceParts,
+  type Mismatch,
+  RecordEvidence,
+} from "./record-evidence.ts";
 import type { RemovalWatch, RemovalWatches } from "./removal-watches.ts";
 import {
   addTaken,
@@ -55,10 +60,16 @@ export interface VerifyingParts {
 
 /** The keys in one MDIGEST. */
 const BATCH_KEYS = 2000;
-/** The difference between the clocks of members that the ring leaves uncorrected. */
-const CLOCK_SLACK_MS = 1000;
 /** The cluster has not switched to the format that has MDIGEST. */
 const UNSUPPORTED = /^ERR .*(needs log version|until it has switched to ring format)/;
+
+const WRITES: Readonly<Record<Cause, Writes>> = {
+  superseded: "newer",
+  belowFloor: "newer",
+  merged: "merged",
+  changed: "possible",
+  lost: "none",
+};
 
 /** Rejects with RingletError VERIFICATION_FAILED, or with EntropyError if keys cannot be read. */
 export const verifyingSink = (sink: StreamSink, parts: VerifyingParts): StreamSink => ({
@@ -187,25 +198,34 @@ class ReadBack {
   /** Counts or reports the keys that differ among those of the mark with this index. */
   async #judge(index: number, database: number, mismatches: readonly Mismatch[]): Promise<void> {
     const { runtime, wereActive, hasEvicted, wasMiswritten } = this.#parts;
-    const now = runtime.now() + CLOCK_SLACK_MS;
-    const live = mismatches.filter(({ expected }) => !hasExpiredBy(expected, now));
-    const gone = mismatches.filter(({ expected: { expiry } }) => expiry !== 0n && expiry <= now);
-    this.#count("expired", gone.length);
-    this.#count("partlyExpired", mismatches.length - live.length - gone.length);
-    if (live.length === 0) return;
+    const now = runtime.now();
+    const evidence = {
+      clocks: { original: now, copy: now },
+      // The evidence for records tells an eviction from a client's deletion.
+      hasEvicted: this.#evidence === undefined && hasEvicted(),
+    };
+    const verdictOf = ({ expected, stored }: Mismatch, writes: Writes) =>
+      judge({ ...evidence, original: expected, copy: stored, writes });
+    const unexplained = mismatches.filter((mismatch) => {
+      const verdict = verdictOf(mismatch, "none");
+      if (!isDamage(verdict)) this.#count(verdict === "expired" ? verdict : "partlyExpired", 1);
+      return isDamage(verdict);
+    });
+    if (unexplained.length === 0) return;
+    // A key that has expired was rightly missing after its commands.
+    const isMiswritten = (expected: Mismatch["expected"]) =>
+      wasMiswritten?.(database, expected.key) &&
+      isDamage(verdictOf({ expected, stored: undefined }, "none"));
     const causes =
-      (await this.#evidence?.causesOf(index, database, live)) ??
-      live.map(({ expected, stored }) =>
-        wasMiswritten?.(database, expected.key) || (stored === undefined && hasEvicted())
-          ? "lost"
-          : "changed",
-      );
+      (await this.#evidence?.causesOf(index, database, unexplained)) ??
+      unexplained.map(({ expected }) => (isMiswritten(expected) ? "lost" : "changed"));
     if (causes.includes("changed")) this.#wereActive ||= await wereActive();
-    for (const [at, { expected, stored }] of live.entries()) {
-      const cause = causes[at]!;
-      if (cause !== "changed" && cause !== "lost") this.#count(cause, 1);
-      else if (cause === "changed" && this.#wereActive) this.#count("superseded", 1);
-      else this.#failures.differs(database, expected.key, stored ? "different" : "missing");
+    for (const [at, mismatch] of unexplained.entries()) {
+      const cause = causes[at] === "changed" && !this.#wereActive ? "lost" : causes[at]!;
+      const verdict = verdictOf(mismatch, WRITES[cause]);
+      const how = mismatch.stored ? "different" : "missing";
+      if (isDamage(verdict)) this.#failures.differs(database, mismatch.expected.key, how);
+      else this.#count(cause === "merged" || cause === "belowFloor" ? cause : "superseded", 1);
     }
   }
 

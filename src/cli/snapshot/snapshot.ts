@@ -6,6 +6,7 @@ import { RingletError } from "../../base/errors.ts";
 import { Progress } from "../../migration/progress.ts";
 import { openSource } from "../../migration/rdb/import-source.ts";
 import { NoAnswerError, type NodeConnection } from "../../migration/rdb/node-connection.ts";
+import { clocksFrom } from "../../migration/rdb/target-clock.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
@@ -86,6 +87,17 @@ async function writeExport(
   });
 }
 
+/** Returns a warning if the target's clock differs from this machine's. */
+async function clockNote(options: SnapshotOptions): Promise<string> {
+  // The channel of --to may belong to another node than the client address.
+  if (options.hasTo) return "";
+  const { note } = await clocksFrom(async () => {
+    const time = await askNode(options, ["TIME"]).catch(() => []);
+    return Array.isArray(time) ? time : [];
+  });
+  return note;
+}
+
 async function runImport(options: SnapshotOptions, progress: Progress): Promise<string> {
   const codec = loadCodec();
   // A wrong key file is reported first, whatever the file to import is.
@@ -104,14 +116,9 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
         `${options.file} was not imported: it is not an RDB file or an append-only file, which are the formats that a URL accepts. If it is a native snapshot, export an RDB file instead`,
       );
     }
-    return importSnapshot(
-      options,
-      channelOf(
-        options,
-        progress,
-        `${options.file} is not an RDB file. For a snapshot of a node, `,
-      ),
-    );
+    const context = `${options.file} is not an RDB file. For a snapshot of a node, `;
+    const summary = await importSnapshot(options, channelOf(options, progress, context));
+    return summary + (await clockNote(options));
   }
   const { checkRdb, importRdb, withAdvice } = await import("../../migration/rdb/import-rdb.ts");
   try {

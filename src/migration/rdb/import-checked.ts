@@ -2,6 +2,7 @@
 
 import { hasCode } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { CLOCK_SLACK_MS } from "../../digest/difference-rules.ts";
 import { Verification } from "../../digest/verification.ts";
 import { dumpFunctions } from "../../rdb/functions.ts";
 import { broken, RdbError } from "../../rdb/rdb-error.ts";
@@ -11,11 +12,12 @@ import { misfit, requireFit } from "./fit.ts";
 import { requireMemory, ringDatabasesOf } from "./fit-memory.ts";
 import { ImportCheck } from "./import-check.ts";
 import { ImportError, replyCode } from "./import-error.ts";
-import type { CheckedFile, RdbContents } from "./look-through.ts";
+import { type CheckedFile, lookThrough, type RdbContents } from "./look-through.ts";
 import { NoAnswerError, type NodeConnection } from "./node-connection.ts";
 import { type Placement, placeKeys } from "./placement.ts";
 import { type FileDigests, SealCheck } from "./seal-check.ts";
 import { createIndexes } from "./search-indexes.ts";
+import { readClocks } from "./target-clock.ts";
 import { writeKeys } from "./write-keys.ts";
 
 export interface CheckedOptions {
@@ -57,10 +59,16 @@ export function hasCommands({ file, end }: CheckedFile): boolean {
  */
 export async function importChecked(
   path: string,
-  checked: CheckedFile,
+  file: CheckedFile,
   node: NodeConnection,
   options: CheckedOptions,
 ): Promise<string> {
+  const clocks = await readClocks(node);
+  // Keys that are alive on the target must not be left out because this machine's clock is ahead.
+  const checked =
+    clocks.note !== "" && clocks.copy < file.now - CLOCK_SLACK_MS
+      ? await lookThrough({ file: file.file, module: file.module, now: clocks.copy }, node.progress)
+      : file;
   const { functions, needsDefinitions, loadKernel, onWritten, onOmission } = options;
   const { contents } = checked;
   const { unsupported } = contents;
@@ -108,7 +116,7 @@ export async function importChecked(
   if (contents.modules.size > 0) onOmission?.(modulesData([...contents.modules]));
   if (unsupported.total > 0) options.onSkipped?.();
   const summary = summaryOf(contents, path, at, functions === "skipped");
-  return summary + indexes + unsupported.note + verification.note;
+  return summary + indexes + unsupported.note + verification.note + clocks.note;
 }
 
 /** Writes the keys, and reads them back if the file has digests. Resolves like writeKeys(). */

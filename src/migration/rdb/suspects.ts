@@ -1,10 +1,15 @@
-// Decides why keys that an import has written do not match the file. A key is excused only if it has
-// expired, or if another client may have written it and the same value arrives intact under another name.
+// Collects the evidence about keys that an import has written, and that do not match the file. Another
+// client may have written such a key only if the same value arrives intact under another name.
 
-import { stringOf } from "../../codec/resp-value.ts";
+import {
+  CLOCK_SLACK_MS,
+  isDamage,
+  judge,
+  type KeyEvidence,
+  type Writes,
+} from "../../digest/difference-rules.ts";
 import {
   decodeDigest,
-  hasExpiredBy,
   isSameKey,
   type KeyDigest,
   type StoredDigest,
@@ -16,6 +21,7 @@ import type { KeyBoundary } from "./key-reader.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { type OtherClients, watchOtherClients } from "./other-clients.ts";
 import type { Neighbours, StampRules } from "./own-writes.ts";
+import { readClocks } from "./target-clock.ts";
 
 export interface Suspect {
   readonly database: number;
@@ -39,18 +45,8 @@ const AWAITED_KINDS: ReadonlySet<string> = new Set(["list", "zset", "stream"]);
 const PAUSE_MS = 200;
 const READ_ATTEMPTS = 3;
 const READ_KEYS = 1000;
-/** How far the clocks of members may differ, in ms. */
-const SKEW_MS = 2000;
 const STAMP_COUNTER_BITS = 16n;
 const ANY_ERROR = /^/;
-
-/** Resolves to the node's time in ms since the epoch. */
-async function timeOf(node: NodeConnection): Promise<number> {
-  const [seconds, microseconds] = itemsOf(await node.probe("TIME"))
-    .map(stringOf)
-    .map(Number);
-  return seconds === undefined ? Date.now() : seconds * 1000 + microseconds! / 1000;
-}
 
 /** Examines the suspects of one node. */
 export class Suspects {
@@ -83,7 +79,7 @@ export class Suspects {
     verification: Verification,
     rules: StampRules,
   ): Promise<Suspects> {
-    const startMs = await timeOf(node);
+    const { copy: startMs } = await readClocks(node);
     return new Suspects(node, verification, rules, startMs, await watchOtherClients(node));
   }
 
@@ -95,34 +91,44 @@ export class Suspects {
     if (this.isUnreadable) return verification.skip("unreadable", suspects.length);
     await sleep(PAUSE_MS);
     const readings = await this.#readAgain(suspects);
-    const nowMs = await timeOf(this.#node);
-    const open = new Map<Suspect, StoredDigest | null>();
-    for (const suspect of suspects) {
-      const { expected } = suspect;
+    const clocks = await readClocks(this.#node);
+    const evidenceOf = (suspect: Suspect, writes: Writes): KeyEvidence => ({
+      original: suspect.expected,
+      copy: readings.get(suspect) ?? undefined,
+      isUnreadable: !readings.has(suspect),
+      clocks,
+      writes,
+    });
+    const differing = suspects.filter((suspect) => {
       const found = readings.get(suspect);
-      if (found === undefined) verification.skip("unreadable");
-      else if (found !== null && isSameKey(found, expected)) verification.verified++;
-      else if (hasExpiredBy(expected, nowMs + SKEW_MS)) verification.skip("expired");
-      else if (found !== null && this.#isOlderThanImport(found)) this.#fail(suspect, found);
-      else open.set(suspect, found);
+      return !(found && isSameKey(found, suspect.expected));
+    });
+    verification.verified += suspects.length - differing.length;
+    const unexplained = differing.filter((one) => isDamage(judge(evidenceOf(one, "none"))));
+    const written = await this.#findWritten(unexplained, readings, trial);
+    for (const suspect of differing) {
+      const verdict = judge(evidenceOf(suspect, written.has(suspect) ? "possible" : "none"));
+      const how = readings.get(suspect) ? "different" : "missing";
+      verification.count(verdict, suspect.database, suspect.key, how);
     }
-    const others = open.size === 0 ? "none" : await this.#otherClients();
+  }
+
+  /** Resolves to the suspects that another client may have written. */
+  async #findWritten(
+    suspects: readonly Suspect[],
+    readings: ReadonlyMap<Suspect, StoredDigest | null>,
+    trial: Trial,
+  ): Promise<ReadonlySet<Suspect>> {
+    const recent = suspects.filter((suspect) => !this.#isOlderThanImport(readings.get(suspect)));
+    const others = recent.length === 0 ? "none" : await this.#otherClients();
     const isExcusable = (suspect: Suspect, kind: string) =>
       (others === "writing" || AWAITED_KINDS.has(kind)) &&
-      !this.#rules.isOwnResult({ ...suspect, kind }, suspect.neighbours, open.get(suspect)!);
-    const intact = await trial(others === "none" ? [] : [...open.keys()], isExcusable);
-    for (const [suspect, found] of open) {
-      if (intact.has(suspect)) verification.skip("superseded");
-      else this.#fail(suspect, found);
-    }
+      !this.#rules.isOwnResult({ ...suspect, kind }, suspect.neighbours, readings.get(suspect)!);
+    return trial(others === "none" ? [] : recent, isExcusable);
   }
 
-  #isOlderThanImport({ stamp }: StoredDigest): boolean {
-    return stamp >> STAMP_COUNTER_BITS < this.#startMs - SKEW_MS;
-  }
-
-  #fail({ database, key }: Suspect, found: StoredDigest | null): void {
-    this.#verification.differs(database, key, found === null ? "missing" : "different");
+  #isOlderThanImport(found: StoredDigest | null | undefined): boolean {
+    return Boolean(found) && found!.stamp >> STAMP_COUNTER_BITS < this.#startMs - CLOCK_SLACK_MS;
   }
 
   /** Returns the digests of the suspects that the node answers for, with null for missing keys. */

@@ -3,6 +3,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import { isDamage, judge } from "../../digest/difference-rules.ts";
 import { isSameKey } from "../../digest/key-digest.ts";
 import { digestOfEncoded } from "../../rdb/digest-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
@@ -16,6 +17,7 @@ import type { NodeConnection } from "./node-connection.ts";
 import { RdbWriter } from "./rdb-writer.ts";
 import { inSlices } from "./seal-check.ts";
 import { readDigests, type Suspect, type Trial } from "./suspects.ts";
+import { readClocks } from "./target-clock.ts";
 
 /** The values of one trial have up to this size in the file. A larger value is not tried. */
 const TRIAL_BYTES = 16 * 1024 * 1024;
@@ -107,9 +109,12 @@ async function tryValues(
   try {
     await write(await lookThrough({ file: copy, module, now }, NO_PROGRESS));
     const digests = await readDigests(node, names);
-    return suspects.filter(({ expected }, at) => {
-      const found = digests?.[at];
-      return found === undefined || (found !== null && isSameKey(found, expected));
+    const clocks = await readClocks(node);
+    return suspects.filter(({ expected: original }, at) => {
+      const copy = digests?.[at] ?? undefined;
+      if (copy !== undefined && isSameKey(copy, original)) return true;
+      const isUnreadable = digests === undefined;
+      return !isDamage(judge({ original, copy, clocks, writes: "none", isUnreadable }));
     });
   } catch (error) {
     // The node has no memory for the copies, or does not permit their names.

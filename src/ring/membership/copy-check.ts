@@ -5,6 +5,7 @@
  *
  *   request    u8 database   u32 cursor   list of keys, or none to list the moving keys from the cursor
  *   response   u8 next database   u32 next cursor   list of keys   list of digests (key-digest.ts)
+ *              u64 the replica's time in ms, which release 0.8.0 does not send
  *
  * The digest of a missing key is empty.
  */
@@ -13,9 +14,15 @@ import { nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import {
+  isDamage,
+  judge,
+  type KeyEvidence,
+  MAX_CLOCK_LEAD_MS,
+  type Writes,
+} from "../../digest/difference-rules.ts";
+import {
   decodeDigest,
   encodeDigest,
-  hasExpiredBy,
   isSameKey,
   type StoredDigest,
 } from "../../digest/key-digest.ts";
@@ -40,6 +47,7 @@ interface Reading {
   readonly key: Uint8Array;
   readonly theirs: StoredDigest;
   readonly own: StoredDigest | undefined;
+  readonly clocks: KeyEvidence["clocks"];
 }
 
 /** A list ends when it has examined this many keys, or this many bytes of keys and values. */
@@ -47,8 +55,6 @@ const PAGE_KEYS = 256;
 const PAGE_BYTES = 512 * 1024;
 /** The time between two readings of a key, in which a write arrives on both members, in ms. */
 const PAUSE_MS = 1000;
-/** A key that expires within this time is no failure, because the clocks of members differ. */
-const SKEW_MS = 10_000;
 const STAMP_COUNTER_BITS = 16n;
 const NOTHING = new Uint8Array(0);
 
@@ -89,20 +95,25 @@ export class CopyCheck {
       await ring.reconcile(this.#from, database, key, runtime.monotonic() + PATIENT_MS);
     }
     const reconciled = await readAgain(lacking);
-    const isOld = ({ theirs }: Reading) => theirs.stamp >> STAMP_COUNTER_BITS < this.#startedAt;
-    const isLost = (one: Reading) => isOld(one) && (one.own?.stamp ?? 0n) <= one.theirs.stamp;
+    const isLost = (one: Reading) => isDamaged(one, this.#writesTo(one));
     this.repaired += Math.max(0, lacking.filter(isLost).length - reconciled.length);
     // A newer write may still be on its way to one of the two members.
     const open = reconciled.filter(isLost);
     if (open.length > 0) await sleep(runtime, PAUSE_MS);
-    for (const { key, theirs, own } of await readAgain(open)) {
+    for (const reading of await readAgain(open)) {
+      const { key, theirs, own } = reading;
       const isUnchanged = (one: Reading) => isSame(one.theirs, theirs) && isSame(one.own, own);
-      if (!open.some(isUnchanged)) continue;
+      if (!isDamaged(reading, open.some(isUnchanged) ? "none" : "possible")) continue;
       this.verification.differs(database, key, own === undefined ? "missing" : "different");
     }
   }
 
-  /** Resolves to the keys that the replica has, and that this node lacks or has with other contents. */
+  #writesTo({ theirs, own }: Reading): Writes {
+    if ((own?.stamp ?? 0n) > theirs.stamp) return "newer";
+    return theirs.stamp >> STAMP_COUNTER_BITS < this.#startedAt ? "none" : "possible";
+  }
+
+  /** Resolves to the keys that the replica has, and that differ here for another reason than expiry. */
   async #read(database: number, cursor: number, wanted: readonly Uint8Array[]) {
     const { ring, runtime } = this.#parts;
     const request = new FieldWriter().u8(database).u32(cursor).list(wanted).done();
@@ -111,17 +122,23 @@ export class CopyCheck {
     const next = [reader.u8(), reader.u32()] as const;
     const [keys, items] = [reader.list(), reader.list()];
     const digests = await digestsOf(this.#parts, database, keys);
-    const soon = runtime.now() + SKEW_MS;
+    const now = runtime.now();
+    const theirTime = reader.isAtEnd ? now + MAX_CLOCK_LEAD_MS : reader.integer();
+    const clocks = { original: theirTime, copy: now };
     const differing: Reading[] = [];
     for (const [at, own] of digests.entries()) {
       if (items[at]!.length === 0) continue;
       const theirs = decodeDigest(items[at]!);
-      if (own !== undefined && (isSameKey(own, theirs) || hasExpiredBy(own, soon))) continue;
-      if (!hasExpiredBy(theirs, soon)) differing.push({ key: keys[at]!, theirs, own });
+      if (own !== undefined && isSameKey(own, theirs)) continue;
+      const reading = { key: keys[at]!, theirs, own, clocks };
+      if (isDamaged(reading, "none")) differing.push(reading);
     }
     return { database, differing, next };
   }
 }
+
+const isDamaged = ({ theirs, own, clocks }: Reading, writes: Writes): boolean =>
+  isDamage(judge({ original: theirs, copy: own, clocks, writes }));
 
 const isSame = (one: StoredDigest | undefined, other: StoredDigest | undefined): boolean =>
   one && other ? isSameKey(one, other) && one.stamp === other.stamp : one === other;
@@ -141,7 +158,8 @@ export async function serveMovingKeys(
   let nextDatabase = next === 0 ? database + 1 : database;
   while (next === 0 && databases[nextDatabase]?.size === 0) nextDatabase++;
   const items = digests.map((digest) => (digest === undefined ? NOTHING : encodeDigest(digest)));
-  return new FieldWriter().u8(nextDatabase).u32(next).list(keys).list(items).done();
+  const response = new FieldWriter().u8(nextDatabase).u32(next).list(keys).list(items);
+  return response.integer(Math.floor(parts.runtime.now())).done();
 }
 
 /** Returns the next keys that move from this node to the member at `link`. */

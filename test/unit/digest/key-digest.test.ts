@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { DigestBuilder } from "../../../src/digest/digest-builder.ts";
-import { decodeDigest, hasExpiredBy, isSameKey } from "../../../src/digest/key-digest.ts";
+import { decodeDigest, isSameKey } from "../../../src/digest/key-digest.ts";
 import { digestNow, KeyDigester } from "../../../src/digest/stored-digest.ts";
 import { Verification } from "../../../src/digest/verification.ts";
 import { digestOfBody } from "../../../src/rdb/digest-value.ts";
@@ -203,7 +203,6 @@ it("reports the expiry of the key and of its first field", () => {
   fillAllTypes(harness);
   const digest = digestOf(harness, "expiring fields");
   expect(digest).toMatchObject({ expiry: 0n, fieldExpiry: LATER });
-  expect([LATER - 1, LATER].map((now) => hasExpiredBy(digest, now))).toEqual([false, true]);
   expect(digestOf(harness, "distant").expiry).toBe(2n ** 51n);
   expect(isSameKey(digest, { ...digest, expiry: 1n })).toBe(false);
 });
