@@ -1,5 +1,8 @@
 // Publishes this member's condition to the other members, and reports the health of the cluster.
 
+import { COMPARED_SETTINGS } from "../base/settings/one-server.ts";
+import { formatSetting } from "../base/settings/setting.ts";
+import { SETTINGS } from "../base/settings/setting-table.ts";
 import {
   type GroupCondition,
   type MemberCondition,
@@ -108,9 +111,18 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,
     lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
+    settings: strict && comparedSettings(served),
     shards: strict?.shards?.map.all.length ?? 0,
     groups: [...strictCondition(served), ...ofCollections],
   };
+}
+
+function comparedSettings({ node, dispatcher }: HealthSource): Record<string, string> {
+  const values = COMPARED_SETTINGS.map((name) => {
+    const ofMachine = name === "maxMemoryBytes" ? dispatcher.state.machine?.[name] : undefined;
+    return [SETTINGS[name].flag, formatSetting(ofMachine ?? node.settings.get(name))];
+  });
+  return Object.fromEntries(values);
 }
 
 /** Returns no group without strict databases, and on a spare member. */

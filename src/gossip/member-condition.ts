@@ -44,6 +44,11 @@ export interface MemberCondition extends WriteFindings {
   readonly isCatchingUp: boolean;
   /** True after a restart, until the member may vote on the topology and knows the ACL users. */
   readonly lacksVotes: boolean;
+  /**
+   * The values of the settings that should be equal in a strict cluster, by their names in CONFIG GET.
+   * Omitted without strict databases, and up to release 0.8.0.
+   */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
   /** The number of strict shards, or 0 without shards. */
   readonly shards: number;
   readonly groups: readonly GroupCondition[];
@@ -75,12 +80,19 @@ const GROUP_STATES = ["leader", "follower", "copying", "returning", "out"] as co
 export const shardName = (number: number): string => `shard ${number}`;
 
 export function isCondition(json: unknown): json is MemberCondition {
-  const { levels, shards, groups, badLinks = [] } = (json ?? {}) as Record<string, unknown>;
+  const {
+    levels,
+    shards,
+    groups,
+    badLinks = [],
+    settings,
+  } = (json ?? {}) as Record<string, unknown>;
   return (
     isListOf(levels, (level) => typeof level === "string") &&
     Number.isInteger(shards) &&
     isListOf(groups, isGroup) &&
-    isListOf(badLinks, isBadLink)
+    isListOf(badLinks, isBadLink) &&
+    Object.values(settings ?? {}).every((value) => typeof value === "string")
   );
 }
 

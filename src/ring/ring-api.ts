@@ -139,6 +139,8 @@ export const REQUEST_KIND = {
   clientHost: 79,
   /** Carries the values of cluster-wide settings (server/shared-settings.ts). */
   settings: 63,
+  /** Runs a CLIENT command for `--one-server` (server/whole-server/cluster-links.ts). */
+  clients: 80,
   /** Reads the ACL users, and votes on changes to them (records/voted-record.ts). */
   users: 64,
   /** Asks a member to do its part in making a database strict (server/conversion/). */

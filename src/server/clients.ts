@@ -68,6 +68,9 @@ interface Waiting {
 
 type Traffic = "inputBytes" | "outputBytes" | "reads" | "writes";
 
+/** The IDs of the largest cluster are still safe integers. */
+const IDS_PER_MEMBER = 10 ** 12;
+
 export class ClientRegistry {
   readonly #handles = new Map<number, ClientHandle>();
   readonly #waiting = new Map<number, Waiting>();
@@ -85,12 +88,22 @@ export class ClientRegistry {
   readonly disconnected: Record<BufferLimit, number> = { input: 0, output: 0, budget: 0 };
   /** Undefined on a node without listeners. */
   budget: ClientBudget | undefined;
-  /** Added to the ID of each new client, on a node that is not a member of `--members`. */
+  /** Added to the ID of each new client. */
   idBase = 0;
   /** The total number of accepted connections. */
   accepted = 0;
   /** The total number of rejected connections. */
   rejected = 0;
+
+  /**
+   * Keeps the IDs of later clients apart from those of other nodes. Each member of a cluster has its
+   * own range, in which it starts at a random point, so that IDs from before a restart stay unused.
+   * `runId` is the node's random identifier in hexadecimal.
+   */
+  useUniqueIds(runId: string, member = 0): void {
+    const random = Number.parseInt(runId.slice(0, 12), 16) % (IDS_PER_MEMBER / 2);
+    this.idBase = member * IDS_PER_MEMBER + random;
+  }
 
   add(handle: ClientHandle): void {
     if (isHidden(handle.role)) this.#hiddenCount++;

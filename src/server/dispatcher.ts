@@ -102,7 +102,7 @@ export class Dispatcher implements CommandHost {
   readonly channels: Channels;
   strict: StrictKeyspace | undefined;
   forwarding: Forwarding | undefined;
-  /** Undefined without `--members`. */
+  /** Undefined without `--members` and `--one-server`. */
   wholeServer: WholeServer | undefined;
   conversions: StrictConverter | undefined;
   /** Set while a database is being made strict. */
@@ -183,6 +183,8 @@ export class Dispatcher implements CommandHost {
     this.startedAt = applicationMs(parts.runtime);
     this.runId = toHex(parts.runtime.randomBytes(20));
     this.members = parts.members;
+    const self = parts.members?.ring?.topology.self;
+    if (self !== undefined) this.clients.useUniqueIds(this.runId, self.index);
     this.membersNews = new MembersNews(parts.members);
     this.writeSeries = new WriteSeriesTable(parts.runtime);
     this.#queued = new QueuedCommands(parts.store);

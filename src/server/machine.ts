@@ -19,8 +19,6 @@ export interface Machine {
   readonly maxMemoryBytes: number;
   /** The client port that the members share. */
   readonly publicPort: number;
-  /** The number that this member adds to its client IDs. */
-  readonly clientIdBase: number;
   /** Applies changes to this member, with its share of `maxmemory`. Throws SettingError. */
   apply(changes: Partial<SettingValues>): void;
   /** Sends changes to all members. Resolves to the running members that have not confirmed them. */

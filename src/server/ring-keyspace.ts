@@ -75,7 +75,7 @@ import { LocalKeyspace } from "./local-keyspace.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "./messages/event-classes.ts";
 import { RingPipeline } from "./ring-pipeline.ts";
-import { SharedSettings } from "./shared-settings.ts";
+import { SharedSettings, type SharedSettingsParts } from "./shared-settings.ts";
 import { runTracked, type TrackedRun } from "./tracking/tracked-run.ts";
 import { type HoldersRing, WriteHolders } from "./write-holders.ts";
 
@@ -106,6 +106,7 @@ export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouc
 /** The parts that the dispatcher provides for the keyspace of the node's own table. */
 export interface KeyspaceParts extends LocalKeyspaceParts {
   readonly settings: Settings;
+  readonly state: LocalKeyspaceParts["state"] & SharedSettingsParts["state"];
   readonly strict: () => StrictKeyspace | undefined;
   /** Available after the keyspace has been created. */
   readonly shares: () => Pick<Shares, "keysOf">;

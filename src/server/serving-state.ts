@@ -69,6 +69,8 @@ export interface ServingVerdict {
 export class ServingState {
   /** Undefined without `--members`. */
   machine: Machine | undefined;
+  /** With `--one-server`, returns the addresses of the members that CLIENT LIST may leave out. */
+  unlistedMembers: (() => readonly string[]) | undefined;
   /** The node's configuration file, if any. `rewrite` rejects with RingletError. */
   confFile: { readonly path: string; rewrite(): Promise<void> } | undefined;
   /** Looks up a directive or flag that CONFIG SET cannot change, in runtimes that have them. */

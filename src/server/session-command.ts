@@ -36,7 +36,7 @@ import type { Monitors } from "./monitors.ts";
 import type { EventLoopTotals } from "./node-activity.ts";
 import type { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
-import type { MembersNews } from "./pushes/members-news.ts";
+import type { ClusterMembers, MembersNews } from "./pushes/members-news.ts";
 import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { ShardForwarding } from "./shards/shard-forwarding.ts";
@@ -106,6 +106,8 @@ export interface CommandHost {
   readonly keyspaces: Keyspaces<ClientState>;
   /** For commands about the ring itself. Undefined on a standalone node. */
   readonly ring: RingKeyspace | undefined;
+  /** Undefined on a standalone node. */
+  readonly members: ClusterMembers | undefined;
   /** The backend that stores the data. Undefined unless the node is in proxy mode. */
   readonly backend: Backend | undefined;
   /** Receives and sends snapshots. Undefined if the node does neither. */
@@ -116,7 +118,7 @@ export interface CommandHost {
   readonly strict: StrictKeyspace | undefined;
   /** Routes the commands of plain clients. Undefined unless the strict databases have shards. */
   readonly forwarding: ShardForwarding | undefined;
-  /** Undefined without `--members`. */
+  /** Undefined without `--members` and `--one-server`. */
   readonly wholeServer: { readonly deferred: DeferredReplies } | undefined;
   /** Makes ring databases strict. Undefined unless the node is a ring member that can have any. */
   readonly conversions: StrictConverter | undefined;

@@ -9,6 +9,7 @@ import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Logger } from "../base/logger.ts";
 import { ownValue } from "../base/own-value.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { isSharedByOneServer } from "../base/settings/one-server.ts";
 import type { Setting } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
@@ -18,18 +19,15 @@ import type { Member } from "../ring/placement/topology.ts";
 import { RecordSet } from "../ring/records/record-set.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import { AREA, type Persistence } from "../store/persistence.ts";
+import type { Machine } from "./machine.ts";
 
 export interface SharedSettingsParts {
   readonly ring: RingPort & Pick<RingLinks, "onMembers">;
   readonly settings: Settings;
   readonly runtime: Pick<Runtime, "now" | "monotonic">;
   readonly log: Logger;
+  readonly state: { readonly machine: Pick<Machine, "apply" | "maxMemoryBytes"> | undefined };
 }
-
-const sharedSetting = (name: string): Setting | undefined => {
-  const setting: Setting | undefined = ownValue(SETTINGS, name);
-  return setting?.isClusterWide === true ? setting : undefined;
-};
 
 const DISK_KEY = Uint8Array.of(AREA.settings);
 const SEND_EVERY_MS = 3000;
@@ -62,6 +60,12 @@ export class SharedSettings {
     this.#persistence = persistence;
   }
 
+  /** Applies `maxmemory` again, once a member of `--members` can compute its share. */
+  applyToMachine(): void {
+    const record = this.#records.live.find(({ name }) => name === "maxMemoryBytes");
+    if (record !== undefined) this.#apply(record);
+  }
+
   /** Sends the values to the next member if that is due, in case an earlier request has failed. */
   tick(): void {
     const { ring, runtime } = this.#parts;
@@ -78,7 +82,7 @@ export class SharedSettings {
    */
   share(changes: Partial<SettingValues>): Promise<boolean> | undefined {
     const { ring, settings, runtime } = this.#parts;
-    const shared = Object.entries(changes).filter(([name]) => sharedSetting(name) !== undefined);
+    const shared = Object.entries(changes).filter(([name]) => this.#shared(name) !== undefined);
     if (shared.length === 0) return undefined;
     const stamp = this.#records.nextStamp(runtime.now());
     for (const [name, value] of shared) {
@@ -110,25 +114,40 @@ export class SharedSettings {
 
   /** Applies the newer values, and logs each with `message`. Returns false if there are none. */
   #merge(encoded: Uint8Array, message: string): boolean {
-    const { settings, log } = this.#parts;
     const known = new Set(this.#records.live);
     if (!this.#records.merge(encoded)) return false;
-    for (const record of this.#records.live) {
-      const setting = sharedSetting(record.name);
-      if (setting === undefined || known.has(record)) continue;
-      const name = record.name as SettingName;
-      const value = JSON.parse(latin1(record.value));
-      if (value === settings.get(name)) continue;
-      const fields = { setting: setting.flag ?? name, value };
-      try {
-        const isOverride = message === FROM_DISK && settings.get(name) !== settings.defaultOf(name);
-        settings.set(name, value);
-        log[isOverride ? "warn" : "info"](message, fields);
-      } catch (error) {
-        if (!(error instanceof SettingError)) throw error;
-        log.warn(`This member cannot use a setting of the cluster: ${error.reason}.`, fields);
-      }
-    }
+    for (const record of this.#records.live) if (!known.has(record)) this.#apply(record, message);
     return true;
+  }
+
+  #apply(record: { readonly name: string; readonly value: Uint8Array }, message?: string): void {
+    const { settings, log, state } = this.#parts;
+    const setting = this.#shared(record.name);
+    if (setting === undefined) return;
+    const name = record.name as SettingName;
+    const value = JSON.parse(latin1(record.value));
+    const isMemory = name === "maxMemoryBytes";
+    const machine = isMemory ? state.machine : undefined;
+    const before = machine?.maxMemoryBytes ?? settings.get(name);
+    // Even an unchanged maxmemory turns off the limit that is derived from a container.
+    if (value === before && !isMemory) return;
+    const fields = { setting: setting.flag ?? name, value };
+    try {
+      const isOverride = message === FROM_DISK && before !== settings.defaultOf(name);
+      if (machine === undefined) settings.set(name, value);
+      else machine.apply({ [name]: value });
+      if (message !== undefined && value !== before)
+        log[isOverride ? "warn" : "info"](message, fields);
+    } catch (error) {
+      if (!(error instanceof SettingError)) throw error;
+      log.warn(`This member cannot use a setting of the cluster: ${error.reason}.`, fields);
+    }
+  }
+
+  /** Returns undefined if a setting is not cluster-wide on this member. */
+  #shared(name: string): Setting | undefined {
+    const setting: Setting | undefined = ownValue(SETTINGS, name);
+    const isShared = setting?.isClusterWide || isSharedByOneServer(this.#parts.settings, name);
+    return isShared ? setting : undefined;
   }
 }

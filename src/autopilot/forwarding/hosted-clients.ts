@@ -14,8 +14,6 @@ export const MOVE_TIMEOUT_MS = 5000;
 const LINGER_MS = 1500;
 /** How long a new owner waits for the subscribers of its predecessor, in ms. */
 const GATHER_MS = 2000;
-/** The size of a node's first client ID, which leaves all IDs far below 2^53. */
-const CLIENT_ID_BYTES = 6;
 
 export class HostedClients {
   readonly #served: ServedNode;
@@ -28,8 +26,8 @@ export class HostedClients {
     this.#served = served;
     this.#sending = new TurnBudget(served.node.runtime, TURN_BYTES);
     // Connections move between nodes, so an ID from one node must not name a client of another.
-    const random = served.node.runtime.randomBytes(CLIENT_ID_BYTES);
-    served.dispatcher.clients.idBase = random.reduce((base, byte) => base * 256 + byte, 0);
+    const { clients, members, runId } = served.dispatcher;
+    if (members === undefined) clients.useUniqueIds(runId);
   }
 
   get isAccepting(): boolean {

@@ -7,8 +7,11 @@ import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { type RdbPlace, Saves } from "../../migration/save/saves.ts";
 import { findAt, memberPeerAddress } from "../../ring/placement/peer-list.ts";
+import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import type { Plan, RepairReport } from "../../server/machine.ts";
 import type { SaveStatus } from "../../server/rdb-file.ts";
+import type { Answers, MemberMessage, Question } from "../../server/whole-server/messages.ts";
+import { Relay } from "../../server/whole-server/relay.ts";
 import { CannotServeError } from "../refusals.ts";
 import type { LevelledLog } from "../serve/log.ts";
 import type { MemberStart, Position } from "./calls.ts";
@@ -18,7 +21,6 @@ import { Child } from "./child.ts";
 import { type MembersFolder, tooFewMembers } from "./folder.ts";
 import type { MachinePlan } from "./plan.ts";
 import type { RedisImport } from "./redis-files.ts";
-import { Relay } from "./relay.ts";
 
 export interface LocalMembersParts {
   readonly plan: MachinePlan;
@@ -46,7 +48,7 @@ export class LocalMembers {
   /** The failure that was last logged for each member. */
   readonly #reported = new Map<Child, string | undefined>();
   readonly #saves: Saves | undefined;
-  readonly #relay = new Relay();
+  readonly #relay = new Relay(nodeRuntime);
   #changes: Partial<SettingValues> = {};
   #phase: "starting" | "running" | "stopping" = "starting";
   #resolve!: () => void;
@@ -79,11 +81,7 @@ export class LocalMembers {
             share: (changes) => this.#share(from, changes),
             shareLogLevel: (level) => this.#setLogLevel(level),
             sharePlan: (planned) => this.#sharePlan(from, planned),
-            askOthers: (question) =>
-              this.#relay.ask(
-                this.members.filter((child) => child !== from),
-                question,
-              ),
+            askOthers: (question) => this.#askOthers(from, question),
             repairOthers: () => this.#repairOthers(from),
             requestSave: (kind) => this.#saves!.request(kind, from.index),
             shutdown: () => parts.stop("SHUTDOWN"),
@@ -229,6 +227,16 @@ export class LocalMembers {
     // A member that cannot store the plan refuses the commit, and asks for a new plan.
     const stored = this.#all.map((child) => child !== from && child.channel?.call("plan", plan));
     await within(this.#parts.settings.get("requestTimeoutMs"), Promise.allSettled(stored));
+  }
+
+  #askOthers(from: Child, question: Question): Promise<Answers> {
+    const others = this.members.filter((child) => child !== from);
+    const receivers = others.map(({ index, hasStarted, channel }) => ({
+      index,
+      hasStarted,
+      send: (message: MemberMessage) => channel?.call("answer", message),
+    }));
+    return this.#relay.ask(receivers, question);
   }
 
   async #repairOthers(from: Child): Promise<RepairReport[]> {

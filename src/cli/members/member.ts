@@ -3,6 +3,7 @@
 import { Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import type { LogLevel } from "../../base/logger.ts";
+import { isSharedByOneServer } from "../../base/settings/one-server.ts";
 import type { Setting } from "../../base/settings/setting.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
@@ -77,18 +78,15 @@ const WATCHDOG = `import("node:net").then(({ Socket }) => {
 /** The interval at which a member checks whether its cluster has formed, in ms. */
 const FORMED_CHECK_MS = 50;
 
-/** Client IDs are unique on a machine, so that CLIENT KILL at another member hits no client. */
-const CLIENT_IDS_PER_MEMBER = 10 ** 12;
-
 /**
  * Returns the changes that the supervisor distributes. The cluster replicates cluster-wide settings
  * itself, and CONFIG SET accepts a startup setting only with the member's own value.
  */
-const ofMachine = (changes: Partial<SettingValues>): Partial<SettingValues> =>
+const ofMachine = (changes: Partial<SettingValues>, settings: Settings): Partial<SettingValues> =>
   Object.fromEntries(
     Object.entries(changes).filter(([name]) => {
       const { atRunTime, isClusterWide }: Setting = SETTINGS[name as SettingName];
-      return atRunTime && !isClusterWide;
+      return atRunTime && !isClusterWide && !isSharedByOneServer(settings, name);
     }),
   );
 
@@ -161,7 +159,7 @@ class Member implements Machine {
   }
 
   share(changes: Partial<SettingValues>): Promise<number[]> {
-    return this.#supervisor.call("share", ofMachine(changes));
+    return this.#supervisor.call("share", ofMachine(changes, this.#settings!));
   }
 
   shareLogLevel(level: LogLevel): void {
@@ -178,10 +176,6 @@ class Member implements Machine {
 
   get publicPort(): number {
     return this.#start.publicPort;
-  }
-
-  get clientIdBase(): number {
-    return this.#start.index * CLIENT_IDS_PER_MEMBER;
   }
 
   get #ring() {
@@ -256,7 +250,8 @@ class Member implements Machine {
       this.#divideMemory(divisor),
     );
     // This also marks the settings as changed, for CONFIG REWRITE.
-    this.apply(ofMachine(this.#changes));
+    this.apply(ofMachine(this.#changes, this.#settings));
+    served.dispatcher.ring?.sharedSettings?.applyToMachine();
     await this.#startWholeServer(served);
     const keepHandler = async (handler: HttpHandler) => {
       this.#answer = handler;
@@ -265,17 +260,21 @@ class Member implements Machine {
     await listenStats(served, keepHandler, loadClientCodec);
   }
 
-  #startWholeServer({ dispatcher }: ServedNode): Promise<void> {
+  async #startWholeServer({ dispatcher }: ServedNode): Promise<void> {
     this.#wholeServer = new WholeServer({
       host: dispatcher,
-      machine: this,
       member: this.#start.index,
-      members: this.#start.machine.members,
-      processId: process.ppid,
+      nameOf: String,
+      local: {
+        machine: this,
+        members: this.#start.machine.members,
+        processId: process.ppid,
+        cluster: dispatcher.wholeServer,
+      },
       ask: ((question) => this.#supervisor.call("askOthers", question)) as AskMembers,
     });
     dispatcher.wholeServer = this.#wholeServer;
-    return this.#wholeServer.start();
+    await this.#wholeServer.adoptState();
   }
 
   /** Reports the node's progress to the supervisor. */

@@ -7,7 +7,11 @@ import type { DescribedGroup, DescribedGroupMember } from "../../group/status/de
 import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
 import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
 import { isSilent } from "../../ring/report/health.ts";
-import type { AutopilotDescription, MemberDescription } from "../../ring/report/view.ts";
+import type {
+  AutopilotDescription,
+  MemberDescription,
+  RingDescription,
+} from "../../ring/report/view.ts";
 import { count } from "./member-cells.ts";
 
 /** Describes a membership change in progress. `now` is in ms since the epoch. */
@@ -61,6 +65,19 @@ export function memberNote(member: MemberDescription, now: number): string {
     ...(member.diskWarning && member.state !== "down" ? [member.diskWarning] : []),
   ];
   return parts.join("; ").replaceAll(".; ", "; ");
+}
+
+/** Returns a warning for each setting in which the members differ. */
+export function settingsNotes({ differingSettings = [], members }: RingDescription): string[] {
+  const addressOf = (index: number) => members.find((one) => one.index === index)?.address;
+  return differingSettings.map(({ name, values }) => {
+    const clauses = values.map((one) => `${one.value} on ${one.members.map(addressOf).join(", ")}`);
+    const effect =
+      name === "maxmemory"
+        ? "Eviction follows the leader's limit, so a failover can evict keys or make writes fail."
+        : "Clients then notice which member they reach.";
+    return `Warning: the members differ in ${name}: ${clauses.join("; ")}. ${effect} Set the same value on all members.`;
+  });
 }
 
 /** Returns a member's role in the Raft group of the strict databases. */

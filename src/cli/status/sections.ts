@@ -11,7 +11,7 @@ import type { MemberReport } from "../connect/node-report.ts";
 import type { Paint } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
 import { addressOf } from "./member-cells.ts";
-import { memberNote } from "./notes.ts";
+import { memberNote, settingsNotes } from "./notes.ts";
 
 const ACCEPTING = "accepting requests";
 
@@ -42,7 +42,8 @@ export function problemsText(ring: MemberReport, paint: Paint): string {
   const scripts = ring.growth === undefined ? "" : refusedScriptsText(ring.growth);
   const note = bottleneckNote(ring, clusterHealth(ring)[0] === "Unavailable");
   const links = ring.badLinks === undefined ? "" : `\n${wrap(LINK_REMEDY)}\n`;
-  return `${note && `\n${wrap(note)}\n`}${links}${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}`;
+  const settings = settingsNotes(ring).map((text) => `\n${wrap(text)}\n`);
+  return `${note && `\n${wrap(note)}\n`}${links}${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}${settings.join("")}`;
 }
 
 function refusingText(ring: RingDescription, paint: Paint): string {

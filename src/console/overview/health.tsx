@@ -2,6 +2,7 @@
 
 import { useEffect } from "preact/hooks";
 import { toleranceTexts } from "../../cli/status/health.ts";
+import { settingsNotes } from "../../cli/status/notes.ts";
 import type { Overview } from "../../doors/http/console/overview.ts";
 import { clusterHealth, type Health, standaloneHealth } from "../../ring/report/health.ts";
 import { formatTime } from "../format.ts";
@@ -35,7 +36,7 @@ export function HealthBanner(polled: Polled<Overview>) {
       )}
       {polled.failure === undefined &&
         polled.value?.ring &&
-        toleranceTexts(polled.value.ring).map((text) => (
+        [...toleranceTexts(polled.value.ring), ...settingsNotes(polled.value.ring)].map((text) => (
           <p class="muted" key={text}>
             {text}
           </p>

@@ -157,10 +157,10 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       refuseClient(stream, { text, why: "full" });
       return undefined;
     }
-    if (known !== undefined) this.#nextId = known.id;
-    const { state, clients } = this.dispatcher;
+    const { clients } = this.dispatcher;
+    if (known !== undefined) this.#nextId = known.id - clients.idBase;
     const facts = {
-      id: (state.machine?.clientIdBase ?? clients.idBase) + this.#nextId++,
+      id: clients.idBase + this.#nextId++,
       remoteAddress: stream.remoteAddress,
       localAddress: stream.localAddress,
       connectedAt: known?.connectedAt ?? this.now(),

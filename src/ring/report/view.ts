@@ -25,6 +25,7 @@ import type { Member } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 import type { FormatBlocker, FormatView } from "../ring-api.ts";
 import { type BadLinkDescription, badLinksAmong } from "./bad-links.ts";
+import { type DifferingSetting, differingSettings } from "./differing-settings.ts";
 import { publishedAddresses } from "./published-addresses.ts";
 import type { Handover } from "./quorums.ts";
 import { RequestQuorums } from "./request-quorums.ts";
@@ -255,6 +256,8 @@ export interface RingDescription {
   readonly members: readonly MemberDescription[];
   /** The links between running members that stay broken or slow. Omitted if there are none. */
   readonly badLinks?: readonly BadLinkDescription[] | undefined;
+  /** The settings that should be equal on all members, but are not. Omitted if there are none. */
+  readonly differingSettings?: readonly DifferingSetting[] | undefined;
   /** The replication lag to each other datacenter. Omitted if there is none. */
   readonly datacenters?: readonly DatacenterLag[] | undefined;
   /** The membership change in progress. Omitted if there is none. */
@@ -402,6 +405,7 @@ export function describeRing(view: RingView): RingDescription {
   const isOff = typeof repairs === "string";
   const paused = isOff ? [] : (repairs.pausedWith ?? []);
   const badLinks = badLinksAmong(members);
+  const differing = differingSettings(members);
   const quorums = new RequestQuorums(view.placement, members);
   const withoutStorage = shareOfKeys(view.placement, (set) => quorums.lacksStorage(set));
   return {
@@ -487,6 +491,7 @@ export function describeRing(view: RingView): RingDescription {
       }),
     ),
     ...(badLinks.length > 0 && { badLinks }),
+    ...(differing.length > 0 && { differingSettings: differing }),
     // The lag would count the time in which the regions slept.
     ...(regions ? { regions } : datacenterLags.length > 0 && { datacenters: datacenterLags }),
     ...(view.change && { change: view.change }),

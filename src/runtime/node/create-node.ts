@@ -390,6 +390,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     const { dispatcher } = served;
     const conversions =
       member && !backend ? new member.Conversions({ node, dispatcher, openStrict }) : undefined;
+    if (!backend) dispatcher.wholeServer = member?.joinOneServer(dispatcher);
     if (member || strict || node.persisted || (given.statsListen !== undefined && !backend)) {
       (await import("../../doors/write-health/write-health.ts")).watchWrites(served);
     }

@@ -15,7 +15,7 @@ export interface InvalidationsHost {
   readonly runtime: Pick<Runtime, "endOfTurn" | "after">;
 }
 
-/** A target of REDIRECT that is connected to another member of the machine. */
+/** A target of REDIRECT that is connected to another member. */
 export interface RemoteTarget {
   readonly isClosed: boolean;
   readonly unsentBytes: number;

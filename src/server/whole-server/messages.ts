@@ -1,4 +1,4 @@
-// The messages that the members of one machine exchange to act as one server.
+// The messages that the members of a machine or a cluster exchange to act as one server.
 
 import type { PauseMode } from "../pause.ts";
 
@@ -13,8 +13,6 @@ export interface CommandMessage {
 export interface InvalidationMessage {
   readonly kind: "invalidate";
   readonly clientId: number;
-  /** A member uses its client IDs again after a restart, but has another run ID then. */
-  readonly runId: string;
   /** The messages in each protocol. */
   readonly bytes: Readonly<Record<2 | 3, Uint8Array>>;
 }
@@ -44,8 +42,8 @@ export interface MemberResults {
   /** False if a write is still running. */
   finishWrites: boolean;
   monitor: true;
-  /** The receiver's run ID, or false if it does not have the client. */
-  findClient: string | false;
+  /** False if the receiver does not have the client. */
+  findClient: boolean;
   /** False if the client has disconnected. */
   invalidate: boolean;
   /** False if the receiver needs no more lines. */
@@ -60,6 +58,8 @@ export interface Question<Message extends MemberMessage = MemberMessage> {
   readonly timeoutMs?: number;
   /** Leaves out a member that has not yet answered an earlier message that has timed out. */
   readonly skipsSlow?: boolean;
+  /** Returns only the first answer that is true, if there is one, without waiting for the others. */
+  readonly endsWhenFound?: boolean;
 }
 
 export interface Answers<Result = unknown> {

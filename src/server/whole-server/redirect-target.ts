@@ -5,7 +5,7 @@ import type { CommandHost } from "../session-command.ts";
 import type { RemoteTarget } from "../tracking/invalidations.ts";
 import type { AskMembers, InvalidationMessage } from "./messages.ts";
 
-type TargetAddress = Pick<InvalidationMessage, "clientId" | "runId"> & { readonly member: number };
+type TargetAddress = Pick<InvalidationMessage, "clientId"> & { readonly member: number };
 
 export class RedirectTarget implements RemoteTarget {
   isClosed = false;
@@ -38,7 +38,7 @@ export class RedirectTarget implements RemoteTarget {
 
 /** Runs on the target's member. Returns false if the target has disconnected. */
 export function deliverInvalidations(host: CommandHost, message: InvalidationMessage): boolean {
-  const client = message.runId === host.runId ? host.clients.get(message.clientId) : undefined;
+  const client = host.clients.get(message.clientId);
   if (client === undefined || client.session.closing) return false;
   const limit = host.settings.get("subscriberLimitBytes");
   if (limit !== 0 && client.unsentBytes > limit) {

@@ -1,7 +1,9 @@
-// Makes the shared port of `--members` act as one server. A command with a `scope` in its row runs
-// on the client's member and on the other members of the machine, and the replies are combined.
+// Makes several members act as one server. A command with a `scope` in its row runs on the client's
+// member and on the other members, and the replies are combined. These are the members of the machine
+// on the shared port of `--members`, and for CLIENT with `--one-server` those of the cluster.
 
 import { latin1 } from "../../base/latin1.ts";
+import { isOneServer } from "../../base/settings/one-server.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import { errorReply, isError } from "../../engine/encoded-replies.ts";
 import { errorText } from "../../engine/error-text.ts";
@@ -17,6 +19,7 @@ import type { MemberScope } from "../../store/command.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import { ClientState } from "../client-state.ts";
 import type { Machine } from "../machine.ts";
+import { isHidden } from "../own-connections.ts";
 import type { CommandHost, ServerRow, SessionCall } from "../session-command.ts";
 import { DeferredReplies } from "./deferred-replies.ts";
 import { mergeInfo } from "./merge-info.ts";
@@ -35,23 +38,38 @@ import { untilWritesFinish } from "./running-writes.ts";
 
 export interface WholeServerParts {
   readonly host: CommandHost;
-  readonly machine: Pick<Machine, "maxMemoryBytes" | "publicPort">;
-  /** The number of this member, and the value of --members. */
+  /** The number of this member. */
   readonly member: number;
+  readonly ask: AskMembers;
+  /** Names a member in an error. */
+  nameOf(member: number): string;
+  /** Set if the server is a machine, and undefined if it is a cluster. */
+  readonly local?: LocalServer;
+}
+
+interface LocalServer {
+  readonly machine: Pick<Machine, "maxMemoryBytes" | "publicPort">;
+  /** The value of --members. */
   readonly members: number;
   /** The process ID of the supervisor. */
   readonly processId: number;
-  readonly ask: AskMembers;
+  /** With `--one-server`, the server of the machine's cluster. It runs the commands that it covers. */
+  readonly cluster: WholeServer | undefined;
 }
 
 /** Client libraries send INFO when they connect, so it does not wait long for a member. */
 const INFO_TIMEOUT_MS = 1000;
+/** In a cluster, CLIENT LIST leaves out a member that takes longer. */
+const LIST_TIMEOUT_MS = 2000;
 /** A starting member misses a pause or a monitor if the other members are busy for this long. */
 const STATE_TIMEOUT_MS = 5000;
 
 /** The errors with which a member reports that it does not have a client or a cursor. */
 const NOT_FOUND = /^-(ERR )?(No such client|Cursor not found|Cursor does not exist)/;
 const isNotFound = (reply: Uint8Array) => isError(reply) && NOT_FOUND.test(latin1(reply));
+
+/** A member that has nothing to report replies with an error. */
+const isFailure = (scope: MergedScope, reply: Uint8Array) => scope !== "reports" && isError(reply);
 
 const wordsOf = (args: Arguments) => Array.from({ length: args.length }, (_, i) => args.word(i));
 
@@ -76,33 +94,50 @@ export class WholeServer {
   #connection = 0;
   /** Identifies the last pause of the whole server, as opposed to a pause of this member alone. */
   #sharedPause: Promise<void> | undefined;
+  /** True once CLIENT UNPAUSE has run here, which may be newer than another member's state. */
+  #wasUnpaused = false;
   /** Until this time, a MONITOR command may still be waiting for the other members. */
   #monitorStartsUntil = 0;
 
   constructor(parts: WholeServerParts) {
     this.#parts = parts;
     this.#host = parts.host;
-    this.deferred = new DeferredReplies(parts.host);
+    this.deferred = parts.local?.cluster?.deferred ?? new DeferredReplies(parts.host);
     this.#reader = new RequestReader(parts.host.store);
     this.#relay = new MonitorRelay(parts.host.monitors, parts.ask);
   }
 
-  /** Adopts the pause and the monitors that began before this member started. */
-  async start(): Promise<void> {
+  /**
+   * Adopts the pause and the monitors that began before this member started, from the member `from`
+   * or else from all. Resolves to false if none has answered.
+   */
+  async adoptState(from?: number): Promise<boolean> {
     const { pause, log } = this.#host;
-    const question = { message: { kind: "state" }, timeoutMs: STATE_TIMEOUT_MS } as const;
-    for (const { member, result } of (await this.#parts.ask(question)).results) {
-      if (result.hasMonitors) this.#relay.add(member);
-      if (result.pauseMode === undefined) continue;
+    const { ask, local } = this.#parts;
+    const { results } = await ask({
+      message: { kind: "state" },
+      timeoutMs: STATE_TIMEOUT_MS,
+      ...(from !== undefined && { to: from }),
+    });
+    for (const { member, result } of results) {
+      if (result.hasMonitors && local !== undefined) this.#relay.add(member);
+      if (result.pauseMode === undefined || this.#wasUnpaused) continue;
+      // PAUSE ALL also delays UNPAUSE, so it would outlive a rolling restart with no way to end it.
+      if (result.pauseMode === "all" && local === undefined) continue;
       pause.begin(result.pauseMs, result.pauseMode, log);
       this.#sharedPause = pause.over;
     }
+    return results.length > 0;
   }
 
   /** Returns true if a command needs the other members, so that run() must run it. */
-  covers({ session, args, inTransaction }: SessionCall, row: ServerRow): boolean {
+  covers(call: SessionCall, row: ServerRow): boolean {
+    const { session, args, inTransaction } = call;
+    const { local } = this.#parts;
+    if (local?.cluster?.covers(call, row)) return true;
     const scope = scopeOf(row, args);
-    if (scope === "any" || !this.#isOnSharedPort(session)) return false;
+    const applies = local ? this.#isOnSharedPort(session) : this.#reachesCluster(session, row);
+    if (scope === "any" || !applies) return false;
     if (inTransaction && this.deferred.defer === undefined) return false;
     if (scope === "redirect") {
       const id = redirectIdOf(args);
@@ -111,10 +146,12 @@ export class WholeServer {
     // Such a ticket may see only a few fields, which need no other member.
     if (scope === "info") return session.ticket?.grant.isAdmin !== false;
     // The reads of one cursor must not overlap.
-    return this.#parts.members > 1 && !(inTransaction && row.facts.group === "search");
+    return local?.members !== 1 && !(inTransaction && row.facts.group === "search");
   }
 
   run(call: SessionCall, row: ServerRow): LaterReply | undefined {
+    const cluster = this.#parts.local?.cluster;
+    if (cluster?.covers(call, row)) return cluster.run(call, row);
     const later = this.#start(call, row);
     return call.inTransaction ? void this.deferred.defer!(later) : later;
   }
@@ -136,6 +173,8 @@ export class WholeServer {
       .then((result) => {
         if (scope === "info") return this.#info(message, result);
         if (scope === "owner") return this.#findOwner(message, result);
+        if (scope === "lines" && this.#parts.local === undefined)
+          return this.#listReachable(message, result, words);
         const merged = this.#runEverywhere(message, result, scope, words);
         return row.fullName === "client|pause" ? this.#finishWrites(merged) : merged;
       })
@@ -160,8 +199,10 @@ export class WholeServer {
         const pauseMode = pause.over === this.#sharedPause ? pause.mode : undefined;
         return { pauseMode, pauseMs: pause.remainingMs, hasMonitors: this.#needsLines };
       }
-      case "findClient":
-        return this.#host.clients.get(message.clientId) !== undefined && this.#host.runId;
+      case "findClient": {
+        const client = this.#host.clients.get(message.clientId);
+        return client !== undefined && !isHidden(client.role);
+      }
       case "invalidate":
         return deliverInvalidations(this.#host, message);
       case "monitor":
@@ -181,6 +222,16 @@ export class WholeServer {
 
   #isOnSharedPort(session: ClientState): boolean {
     return !session.isTrusted && this.#host.clustering.ports.isWholeServer(session);
+  }
+
+  /** Returns true for a CLIENT command, unless its port stands for a single member. */
+  #reachesCluster(session: ClientState, row: ServerRow): boolean {
+    const { clients, clustering, settings, state } = this.#host;
+    if (!row.fullName.startsWith("client|") || !isOneServer(settings)) return false;
+    if (state.machine !== undefined) return this.#isOnSharedPort(session);
+    const { ports } = clustering;
+    if (ports.onSentinelPort.has(session) || ports.isClusterNode(session)) return false;
+    return !isHidden(clients.get(session.id)?.role);
   }
 
   get #timeoutMs(): number {
@@ -211,6 +262,7 @@ export class WholeServer {
       return { reply: errorReply(errorText(error, context)) };
     }
     if (row.fullName === "client|pause") this.#sharedPause = host.pause.over;
+    if (row.fullName === "client|unpause") this.#wasUnpaused = true;
     if (row.facts.scope !== "logEntries") return { reply: reply.view() };
     const log = logOf(host, wordsOf(args));
     const times = log.newest(log.length).map(({ timeMs }) => timeMs);
@@ -239,17 +291,34 @@ export class WholeServer {
     scope: MergedScope,
     words: readonly string[],
   ): Promise<Uint8Array> {
-    // A member that has nothing to report replies with an error.
-    const isFailure = (reply: Uint8Array) => scope !== "reports" && isError(reply);
-    if (isFailure(own.reply)) return own.reply;
+    if (isFailure(scope, own.reply)) return own.reply;
     const answers = await this.#parts.ask({ message, timeoutMs: this.#timeoutMs });
     if (answers.missing.length > 0) {
       const isChange = scope === "all" || scope === "sum" || scope === "max";
-      return unreachable(answers, isChange ? PARTLY_DONE : "the reply would be incomplete");
+      return this.#unreachable(answers, isChange ? PARTLY_DONE : "the reply would be incomplete");
     }
-    const results = this.#inOrder(own, answers);
+    return this.#merge(message, this.#inOrder(own, answers), scope, words);
+  }
+
+  /** Applications count their workers with CLIENT LIST, so it must work while a member is down. */
+  async #listReachable(
+    message: CommandMessage,
+    own: CommandResult,
+    words: readonly string[],
+  ): Promise<Uint8Array> {
+    if (isError(own.reply)) return own.reply;
+    const answers = await this.#parts.ask({ message, timeoutMs: LIST_TIMEOUT_MS, skipsSlow: true });
+    return this.#merge(message, this.#inOrder(own, answers), "lines", words);
+  }
+
+  #merge(
+    message: CommandMessage,
+    results: Answers<CommandResult>["results"],
+    scope: MergedScope,
+    words: readonly string[],
+  ): Uint8Array {
     const replies = results.map(({ result }) => result.reply);
-    const failure = replies.find(isFailure);
+    const failure = replies.find((reply) => isFailure(scope, reply));
     if (failure !== undefined) return failure;
     const merged = writerFor(message);
     MERGES[scope]({ host: this.#host, words, results, replies }, merged);
@@ -264,7 +333,7 @@ export class WholeServer {
       untilWritesFinish(this.#host, this.#timeoutMs),
       this.#parts.ask({ message: { kind: "finishWrites" }, timeoutMs: 2 * this.#timeoutMs }),
     ]);
-    if (answers.missing.length > 0) return unreachable(answers, STILL_WRITING);
+    if (answers.missing.length > 0) return this.#unreachable(answers, STILL_WRITING);
     if (hasFinished && answers.results.every(({ result }) => result)) return reply;
     return errorReply(`ERR ${STILL_WRITING}. Repeat the command, or send CLIENT UNPAUSE`);
   }
@@ -275,7 +344,7 @@ export class WholeServer {
     const answers = await this.#parts.ask({ message, timeoutMs: this.#timeoutMs });
     const found = answers.results.find(({ result }) => !isNotFound(result.reply));
     if (found !== undefined || answers.missing.length === 0) return (found?.result ?? own).reply;
-    return unreachable(answers, "the outcome is unknown");
+    return this.#unreachable(answers, "the outcome is unknown");
   }
 
   async #info(message: CommandMessage, own: CommandResult): Promise<Uint8Array> {
@@ -290,13 +359,13 @@ export class WholeServer {
     replies: readonly Uint8Array[],
     missing: readonly number[],
   ): Uint8Array {
-    const { machine, processId, host } = this.#parts;
+    const { machine, processId } = this.#parts.local!;
     const text = mergeInfo(textOf(own), replies.map(textOf), {
       processId,
       missing,
       port: machine.publicPort,
       maxMemoryBytes: machine.maxMemoryBytes,
-      isStrict: (database) => host.strict?.covers(database) === true,
+      isStrict: (database) => this.#host.strict?.covers(database) === true,
     });
     const merged = writerFor(client);
     merged.verbatim("txt", text);
@@ -309,7 +378,7 @@ export class WholeServer {
     this.#monitorStartsUntil = host.runtime.monotonic() + 2 * timeoutMs;
     const answers = await ask({ message: { kind: "monitor", member }, timeoutMs });
     if (answers.missing.length > 0)
-      return lateBytes(unreachable(answers, "MONITOR was not started"));
+      return lateBytes(this.#unreachable(answers, "MONITOR was not started"));
     return (reply) => {
       reply.ok();
       host.monitors.join(session);
@@ -325,13 +394,13 @@ export class WholeServer {
     const answers = await ask({
       message: { kind: "findClient", clientId },
       timeoutMs: this.#timeoutMs,
+      endsWhenFound: true,
     });
     if (host.clients.get(session.id) === undefined) return () => {};
-    const [remoteTarget] = answers.results.flatMap(({ member, result: runId }) =>
-      runId === false ? [] : new RedirectTarget(ask, { member, clientId, runId }),
-    );
+    const found = answers.results.find(({ result }) => result);
+    const remoteTarget = found && new RedirectTarget(ask, { member: found.member, clientId });
     if (remoteTarget === undefined && answers.missing.length > 0) {
-      return lateBytes(unreachable(answers, "tracking was not changed"));
+      return lateBytes(this.#unreachable(answers, "tracking was not changed"));
     }
     const { result } = this.#reader.read(request, (args) => ({
       result: this.#runHere({ ...call, args, remoteTarget }, row),
@@ -346,6 +415,15 @@ export class WholeServer {
     const own = { member: this.#parts.member, result };
     return [own, ...results].sort((one, other) => one.member - other.member);
   }
+
+  #unreachable({ missing }: Answers, consequence: string): Uint8Array {
+    const { nameOf, local } = this.#parts;
+    const members = `${missing.length === 1 ? "member" : "members"} ${missing.map(nameOf).join(", ")}`;
+    const remedy = local
+      ? "Try again, or send the command to a member's own port"
+      : "See ringlet status, and try again";
+    return errorReply(`ERR ${members} of this server did not answer, so ${consequence}. ${remedy}`);
+  }
 }
 
 function writerFor({ protocol }: Pick<ClientState, "protocol">): RespWriter {
@@ -356,10 +434,3 @@ function writerFor({ protocol }: Pick<ClientState, "protocol">): RespWriter {
 
 const STILL_WRITING = "earlier writes may still be running, although clients are paused";
 const PARTLY_DONE = "the command may have taken effect only on the other members";
-
-function unreachable({ missing }: Answers, consequence: string): Uint8Array {
-  const members = `${missing.length === 1 ? "member" : "members"} ${missing.join(", ")}`;
-  return errorReply(
-    `ERR ${members} of this server did not answer, so ${consequence}. Try again, or send the command to a member's own port`,
-  );
-}

@@ -16,6 +16,7 @@ import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts
 import { buildTopology } from "../../../ring/placement/topology.ts";
 import type { OldDirectory } from "../../../ring/rollback/decision.ts";
 import { Conversions } from "../../../server/conversion/conversions.ts";
+import { joinOneServer } from "../../../server/whole-server/one-server.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 import type { Transport } from "../../../transport/transport.ts";
 import { localHostTowards } from "../net/own-address.ts";
@@ -46,6 +47,7 @@ export interface MemberParts {
   /** Resolves if the node must stop because its data directory has gone back in time. */
   readonly oldDirectory: Promise<OldDirectory>;
   readonly Conversions: typeof Conversions;
+  readonly joinOneServer: typeof joinOneServer;
   /**
    * Determines the topology before the node is created, from persisted state or by joining a
    * cluster. Resolves to the cluster's defaults, which apply to the settings that are not `given`.
@@ -107,6 +109,7 @@ export async function memberOf(
       })(node),
     doors: memberDoors,
     Conversions,
+    joinOneServer,
     meet: async (persistence, explicit, endpoints) => {
       const isFromSeeds = (piloted ?? options.join ?? options.peers ?? persistence) === undefined;
       if (isFromSeeds) return {};

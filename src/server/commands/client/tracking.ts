@@ -18,6 +18,8 @@ const NOT_TRACKED = {
 const MAX_PREFIXES = 1024;
 const MAX_PREFIX_BYTES = 1024;
 
+const ONE_SERVER_HINT = " on this member. To find clients on all members, set --one-server";
+
 interface TrackingRequest {
   readonly words: ReadonlySet<string>;
   readonly prefixes: readonly string[];
@@ -67,7 +69,8 @@ function readRequest({ host, args, remoteTarget }: SessionCall): TrackingRequest
       redirect = Number(readInteger(args, ++i));
       const local = host.clients.get(redirect);
       if (remoteTarget === undefined && (local === undefined || isHidden(local.role))) {
-        throw new CommandError("ERR The client ID you want redirect to does not exist");
+        const hint = host.strict && host.wholeServer === undefined ? ONE_SERVER_HINT : "";
+        throw new CommandError(`ERR The client ID you want redirect to does not exist${hint}`);
       }
       if (local !== undefined) local.session.isIdInUse = true;
     } else if (["bcast", "optin", "optout", "noloop"].includes(word)) words.add(word);

@@ -1,6 +1,8 @@
 // CONFIG SET: changes one or more parameters atomically, on this node or in the whole cluster.
 
+import { formatHostPort } from "../../../base/host-port.ts";
 import { RING_FORMAT } from "../../../base/ring-format.ts";
+import { isOneServer, isSharedByOneServer } from "../../../base/settings/one-server.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
@@ -9,7 +11,12 @@ import { fsyncOf, hasTwoPolicies } from "../../../store/fsync-policy.ts";
 import { DEFAULT_USER } from "../../client-state.ts";
 import { FixedParameter, type SettableParameter } from "../../config-parameters.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "../../messages/event-classes.ts";
-import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import {
+  type CommandHost,
+  type SessionCall,
+  type SessionCommand,
+  subcommand,
+} from "../../session-command.ts";
 import { replyAfterChange } from "../../users/change-reply.ts";
 import { CONFIG, findParameter } from "./family.ts";
 
@@ -47,6 +54,8 @@ export const set: SessionCommand = subcommand(
     ) {
       throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
+    if (changes.password !== undefined && host.ring !== undefined && isOneServer(host.settings))
+      throw failed("requirepass", USE_ACL);
     if (changes.maxClients !== undefined) checkMaxClients(call, changes.maxClients);
     const { machine } = host.state;
     explained(args.text(2), () =>
@@ -70,6 +79,9 @@ export const set: SessionCommand = subcommand(
     );
   },
 );
+
+const USE_ACL =
+  "with --one-server, change the password on all members with ACL SETUSER default resetpass >PASSWORD. Nothing was changed";
 
 function checkMaxClients({ host }: SessionCall, wanted: number): void {
   const highest = host.state.highestMaxClients?.() ?? wanted;
@@ -95,13 +107,27 @@ export function shareSettings(
   const later: LaterReply = Promise.all([shared, local]).then(
     ([isStored = true, unconfirmed = []]) =>
       (late) => {
+        const ignoring = membersThatIgnore(host, changes);
         if (unconfirmed.length > 0) late.error(notConfirmed(unconfirmed));
-        else if (isStored) late.ok();
-        else late.error(NOT_STORED);
+        else if (!isStored) late.error(NOT_STORED);
+        else if (ignoring.length > 0) late.error(notShared(ignoring));
+        else late.ok();
       },
   );
   return defer === undefined ? later : void defer(later);
 }
+
+/** Returns the running members that ignore one of the changes, because they lack `--one-server`. */
+function membersThatIgnore({ settings, members }: CommandHost, changes: object): string[] {
+  if (!Object.keys(changes).some((name) => isSharedByOneServer(settings, name))) return [];
+  return (members?.list() ?? [])
+    .filter(({ state, condition }) => state !== "down" && condition !== undefined)
+    .filter(({ condition }) => condition!.settings?.["one-server"] !== "yes")
+    .map(({ member }) => formatHostPort(member.address));
+}
+
+const notShared = (members: readonly string[]): string =>
+  `ERR the setting is in effect, except on the members without --one-server: ${members.join(", ")}. They adopt it when they restart with --one-server`;
 
 const notConfirmed = (members: readonly number[]): string =>
   `ERR ${members.length === 1 ? "member" : "members"} ${members.join(", ")} of this server did not answer or refused the setting, so it may be in effect only on the other members. See the server's log, and repeat the command`;

@@ -5,7 +5,7 @@ import type { Section } from "./section.ts";
 export const clients: Section = {
   title: "Clients",
   byDefault: true,
-  lines({ clients: registry, settings, store, ring, strict, tracking, pause }) {
+  lines({ clients: registry, settings, store, ring, strict, tracking, pause, state }) {
     let longestInput = 0;
     let longestOutput = 0;
     let subscribed = 0;
@@ -21,6 +21,7 @@ export const clients: Section = {
     }
     const own = (ring?.waiters ?? store.waits).counts;
     const added = strict?.counters.awaited();
+    const unlisted = state.unlistedMembers?.() ?? [];
     return [
       ["connected_clients", registry.size],
       ["cluster_connections", ring?.ring.hub?.sessions().length ?? 0],
@@ -38,6 +39,7 @@ export const clients: Section = {
       ["paused_reason", pause.mode === undefined ? "none" : "client_pause"],
       ["paused_actions", pause.mode ?? "none"],
       ["paused_timeout_milliseconds", pause.remainingMs],
+      ...(unlisted.length === 0 ? [] : [["members_not_listed", unlisted.join(",")] as const]),
     ];
   },
 };
