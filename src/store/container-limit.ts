@@ -34,11 +34,22 @@ export interface ContainerLimitParts {
   readonly oomError: string;
   /** Called when `isGuarding` has changed. */
   guardChanged(): void;
+  /** Makes the runtime hold less garbage, at the cost of processor time, or ends that. */
+  saveMemory(isOn: boolean): void;
+  /** Returns the process's garbage to the system, unless that would take too much of its time. */
+  collectGarbage(): void;
 }
 
 const MIB = 1024 * 1024;
 /** The memory that writes leave free, for buffers and snapshots: a share of the data and the log. */
 const MARGIN = { share: 0.13, minBytes: 4 * MIB, maxBytes: 256 * MIB } as const;
+/**
+ * A process grows by this much when it first runs other commands, such as deletions. The margin
+ * covers that, up to a share of the data.
+ */
+const WARM_UP = { bytes: 16 * MIB, maxShare: 0.17 } as const;
+/** A process saves memory once less than `from` bytes are free for it, until `until` bytes are. */
+const TIGHT_BYTES = { from: 40 * MIB, until: 64 * MIB } as const;
 /** From this share of its capacity on, a table leaves less space to deleted and overwritten data. */
 const DENSE_SHARE = 0.9;
 /** The kernel takes its budget as a 32-bit number. */
@@ -69,6 +80,8 @@ export class ContainerLimit {
   #freeBytes = Number.POSITIVE_INFINITY;
   /** True if the margin is nearly gone. Writes then fail even if the table has unused pages. */
   #isExhausted = false;
+  /** True if the usual amount of garbage would not fit into the container. */
+  #isTight = false;
   /** The size of the writes after which the use is measured again. */
   #unmeasuredBytes = 0;
 
@@ -118,6 +131,9 @@ export class ContainerLimit {
     this.#unmeasuredBytes = 0;
     this.isFull = !this.admits(table, 0);
     this.#guard(this.isFull);
+    this.#parts.saveMemory(this.#isTight);
+    // A strict member has just released its log, and an idle process would not collect that.
+    if (this.isShort) this.#parts.collectGarbage();
   }
 
   #guard(isGuarding: boolean): void {
@@ -136,10 +152,12 @@ export class ContainerLimit {
     }
     this.#container = measure();
     const { limitBytes = Number.POSITIVE_INFINITY, usedBytes = 0 } = this.#container ?? {};
-    const margin = Math.max(MARGIN.minBytes, Math.min(dataBytes * MARGIN.share, MARGIN.maxBytes));
+    const margin = marginFor(dataBytes, members);
     this.#freeBytes = limitBytes - usedBytes - margin;
     this.isShort = this.#freeBytes < -margin * USED_MARGIN.short;
     this.#isExhausted = this.#freeBytes < -margin * USED_MARGIN.exhausted;
+    const tightBytes = this.#isTight ? TIGHT_BYTES.until : TIGHT_BYTES.from;
+    this.#isTight = this.isShort || limitBytes - usedBytes < members * tightBytes;
     for (const table of this.#container === undefined ? [] : tables()) {
       const budget = DENSE_SHARE * (this.#peaks.get(table)! + this.#freeBytes / members);
       table.kernel.setMemoryBudget(Math.max(MIB, Math.min(budget, MAX_BUDGET_BYTES)));
@@ -147,6 +165,12 @@ export class ContainerLimit {
     const shareBytes = (this.#freeBytes * UNMEASURED_SHARE) / members;
     this.#unmeasuredBytes = Math.max(MIN_UNMEASURED_BYTES, shareBytes);
   }
+}
+
+function marginFor(dataBytes: number, members: number): number {
+  const forData = Math.min(dataBytes * MARGIN.share, MARGIN.maxBytes);
+  const forProcesses = Math.min(dataBytes * WARM_UP.maxShare, members * WARM_UP.bytes);
+  return Math.max(MARGIN.minBytes, forData, forProcesses);
 }
 
 const heldBy = (table: LimitedTable): number => table.kernel.heldBytes() + table.searchBytes;

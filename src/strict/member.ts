@@ -707,6 +707,7 @@ export class StrictMember {
       load: links.load,
       settled: () => {
         this.#memory.settle();
+        if (this.isShortOfMemory()) this.#memory.shrink();
         // A small disk can fill up between two ticks.
         if (this.#persistedState === undefined) this.#host!.freeDiskSpace();
       },

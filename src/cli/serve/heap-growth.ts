@@ -4,8 +4,8 @@
 //
 // The flag is set only while full collections are frequent. Under a light load, it would merely let
 // garbage accumulate for half an hour, which doubles the resident memory and looks like a leak.
+import { isHeapGrowthGiven, setHeapGrowth } from "../../runtime/node/heap-pacing.ts";
 
-const FLAG = "--heap-growing-percent";
 const MAX_PERCENT = 400;
 /** The most that the flag lets the heap grow, in bytes and as a share of the heap's limit. */
 const MAX_GROWTH = { bytes: 256 * 1024 * 1024, share: 1 / 8 } as const;
@@ -17,20 +17,17 @@ const QUIET_MS = 60_000;
 
 /** Adapts the flag to the load and to the size of the heap for as long as the process runs. */
 export function allowHeapGrowth(): void {
-  const { versions, execArgv } = process;
-  if ("bun" in versions || "deno" in versions) return;
-  if (execArgv.some((word) => word.replaceAll("_", "-").startsWith(FLAG))) return;
+  const { versions } = process;
+  if ("bun" in versions || "deno" in versions || isHeapGrowthGiven()) return;
   const v8 = process.getBuiltinModule("node:v8");
   const { PerformanceObserver, constants } = process.getBuiltinModule("node:perf_hooks");
   const collections = new FullCollections();
-  let current = 0;
   const adapt = (): void => {
     const heap = v8.getHeapStatistics();
     const percent = collections.areFrequent(performance.now())
       ? growthPercent(heap.used_heap_size, heap.heap_size_limit)
       : 0;
-    if (percent !== current) v8.setFlagsFromString(`${FLAG}=${percent}`);
-    current = percent;
+    setHeapGrowth(percent);
   };
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {

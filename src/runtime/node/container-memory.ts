@@ -11,6 +11,7 @@ import { OOM_ERROR } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
 import { memoryLimit, readOrEmpty, watchMemory } from "./cgroups.ts";
+import { collectGarbage, saveMemory } from "./heap-pacing.ts";
 import { mayRead } from "./process-facts.ts";
 import { warnVisibly } from "./visible-warning.ts";
 
@@ -95,6 +96,8 @@ export function limitToContainer(
       return { limitBytes, usedBytes };
     },
     guardChanged: () => guardClients(store, clients),
+    saveMemory,
+    collectGarbage,
   });
   store.containerLimit = limit;
   dispatcher.onStrict((strict) => {

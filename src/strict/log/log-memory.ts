@@ -21,6 +21,7 @@ const MAX_SPARE = 32;
 /** From LONG_BLOCKS blocks on, blocks are allocated in groups of up to MOST_AT_A_TIME. */
 const LONG_BLOCKS = 16;
 const MOST_AT_A_TIME = 32;
+const NO_BYTES = new Uint8Array(0);
 
 export class LogMemory implements EntryMemory {
   /** The blocks in use, oldest first. The last block is being filled. */
@@ -29,7 +30,7 @@ export class LogMemory implements EntryMemory {
   /** Blocks that the log has released, but to which unsent messages may still refer. */
   #left: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
-  #unused = new Uint8Array(0);
+  #unused = NO_BYTES;
   readonly #pool: BufferPool | undefined;
   /** The borrowed buffers of long commands: those in the log, and those that it has released. */
   #long: Block[] = [];
@@ -101,5 +102,11 @@ export class LogMemory implements EntryMemory {
     if (this.#left.length === 0) return;
     for (const bytes of this.#left) if (this.#spare.length < MAX_SPARE) this.#spare.push(bytes);
     this.#left = [];
+  }
+
+  /** Drops the free blocks, so that their memory can return to the system. */
+  shrink(): void {
+    this.#spare.length = 0;
+    this.#unused = NO_BYTES;
   }
 }
