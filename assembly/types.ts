@@ -63,6 +63,7 @@ export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, 
 export { entryLength, entrySeal } from "./kernel/disk/entry";
 export { restoredRecords, restoreFrames, restoreStatus } from "./kernel/disk/restore";
 export { hostChanged, hostCount, hostFind, hostFlush, hostFree, hostMaintain, hostRandom, hostRemove, hostRename, hostSetExpiry, hostWalk, hostWrite, tick, walkedCount } from "./kernel/host";
+export { usedDatabases } from "./kernel/records/databases";
 export { hostExchange } from "./kernel/table/exchange";
 export { listingBegin, listingNext } from "./kernel/table/listing";
 export { hostWatch } from "./kernel/table/watched";

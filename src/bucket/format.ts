@@ -9,8 +9,8 @@ import { RingletError } from "../base/errors.ts";
 import { view } from "../link/frame.ts";
 
 /** A writer uses the lowest format that describes its data, so that older releases can read it. */
-export const BUCKET_FORMAT = { initial: 1, bloomFilters: 2 } as const;
-const LATEST_FORMAT = BUCKET_FORMAT.bloomFilters;
+export const BUCKET_FORMAT = { initial: 1, bloomFilters: 2, highDatabases: 3 } as const;
+const LATEST_FORMAT = BUCKET_FORMAT.highDatabases;
 
 /** "restore" is the output of a restore, which any empty node may adopt. */
 export type BucketRole = "home" | "backup" | "restore";

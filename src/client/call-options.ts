@@ -4,7 +4,7 @@
  */
 import { typeName } from "../base/type-name.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels.ts";
-import { DATABASES } from "../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../store/kernel/kernel.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 import { type AnyFormat, REPLY_FORMATS } from "./reply-format.ts";
@@ -16,7 +16,7 @@ export interface ExecuteOptions {
    * `readConsistency` or `writeConsistency` setting. A standalone node satisfies every level.
    */
   readonly consistency?: ConsistencyLevel | undefined;
-  /** The database number, from 0 to 15. Default: 0. */
+  /** The database number. A node has 16 unless its setting `databases` says more. Default: 0. */
   readonly database?: number | undefined;
   /** Cancels the wait for the reply. A command that was already sent may still run. */
   readonly signal?: AbortSignal | undefined;
@@ -222,8 +222,8 @@ export function readNumber(given: unknown, name: string): number {
 
 export function readDatabase(given: unknown, name: string): number {
   const database = readNumber(given, name);
-  if (Number.isInteger(database) && database >= 0 && database < DATABASES) return database;
-  throw badArgument(`invalid database ${database}: the range is 0 to ${DATABASES - 1}`);
+  if (Number.isInteger(database) && database >= 0 && database < MAX_DATABASES) return database;
+  throw badArgument(`invalid database ${database}: the range is 0 to ${MAX_DATABASES - 1}`);
 }
 
 export function readSignal(given: unknown, name: string): AbortSignal {

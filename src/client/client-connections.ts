@@ -135,7 +135,12 @@ export class ClientConnections {
     connection.send(["CLIENT", "SETNAME", this.#parts.name], ignored, ignored);
     // Hold back commands until these succeed, so that none runs in the wrong database or at a
     // weaker consistency level.
-    if (database !== 0) connection.sendAhead(["SELECT", database], requireSuccess, fail);
+    const selected = (value: RespValue) => {
+      if (value.type !== "error" || value.text !== NO_DATABASE) return requireSuccess(value);
+      const reason = `invalid database ${database}: the node does not have it; nothing was run. Raise its setting databases`;
+      fail(new RingletError("BAD_ARGUMENT", reason));
+    };
+    if (database !== 0) connection.sendAhead(["SELECT", database], selected, fail);
     if (consistency === undefined) return;
     const levels = (value: RespValue) => {
       // Standalone nodes of version 0.1.0 reject every level, although they satisfy all of them.
@@ -148,6 +153,7 @@ export class ClientConnections {
 const nameOf = ({ database = 0, consistency }: Kind): KindName =>
   consistency === undefined ? database : `${database}:${consistency}`;
 
+const NO_DATABASE = "ERR DB index is out of range";
 const NO_RING = "ERR there is no ring";
 
 const ignored = () => {};

@@ -6,7 +6,7 @@
 
 import { FRAME_AT } from "../base/layouts/frames.ts";
 import { u32At } from "../base/little-endian.ts";
-import { DATABASE_MASK, FRAME, FRAME_BYTES, frameLength } from "../link/frame.ts";
+import { FRAME, FRAME_BYTES, frameDatabase, frameLength } from "../link/frame.ts";
 import type { FeedListener } from "../store/changes/feed.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 
@@ -40,13 +40,13 @@ export class TableDigester {
   /** The work so far, in bytes. */
   work = 0;
   readonly #store: EmbeddedStore;
-  readonly #databases: readonly Ranges[];
+  readonly #databases: Ranges[];
   #listener: FeedListener | undefined;
   #sum = 0n;
 
   constructor(store: EmbeddedStore, horizon?: number) {
     this.#store = store;
-    this.#databases = store.databases.map(({ size }) => rangesFor(size));
+    this.#databases = store.usedDatabases.map(({ size }) => rangesFor(size));
     this.horizon = horizon ?? Math.ceil(store.now + BASE_MS + KEY_MS * keysOf(store));
   }
 
@@ -73,6 +73,9 @@ export class TableDigester {
   step(work: number): TableDigest | undefined {
     const { changes, types, walkArea } = this.#store;
     changes.report();
+    for (const { size } of this.#store.usedDatabases.slice(this.#databases.length)) {
+      this.#databases.push(rangesFor(size));
+    }
     const end = this.work + work;
     for (const [database, ranges] of this.#databases.entries()) {
       const { width, sums, isFresh } = ranges;
@@ -103,7 +106,8 @@ export class TableDigester {
       const type = frames[at + FRAME_AT.type];
       if (type === FRAME.floor) this.#databases.forEach(markAllStale);
       if (type !== FRAME.write) continue;
-      const ranges = this.#databases[frames[at + FRAME_AT.flags]! & DATABASE_MASK]!;
+      const ranges = this.#databases[frameDatabase(frames, at)];
+      if (ranges === undefined) continue;
       const key = frames.byteOffset + at + FRAME_BYTES.key;
       const hash = this.#store.types.hashOfKey(key, u32At(frames, at + FRAME_AT.keyLength)) >>> 0;
       const range = Math.floor(hash / ranges.width);
@@ -113,8 +117,8 @@ export class TableDigester {
   }
 }
 
-export const keysOf = ({ databases }: EmbeddedStore): number =>
-  databases.reduce((sum, { size }) => sum + size, 0);
+export const keysOf = ({ usedDatabases }: EmbeddedStore): number =>
+  usedDatabases.reduce((sum, { size }) => sum + size, 0);
 
 /**
  * Compares a table that does not change with a digest, and yields after each millisecond of work.

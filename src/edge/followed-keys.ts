@@ -27,7 +27,7 @@ import { isPermanent } from "../client/stream-client.ts";
 export interface FollowOptions {
   readonly prefix?: string | readonly string[];
   readonly keys?: readonly string[];
-  /** The database number, from 0 to 15. Default: 0. */
+  /** The database number. Default: 0. */
   readonly database?: number;
   /** Stops following when aborted. */
   readonly signal?: AbortSignal;

@@ -5,7 +5,6 @@ import type { RespWriter } from "../codec/resp-writer.ts";
 import { readInteger } from "../commands/parse.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, type CommandFacts, NO_KEYS } from "../store/command.ts";
-import { DATABASES } from "../store/kernel/kernel.ts";
 
 export const ECHO: CommandFacts = {
   name: "echo",
@@ -46,7 +45,7 @@ export const SELECT: CommandFacts = {
   group: "connection",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Selects a database (0 to 15) for the connection.",
+  summary: "Selects a database for the connection.",
   ofConnection: true,
   isForAnyTicket: true,
   redisServer: { way: "select" },
@@ -144,15 +143,15 @@ export function readWaitaof(args: Arguments) {
   return { wanted, replicas, timeoutMs };
 }
 
-/** Returns the database that the arguments of SELECT name. Throws CommandError. */
-export function selectedBy(args: Arguments): number {
+/** Returns the database that the arguments of SELECT name, of `count`. Throws CommandError. */
+export function selectedBy(args: Arguments, count: number): number {
   const index = readInteger(args, 1);
   if (BigInt.asIntN(32, index) !== index) {
     throw new CommandError(
       "ERR value is out of range, value must between -2147483648 and 2147483647",
     );
   }
-  if (index < 0n || index >= DATABASES) throw new CommandError("ERR DB index is out of range");
+  if (index < 0n || index >= count) throw new CommandError("ERR DB index is out of range");
   return Number(index);
 }
 

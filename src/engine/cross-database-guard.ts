@@ -3,9 +3,11 @@
  * table, so data moved from one kind to the other would be unreachable. Such a command is refused
  * before it changes anything.
  */
+
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/command.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
+import { isStrictIn } from "../store/strict-setting.ts";
 
 /** Throws CommandError if the command must be refused. `from` is the client's selected database. */
 type Check = (guard: CrossDatabaseGuard, from: number, args: Arguments) => void;
@@ -76,7 +78,7 @@ export class LogScriptGuard extends CrossDatabaseGuard {
   }
 
   override checkOfScript(from: number, fullName: string, args: Arguments): void {
-    if (this.#initial.has(from)) super.checkOfScript(from, fullName, args);
+    if (isStrictIn(this.#initial, from)) super.checkOfScript(from, fullName, args);
     else if (fullName === "select" || CHECKS.has(fullName)) {
       try {
         new CrossDatabaseGuard(new Set([from])).checkOfScript(from, fullName, args);

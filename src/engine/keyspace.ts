@@ -6,8 +6,9 @@ import type { Arguments } from "../store/arguments.ts";
 import type { FollowedKeys } from "../store/changes/followers.ts";
 import type { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
+import type { Database } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { DATABASES } from "../store/kernel/kernel.ts";
+import { DATABASES, MAX_DATABASES } from "../store/kernel/kernel.ts";
 import type { Client } from "./client.ts";
 import type { CommandRow } from "./command-table.ts";
 import { CrossDatabaseGuard } from "./cross-database-guard.ts";
@@ -35,6 +36,8 @@ export interface Keyspace<C extends Client = Client> {
     readonly covered: Promise<{ readonly since: number; release(): void }>;
     release(): void;
   };
+  /** Set if the number of databases is not that of the node's own table. */
+  readonly databaseCount?: number;
   covers(database: number): boolean;
   /** Throws CommandError or OutOfMemory if the command may neither run nor be queued now. */
   admit(client: C, row: CommandRow, args: Arguments): void;
@@ -90,13 +93,24 @@ export class Keyspaces<C extends Client = Client> {
 
   /** Gives `others` the databases that they cover now. The node's own keyspace has the rest. */
   assign(others: readonly Keyspace<C>[]): void {
-    const databases = Array.from({ length: DATABASES }, (_, index) => index);
+    const databases = Array.from({ length: MAX_DATABASES }, (_, index) => index);
     const own = this.#own;
     this.all = [own, ...others];
     this.#byDatabase = databases.map((index) => others.find((one) => one.covers(index)) ?? own);
     this.guard = new CrossDatabaseGuard(
-      new Set(databases.filter((index) => this.of(index) !== own)),
+      new Set(databases.filter((index) => index < DATABASES && this.of(index) !== own)),
     );
+  }
+
+  /** The number of databases that clients can select. With strict databases, it can rise. */
+  get count(): number {
+    return this.of(0).databaseCount ?? this.#own.store!.databases.length;
+  }
+
+  /** Returns the databases that have ever had data on this node, and at least the first 16. */
+  get used(): readonly Database[] {
+    const { length } = this.storeOf(0).usedDatabases;
+    return Array.from({ length }, (_, index) => this.storeOf(index).databases[index]!);
   }
 
   of(database: number): Keyspace<C> {

@@ -15,6 +15,7 @@ import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/command.ts";
 import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import type { CommandRow } from "./command-table.ts";
 import { encodeRequest, type LateWrite } from "./kernel-driver.ts";
 
@@ -86,6 +87,7 @@ const ENTRY_BYTES = { command: 16, key: 256 } as const;
 export class Transaction {
   /** The queued requests, one after the other, and the offset at which each ends. */
   #requests: GrowingBytes;
+  #databases: number = DATABASES;
   readonly #ends: number[] = [];
   readonly #commands: Uint8Array[][] = [];
   /** The full name of each command, in lower case. */
@@ -134,11 +136,14 @@ export class Transaction {
     return { name: this.names[index]!, request };
   }
 
-  add(row: CommandRow, args: Arguments): void {
+  /** `databases` is the number of databases that SELECT accepts. */
+  add(row: CommandRow, args: Arguments, databases: number = DATABASES): void {
     if (this.broken) return;
     this.#append(args);
     this.names.push(row.fullName);
-    const selected = row.fullName === "select" ? selectedBy("select", args.views()) : undefined;
+    this.#databases = databases;
+    const isSelect = row.fullName === "select";
+    const selected = isSelect ? selectedBy("select", args.views(), databases) : undefined;
     if (selected !== undefined) this.selected.push(selected);
     this.bytes += args.totalBytes;
     if (row.write) this.writes = true;
@@ -166,7 +171,7 @@ export class Transaction {
     const onKeys: QueuedCommand[] = [];
     const places = this.commands.map((args, index) => {
       const name = this.names[index]!;
-      database = selectedBy(name, args) ?? database;
+      database = selectedBy(name, args, this.#databases) ?? database;
       return isOnKeys(name, args) ? onKeys.push({ database, args }) - 1 : undefined;
     });
     const merge: SplitTransaction["merge"] = (replies, runQueued) => (reply) => {
@@ -192,10 +197,10 @@ export class Transaction {
 }
 
 /** Returns the database that a command selects. Undefined if it is not a valid SELECT. */
-function selectedBy(name: string, args: readonly Uint8Array[]): number | undefined {
+function selectedBy(name: string, args: readonly Uint8Array[], count: number): number | undefined {
   if (name !== "select") return undefined;
   const text = latin1(args[1]!);
-  return /^(?:[0-9]|1[0-5])$/.test(text) ? Number(text) : undefined;
+  return /^(?:0|[1-9]\d*)$/.test(text) && Number(text) < count ? Number(text) : undefined;
 }
 
 /**

@@ -4,7 +4,7 @@
  * integers are little-endian, and numbers before fields are byte offsets.
  *
  *   header          0 u32 total length   4 u8 type   5 u8 flags (upper 4 bits) and database
- *                   (lower 4 bits)   6 u16 aux
+ *                   (lower 4 bits)   6 u8 aux   7 u8 upper 4 bits of the database
  *
  *   WRITE    0x10   8 u64 stamp   16 u64 expiry << 16 | node   24 u32 key length   28 key, value
  *   READ     0x11   8 u64 stamp   16 u64 node   24 u32 key length   28 key, digest, elements
@@ -33,10 +33,6 @@ import { TAG } from "../base/layouts/records.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
 
 export { FRAME, FRAME_BYTES, FRAME_FIRST_OF, FRAME_FLAG } from "../base/layouts/frames.ts";
-
-/** Masks for the flags and the database number, which share one header byte. */
-export const FLAGS_MASK = FRAME_MASK.flags;
-export const DATABASE_MASK = FRAME_MASK.database;
 
 /** Length of the digest that follows the key in a READ frame. */
 const DIGEST_BYTES = 8;
@@ -103,18 +99,33 @@ export function frameHead(bytes: Uint8Array, at = 0) {
   return {
     length: u32At(bytes, at),
     type: bytes[at + FRAME_AT.type]!,
-    flags: bytes[at + FRAME_AT.flags]! & FLAGS_MASK,
-    database: bytes[at + FRAME_AT.flags]! & DATABASE_MASK,
-    aux: bytes[at + FRAME_AT.aux]! | (bytes[at + FRAME_AT.aux + 1]! << 8),
+    flags: bytes[at + FRAME_AT.flags]! & FRAME_MASK.flags,
+    database: frameDatabase(bytes, at),
+    aux: bytes[at + FRAME_AT.aux]!,
   };
 }
 
+/** Returns the database of the frame that starts at `at`. */
+export const frameDatabase = (bytes: Uint8Array, at = 0): number =>
+  (bytes[at + FRAME_AT.flags]! & FRAME_MASK.database) | (bytes[at + FRAME_AT.highDatabase]! << 4);
+
+/** Writes the flags and the database of the frame that starts at `at`. */
+export function setFlagsAndDatabase(
+  bytes: Uint8Array,
+  at: number,
+  flags: number,
+  database: number,
+): void {
+  bytes[at + FRAME_AT.flags] = flags | (database & FRAME_MASK.database);
+  bytes[at + FRAME_AT.highDatabase] = database >> 4;
+}
+
 /** Allocates a frame of `length` bytes and writes its header. */
-export function newFrame(length: number, type: number, flagsAndDatabase = 0): Uint8Array {
+export function newFrame(length: number, type: number, database = 0, flags = 0): Uint8Array {
   const frame = new Uint8Array(length);
   setU32(frame, 0, length);
   frame[FRAME_AT.type] = type;
-  frame[FRAME_AT.flags] = flagsAndDatabase;
+  setFlagsAndDatabase(frame, 0, flags, database);
   return frame;
 }
 
@@ -128,7 +139,7 @@ export function encodeWrite(write: WriteFrame): Uint8Array {
 export function encodeWriteHead(write: WriteFrame, spareBytes = 0): Uint8Array {
   const { database, flags, stamp, expiry, node, key, value } = write;
   const headBytes = FRAME_BYTES.key + key.length;
-  const frame = newFrame(headBytes + spareBytes, FRAME.write, flags | database);
+  const frame = newFrame(headBytes + spareBytes, FRAME.write, database, flags);
   setU32(frame, 0, headBytes + value.length);
   setKey(frame, stamp, (expiry << 16n) | BigInt(node), key);
   return frame;
@@ -171,7 +182,7 @@ export function encodeRead(read: ReadFrame): Uint8Array {
   const digestEnd = keyEnd + (digest === undefined ? 0 : DIGEST_BYTES);
   const list = elements && new FieldWriter().list(elements).done();
   const kind = list === undefined ? flags : flags | FRAME_FLAG.object;
-  const frame = newFrame(digestEnd + (list?.length ?? 0), FRAME.read, kind | database);
+  const frame = newFrame(digestEnd + (list?.length ?? 0), FRAME.read, database, kind);
   setKey(frame, stamp, BigInt(node), key);
   if (digest !== undefined) view(frame).setBigUint64(keyEnd, digest, true);
   if (list !== undefined) frame.set(list, digestEnd);

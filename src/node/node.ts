@@ -25,6 +25,7 @@ import { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { Persistence } from "../store/persistence.ts";
 import type { ProxyBackend, ProxyNode } from "./backend.ts";
 import { requireUseOfCounters } from "./counter-rule.ts";
+import { fitDatabases, limitDatabases } from "./database-rule.ts";
 import type { Membership, NodeConfig } from "./membership.ts";
 import { NodeMap, type NodeMapParts } from "./node-map.ts";
 import type { Keeping, PersistedStore } from "./open-disk-table.ts";
@@ -146,6 +147,7 @@ export class RingletNode {
       store: loaded?.store ?? makeStore(),
       keeper: undefined,
     };
+    fitDatabases(store, settings);
     this.store = store;
     traps.arm();
     this.updateClock();
@@ -330,10 +332,9 @@ interface NodeBasis extends Keeping {
 function basisOf(parts: NodeParts): NodeBasis {
   const { log, loaded, share } = parts;
   const settings = new Settings(parts.settings, parts.defaults, parts.runtime.advice);
-  requireUseOfCounters(settings, {
-    isMember: parts.cluster !== undefined,
-    hasBackend: parts.backend !== undefined,
-  });
+  const mode = { isMember: parts.cluster !== undefined, hasBackend: parts.backend !== undefined };
+  requireUseOfCounters(settings, mode);
+  limitDatabases(settings, mode, log);
   const traps = loaded?.traps ?? new TrapGuard(log);
   const kernel = traps.watch(parts.kernel);
   const contained = traps.contain(parts.runtime);

@@ -16,7 +16,9 @@ import { PersistedTable, type PersistedTableParts } from "../store/disk/persiste
 import type { Restored } from "../store/disk/restore.ts";
 import type { MemberFacts } from "../store/disk/table-files.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { MAX_DATABASES } from "../store/kernel/kernel.ts";
 import { resultOf } from "../store/slices/computation.ts";
+import { fitDatabases } from "./database-rule.ts";
 import { restoredTable } from "./restored-table.ts";
 
 /** The parts of a node that are needed to load and persist its table. */
@@ -87,7 +89,13 @@ function* openingTable(
   parts: Keeping,
   options: TableOptions,
 ): Pausable<PersistedStore> {
-  const { runtime, log, settings, makeStore, share } = parts;
+  const { runtime, log, settings, share } = parts;
+  // The files may have any database, whatever the setting is now.
+  const makeStore = () => {
+    const store = parts.makeStore();
+    if (!store.hasRingKernel) store.setDatabaseCount(MAX_DATABASES);
+    return store;
+  };
   const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
   const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
@@ -105,6 +113,7 @@ function* openingTable(
     acceptsLoss: settings.get("acceptDataLoss"),
   });
   const store = options.replacement ?? stored;
+  fitDatabases(store, settings);
   const ms = Math.round(runtime.monotonic() - startedAt);
   const { records, tableBytes, changedBytes } = restored;
   const bytes = tableBytes + changedBytes;

@@ -14,7 +14,7 @@ import {
 import { SettingError } from "../base/settings/setting-error.ts";
 import { type AnyFormat, REPLY_FORMATS } from "../client/reply-format.ts";
 import { MAX_PAGE_PREFIXES } from "../store/changes/sync-protocol.ts";
-import { DATABASES } from "../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../store/kernel/kernel.ts";
 
 export interface OfflinePageOptions {
   /**
@@ -34,7 +34,7 @@ export interface OfflinePageOptions {
    * connection. Use a different name for each user and each server. Default: "ringlet".
    */
   readonly name?: string | undefined;
-  /** The database number on the server, from 0 to 15. Default: 0. */
+  /** The database number on the server. Default: 0. */
   readonly database?: number | undefined;
   /** The maximum memory that the keys under the prefixes may use. Default: "32mb". */
   readonly maxBytes?: SizeOption | undefined;
@@ -111,7 +111,7 @@ const READERS = {
   prefixes: texts,
   password: passwordOf,
   name: text,
-  database: wholeNumber(0, DATABASES - 1),
+  database: wholeNumber(0, MAX_DATABASES - 1),
   maxBytes: size(1024, 256 * MIB),
   maxPendingWrites: wholeNumber(1, 100_000),
   as: choice(REPLY_FORMATS),

@@ -2,7 +2,7 @@
 // states. The elements are passed to the kernel in the frames that are also used on disk
 // (assembly/kernel/disk/elements.ts). All frames have the same stamp, so the kernel adds them up.
 
-import { FRAME, FRAME_FLAG } from "../link/frame.ts";
+import { FRAME, FRAME_FLAG, setFlagsAndDatabase } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KIND, TAKEN } from "../store/kernel/kernel-types.ts";
 import { mintStamp } from "../store/records.ts";
@@ -132,8 +132,8 @@ export class NewCollection {
     const area = this.#area;
     data.setUint32(area, this.#at - area, true);
     bytes[area + 4] = FRAME.write;
-    bytes[area + 5] = FRAME_FLAG.object | database;
-    data.setUint16(area + 6, AUX_ELEMENTS.whole, true);
+    setFlagsAndDatabase(bytes, area, FRAME_FLAG.object, database);
+    bytes[area + 6] = AUX_ELEMENTS.whole;
     data.setBigUint64(area + 8, this.#stamp, true);
     data.setBigUint64(area + 16, this.#expiryAndNode, true);
     data.setUint32(area + 24, key.length, true);

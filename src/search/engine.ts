@@ -38,7 +38,7 @@ export class SearchEngine implements SearchRunner {
   readonly #runtime: SearchRuntime;
   readonly #cursors: Cursors;
   readonly #settings: Settings;
-  readonly #sources: readonly LocalSource[];
+  readonly #sources = new Map<number, LocalSource>();
   #isClosed = false;
 
   /**
@@ -56,17 +56,21 @@ export class SearchEngine implements SearchRunner {
       new Stemmers(loadStemmers, store.advice),
     );
     this.#cursors = new Cursors(runtime, this.indexes.queryMemory);
-    const sources = store.databases.map(
-      ({ index }) => new LocalSource(this.indexes, runtime, index),
-    );
-    this.#sources = sources;
+    for (const { index } of store.usedDatabases) this.#sourceAt(index);
     catalogOf(store).onChange = (database) => {
-      sources[database]!.followCatalog();
+      this.#sourceAt(database).followCatalog();
       this.chargeWords(catalogOf(store).words);
     };
     this.chargeWords(catalogOf(store).words);
-    this.sourceOf = ({ database }) => sources[database.index]!;
+    this.sourceOf = ({ database }) => this.#sourceAt(database.index);
     store.search = this;
+  }
+
+  #sourceAt(database: number): LocalSource {
+    const source =
+      this.#sources.get(database) ?? new LocalSource(this.indexes, this.#runtime, database);
+    this.#sources.set(database, source);
+    return source;
   }
 
   run(call: Call, command: Command): void {
@@ -118,7 +122,7 @@ export class SearchEngine implements SearchRunner {
   }
 
   followLogVersion(): void {
-    for (const source of this.#sources) source.followCatalog();
+    for (const source of this.#sources.values()) source.followCatalog();
   }
 
   /** Counts word lists, and further bytes that they need, against the memory limit. */

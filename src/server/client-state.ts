@@ -233,7 +233,7 @@ export class ClientState implements Client {
     this.#writeFlags();
   }
 
-  /** The selected database, 0–15. */
+  /** The selected database. */
   get database(): number {
     return this.#database;
   }

@@ -48,7 +48,6 @@ const ENCRYPTED_KEY = "encrypted keys are not supported: decrypt the key with op
 
 /** Constant parameters: the Redis name, the value, and the reason why it cannot be changed. */
 const FIXED: readonly (readonly [name: string, value: string, why: string])[] = [
-  ["databases", "16", "can't set immutable config: there are always 16"],
   ["daemonize", "no", "can't set immutable config: a node always runs in the foreground"],
   ["hz", "10", "background work runs 10 times a second while there is any"],
   ["maxmemory-samples", "10", "eviction always compares 10 keys"],
@@ -209,8 +208,17 @@ const PERCENTILES: Parameter = {
   parse: (text) => ({ latencyPercentiles: parsePercentiles(text).join(" ") }),
 };
 
+const DATABASES: Parameter = {
+  ...settingParameter("databases"),
+  parse: (text, settings) => {
+    if (text === String(settings.get("databases"))) return {};
+    throw new FixedParameter("can't set immutable config");
+  },
+};
+
 /** Settings whose Redis parameter has a different format. */
 const WRITTEN_OTHERWISE: Readonly<Partial<Record<SettingName, Parameter>>> = {
+  databases: DATABASES,
   outputLimitBytes: OUTPUT_LIMIT,
   keyspaceEvents: EVENTS,
   latencyPercentiles: PERCENTILES,

@@ -24,6 +24,7 @@ import type { ChangeFeed } from "../store/changes/feed.ts";
 import { wrongArity } from "../store/command.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import { replyTooLong } from "../store/reply.ts";
 import { Slicer } from "../store/slices/slicer.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
@@ -236,7 +237,21 @@ export class Dispatcher implements CommandHost {
       clients.onAdd(({ session }) => session.keepStrict(this.#strictDatabases));
       strict.attach({ clients, monitors, publish: (...words) => void channels.deliver(...words) });
       this.clustering.useStrict(strict);
+      strict.machine.onDatabaseCount(() => this.#followDatabaseCount());
     });
+  }
+
+  /** The sessions whose SELECT has waited for its database. */
+  readonly #awaitedDatabase = new WeakSet<ClientState>();
+  #databaseCount: number = DATABASES;
+
+  #followDatabaseCount(): void {
+    const { count } = this.keyspaces;
+    if (count === this.#databaseCount) return;
+    this.#databaseCount = count;
+    // The number falls only when this member's state is dropped, or replaced by an earlier one.
+    for (const client of this.clients) if (client.session.database >= count) client.kill(false);
+    this.tracking.keyspacesChanged();
   }
 
   readonly #strictDatabases: StrictDatabases = {
@@ -326,6 +341,7 @@ export class Dispatcher implements CommandHost {
       this.#untilInformed(session, args) ??
       this.#untilChecked(args) ??
       this.#untilLogVersion(session, args) ??
+      this.#untilDatabase(session, args) ??
       (session.isTrusted ? undefined : this.access.untilCurrent()) ??
       (session.authenticated ? this.untilLinked?.(this.#rowOf(args)?.fullName ?? "") : undefined) ??
       this.fence?.hold(session, this.#rowOf(args), args) ??
@@ -366,6 +382,16 @@ export class Dispatcher implements CommandHost {
     const { strict } = this;
     if (!strict?.covers(session.database)) return undefined;
     return strict.versionWait?.of(() => this.#rowOf(args));
+  }
+
+  /** Delays SELECT, once, while the strict databases may be about to get the database. */
+  #untilDatabase(session: ClientState, args: Arguments): Promise<void> | undefined {
+    const wait = this.strict?.databaseWait;
+    if (wait === undefined || args.length !== 2 || args.word(0) !== "select") return undefined;
+    if (this.#awaitedDatabase.delete(session)) return undefined;
+    const promise = wait.until(Number(args.text(1)));
+    if (promise !== undefined) this.#awaitedDatabase.add(session);
+    return promise;
   }
 
   /** The table's changes, while a script has writes that a standalone node has yet to store. */
@@ -472,7 +498,7 @@ export class Dispatcher implements CommandHost {
     if (!this.#inTransaction && session.observer?.wasShown() !== true && this.monitors.isActive)
       this.monitors.report(session, row, args);
     if (session.transaction !== undefined && !row.facts.isRunInMulti) {
-      session.transaction.add(row, args);
+      session.transaction.add(row, args, this.keyspaces.count);
       reply.simple("QUEUED");
       return undefined;
     }

@@ -103,7 +103,7 @@ export class NodeActivity {
     this.#node = node;
     this.sweeps = new SweepStatistics(() => runtime.monotonic());
     store.sweeps = this.sweeps;
-    const keys = store.databases.reduce((sum, { size }) => sum + size, 0);
+    const keys = store.usedDatabases.reduce((sum, { size }) => sum + size, 0);
     this.loaded = { keys, expired: store.counter("expired") };
   }
 

@@ -105,7 +105,7 @@ function saveSubscriptions({ names }: Subscriber): SavedSession["subscriptions"]
 
 /**
  * Restores a saved state on a new connection, and sends nothing. Returns the reason to close the
- * connection if its login is no longer valid.
+ * connection if its login is no longer valid, or this node lacks its database.
  */
 export function restoreSession(
   host: CommandHost,
@@ -117,6 +117,7 @@ export function restoreSession(
   const { login, subscriptions } = saved;
   // The client can continue its series on another connection, even if this one is closed.
   if (saved.series !== undefined) session.writeSeries = host.writeSeries.restore(saved.series);
+  if ((saved.fields.database ?? 0) >= host.keyspaces.count) return "database";
   if (login === undefined) session.dismiss();
   else if (typeof login === "string") {
     if (login !== prints.password) return "password";

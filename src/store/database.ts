@@ -11,7 +11,7 @@ import type { Entry, Key, Table } from "./table.ts";
 export type { Entry, Key, Table } from "./table.ts";
 
 /**
- * One of the 16 databases of the embedded store. Entries expire when they are looked up, and every
+ * One of the databases of the embedded store. Entries expire when they are looked up, and every
  * write issues a stamp. An Entry passed to a method must come from a find() after the last write.
  */
 export class Database extends EntryReader {

@@ -57,6 +57,8 @@ export interface EmbeddedStoreOptions {
    * True if deletions leave tombstones. A ring member needs them, and a standalone node does not.
    */
   readonly tombstones?: boolean;
+  /** The number of databases. Only the standalone kernel can have more than 16. */
+  readonly databases?: number;
 }
 
 /** The largest collection for which OBJECT ENCODING reports a packed encoding. */
@@ -149,7 +151,8 @@ export class EmbeddedStore implements Table {
   hostExpiredFields = 0;
   /** Measures active expiry. Undefined unless the store is served to clients. */
   sweeps: SweepStatistics | undefined;
-  readonly databases: readonly Database[];
+  databases: readonly Database[] = [];
+  #usedDatabases: readonly Database[] = [];
   /**
    * Hidden keys, for collections that are being built or taken apart. See slices/staging-key.ts.
    */
@@ -229,8 +232,36 @@ export class EmbeddedStore implements Table {
     this.trackAccessesFor(this.#maxMemoryPolicy);
     this.setMaxBulk(options.maxBulkBytes ?? DEFAULT_MAX_BULK_BYTES);
     this.walkArea = kernel.takePages(1, 1) >>> 0;
-    this.databases = Array.from({ length: DATABASES }, (_, index) => new Database(this, index));
-    this.staging = new Database(this, DATABASE_NUMBER.staging);
+    this.setDatabaseCount(options.databases ?? DATABASES);
+    const { staging, loneStaging } = DATABASE_NUMBER;
+    this.staging = new Database(this, this.hasRingKernel ? staging : loneStaging);
+  }
+
+  /** Adds databases, or removes the last ones, which must be empty. */
+  setDatabaseCount(count: number): void {
+    const before = this.databases;
+    this.databases = Array.from({ length: count }, (_, at) => before[at] ?? new Database(this, at));
+  }
+
+  /** The first databases, at least 16, after which all are empty. Periodic work visits only these. */
+  get usedDatabases(): readonly Database[] {
+    const { databases } = this;
+    if (databases.length === DATABASES) return databases;
+    const count = Math.min(this.#usedCount, databases.length);
+    if (this.#usedDatabases.length !== count) this.#usedDatabases = databases.slice(0, count);
+    return this.#usedDatabases;
+  }
+
+  /** True once the table or its files have anything of a database above 15, which needs new formats. */
+  get hasUsedHighDatabases(): boolean {
+    return this.#usedCount > DATABASES;
+  }
+
+  get #usedCount(): number {
+    if (this.hasRingKernel) return DATABASES;
+    const { types, indexCatalog, devices } = this;
+    const last = Math.max(indexCatalog?.lastDatabase ?? 0, devices?.lastDatabase ?? 0);
+    return Math.max(types.usedDatabases(), last + 1);
   }
 
   /** The rules that commands follow, one of LOG_VERSION. Strict databases set it from their log. */
@@ -701,7 +732,8 @@ export class EmbeddedStore implements Table {
 
   /** Removes every entry of every database. */
   flushAll(): void {
-    for (const database of this.databases) database.flush();
+    // The flush of an unused database would be the first frame that needs a new format.
+    for (const database of this.usedDatabases) database.flush();
   }
 }
 

@@ -1,7 +1,7 @@
 /** Determines the fsync policy of a database, whose default depends on whether it is strict. */
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import { strictDatabasesIn } from "./strict-setting.ts";
+import { isStrictIn, strictDatabasesIn } from "./strict-setting.ts";
 
 type Policy = SettingValues["fsync"];
 
@@ -11,7 +11,9 @@ export const strictFsync = (settings: Settings): Policy =>
 
 /** Returns the policy in force for a database. */
 export function fsyncOf(settings: Settings, database: number): Policy {
-  return persistedStrict(settings).has(database) ? strictFsync(settings) : settings.get("fsync");
+  return isStrictIn(persistedStrict(settings), database)
+    ? strictFsync(settings)
+    : settings.get("fsync");
 }
 
 /** Returns true if the strict databases have another policy than the other databases. */

@@ -47,9 +47,9 @@ export class IdleWork {
     this.#wasUsed = false;
     store.onNextUse = this.#onUse;
     if (wasUsed || store.changes.isHeld || this.#compacts()) return 0;
-    const { kernel, types, databases, now } = store;
+    const { kernel, types, usedDatabases, now } = store;
     if (now < this.#nextExpiry) return this.#nextExpiry - now;
-    const volatile = databases.filter(
+    const volatile = usedDatabases.filter(
       ({ index }) => kernel.volatileCount(index) + types.withFieldsCount(index) !== 0,
     );
     if (!expiring || volatile.length === 0) return Number.POSITIVE_INFINITY;

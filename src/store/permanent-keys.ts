@@ -7,7 +7,7 @@ import type { Database } from "./database.ts";
 
 /** The parts of an EmbeddedStore that the scan uses. */
 interface ScannedTable {
-  readonly databases: readonly Database[];
+  readonly usedDatabases: readonly Database[];
   counter(name: "changes"): number;
 }
 
@@ -35,7 +35,7 @@ export class PermanentKeys {
   /** Continues the scan, and returns the share, from 0 to 1. */
   share(): number {
     let [keys, expiring] = [0, 0];
-    for (const { size, volatileSize } of this.#store.databases) {
+    for (const { size, volatileSize } of this.#store.usedDatabases) {
       keys += size;
       expiring += volatileSize;
     }
@@ -50,7 +50,7 @@ export class PermanentKeys {
   }
 
   #scan(): void {
-    const { databases } = this.#store;
+    const databases = this.#store.usedDatabases;
     if (this.#database === 0 && this.#cursor === 0) {
       this.#changes.atStart = this.#store.counter("changes");
       if (this.#changes.atStart === this.#changes.ofComplete) return;

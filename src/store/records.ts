@@ -1,7 +1,7 @@
 // Raw access to the records of the kernel's table, including tombstones and expired records, and to
 // the table's stamps.
 
-import { TAG } from "../base/layouts/records.ts";
+import { LONE_NODE, TAG } from "../base/layouts/records.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { OLDEST, type Stamp, stampFrom } from "./replication/stamp.ts";
 import type { Entry, Key, Table } from "./table.ts";
@@ -13,9 +13,19 @@ export function peekRecord(store: Table, database: number, key: Key): Entry {
 
 /** Returns the stamp of a record. */
 export function stampOfRecord(store: Table, entry: Entry): Stamp {
-  const { memory, records } = store;
+  const mask = store.hasRingKernel ? 0xffff : LONE_NODE.node;
+  return stampFrom(stampTime(store, entry), nodeField(store, entry) & mask);
+}
+
+/** Returns the database of a record outside a ring. */
+export function databaseOfRecord(store: Table, entry: Entry): number {
+  const high = (nodeField(store, entry) & LONE_NODE.database) >> 8;
+  return high | (flagsOf(store, entry) & RECORD.database);
+}
+
+function nodeField({ memory, records }: Table, entry: Entry): number {
   const at = records.expiry(memory.words, entry);
-  return stampFrom(stampTime(store, entry), at === 0 ? 0 : memory.data.getUint16(at, true));
+  return at === 0 ? 0 : memory.data.getUint16(at, true);
 }
 
 /** Returns the clock value of a record's stamp, without the node. */

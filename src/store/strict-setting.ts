@@ -19,6 +19,10 @@ export function strictDatabasesIn(setting: string): ReadonlySet<number> {
   return new Set(numbers);
 }
 
+/** Returns true if a database is among `strict`. Higher databases exist only if all 16 are strict. */
+export const isStrictIn = (strict: ReadonlySet<number>, database: number): boolean =>
+  database < DATABASES ? strict.has(database) : strict.size === DATABASES;
+
 /** Returns the canonical form of the setting, for comparison between members. "" means none. */
 export const strictNameOf = (setting: string): string =>
   [...strictDatabasesIn(setting)].sort((one, other) => one - other).join(",");

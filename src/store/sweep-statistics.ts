@@ -3,7 +3,7 @@
 import type { Database } from "./database.ts";
 
 interface SweptTable {
-  readonly databases: readonly Database[];
+  readonly usedDatabases: readonly Database[];
   counter(name: "tablePages"): number;
 }
 
@@ -37,7 +37,7 @@ export class SweepStatistics {
   /** Calls `sweep`, which checks `slots` slots of `store` and returns the number of expired keys. */
   measure(store: SweptTable, slots: number, sweep: () => number): void {
     let volatile = 0;
-    for (const database of store.databases) {
+    for (const database of store.usedDatabases) {
       volatile += database.volatileSize + database.withFieldsSize;
     }
     const start = this.#monotonic();

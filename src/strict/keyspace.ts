@@ -33,9 +33,11 @@ import { DIRECTORY_LOST } from "../store/disk/disk.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { minFreeBytes } from "../store/fullness.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
+import { isStrictIn } from "../store/strict-setting.ts";
 import type { BackupReports } from "./backup-reports.ts";
 import { BlockedClient } from "./clients/blocked-client.ts";
 import { ClientTransactions, MIXED_KINDS } from "./clients/client-transactions.ts";
+import type { DatabaseWait } from "./clients/database-wait.ts";
 import { FramedRuns } from "./clients/framed-runs.ts";
 import type { Freshness } from "./clients/freshness.ts";
 import { plainCommandOf } from "./clients/plain-commands.ts";
@@ -83,6 +85,7 @@ export interface DatabasesParts {
   readonly space?: MajoritySpace | undefined;
   readonly shards?: Shards | undefined;
   readonly backups?: BackupReports | undefined;
+  readonly databaseWait?: DatabaseWait | undefined;
 }
 
 /** The parts of the server that strict databases report to. */
@@ -127,6 +130,8 @@ export class StrictKeyspace implements Keyspace {
   readonly scanner: RequestScanner;
   /** Undefined with shards, whose logs begin in a version that has all commands. */
   readonly versionWait: VersionWait | undefined;
+  /** Undefined unless all databases are strict, because there are then always 16. */
+  readonly databaseWait: DatabaseWait | undefined;
   readonly counters = new TableCounters(() => this.#lines.counts);
   readonly describe = (host: DescribingHost) => describeStrict(this, host);
   readonly recover = (word: string | undefined) =>
@@ -173,6 +178,7 @@ export class StrictKeyspace implements Keyspace {
     this.#parts = parts;
     this.group = parts.member;
     this.versionWait = parts.shards === undefined ? new VersionWait(parts) : undefined;
+    this.databaseWait = parts.databaseWait;
     this.shards = parts.shards;
     const { disk } = parts;
     this.disk = disk && { isSaved: undefined, sync: () => disk.confirmSync() };
@@ -222,7 +228,11 @@ export class StrictKeyspace implements Keyspace {
   }
 
   covers(database: number): boolean {
-    return this.#parts.databases.has(database);
+    return isStrictIn(this.#parts.databases, database);
+  }
+
+  get databaseCount(): number {
+    return this.databaseWait?.count ?? this.#parts.machine.databaseCount;
   }
 
   /** The backup status that each member has reported. Undefined with shards. */

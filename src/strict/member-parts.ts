@@ -43,6 +43,8 @@ export interface MemberParts {
   readonly maxLogVersion?: number;
   /** Returns true while this member postpones the switch to a newer log version. */
   readonly postpones?: () => boolean;
+  /** Returns the number of databases that the state should have. If omitted, it stays at 16. */
+  readonly wantedDatabases?: (() => number) | undefined;
 }
 
 /** The hooks through which a member takes part in the splits of shards. See split/splits.ts. */

@@ -21,11 +21,13 @@ import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import { BackupReports } from "./backup-reports.ts";
+import { DatabaseWait } from "./clients/database-wait.ts";
 import { Freshness } from "./clients/freshness.ts";
 import { MajoritySpace } from "./disk/majority-space.ts";
 import { StrictStore } from "./disk/strict-store.ts";
 import { StrictKeyspace } from "./keyspace.ts";
 import { FULL_NAME, NAME, SHARD_NAME } from "./left-out.ts";
+import { DatabaseRequests } from "./log/database-requests.ts";
 import { Eviction } from "./machine/eviction.ts";
 import { StrictMachine } from "./machine/machine.ts";
 import { kernelLimit } from "./machine/memory-limits.ts";
@@ -117,6 +119,13 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   if (shards === undefined) node.messages?.follow(messages);
   const store = storeOf(parts, fullName, !isSpare && isSoleFounder({ links, who }));
   const group = shards?.memberParts ?? { fullName, who, links: new OwnLinks(links, fullName, who) };
+  const postpones = () => settings.get("formatUpgrade") === "postpone";
+  const hasShards = shards !== undefined;
+  const setting = settings.get("databases");
+  const requests =
+    initial.size === DATABASES
+      ? new DatabaseRequests({ links, fullName, runtime, machine, setting, hasShards, postpones })
+      : undefined;
   const member = new StrictMember({
     name: NAME,
     labelOf,
@@ -129,7 +138,8 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     store,
     traps,
     withBadLinks: (reason) => node.ring?.withBadLinks(reason) ?? reason,
-    postpones: () => settings.get("formatUpgrade") === "postpone",
+    postpones,
+    wantedDatabases: requests && (() => requests.agreed),
   });
   shards?.attach({ member, machine, store, table });
   node.ring?.keeper.followers.add({
@@ -175,6 +185,12 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     disk: store,
     shards,
     backups: shards === undefined ? new BackupReports(links, runtime) : undefined,
+    databaseWait:
+      requests &&
+      new DatabaseWait({
+        ...{ member, machine, requests, runtime, settings },
+        isSpare: () => shards?.memberParts.isSpare() === true,
+      }),
   });
   opened = all;
   const eviction = new Eviction({
@@ -196,6 +212,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   let luaAt = Number.POSITIVE_INFINITY;
   node.onTick(() => {
     member.runMaintenance();
+    requests?.tick();
     freshness.tick();
     space.tick();
     accesses.tick();

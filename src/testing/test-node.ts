@@ -1,7 +1,9 @@
 /** A standalone node for tests. It starts synchronously, has no listener, and holds no handle. */
+
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import { SILENT } from "../base/logger.ts";
+import { parseSetting } from "../base/settings/settings.ts";
 import { ServedNode } from "../doors/served-node.ts";
 import { RingletNode } from "../node/node.ts";
 import { PROCESS_FACTS } from "../runtime/node/process-facts.ts";
@@ -58,7 +60,7 @@ export class TestNode {
       runtime: this.#clock,
       kernel: loadTypes(),
       log: SILENT,
-      settings: { clusterEnabled, maxBulkBytes: REDIS_MAX_BULK_BYTES },
+      settings: { clusterEnabled, maxBulkBytes: REDIS_MAX_BULK_BYTES, ...databasesOf(file) },
     });
     const loadAll = () => {
       const { nodeCommands, redisValues } = loadCommands();
@@ -116,6 +118,12 @@ export class TestNode {
     this.#served.accept(theirs);
     return ours;
   }
+}
+
+/** A module mapping leaves no place for options, so the setting comes from its variable. */
+function databasesOf({ globals }: TestFile): { databases?: number } {
+  const text = (globals as Partial<typeof globalThis>).process?.env.RINGLET_DATABASES?.trim();
+  return text ? { databases: parseSetting("databases", text) } : {};
 }
 
 function isWaiting({ dispatcher }: ServedNode): boolean {

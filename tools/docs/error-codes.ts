@@ -31,6 +31,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ["DATA_MEMBERS", "The directory needs `--members`."],
     ["DATA_CORRUPT", "A file is [damaged or missing](failures.md#damaged-and-missing-files)."],
     ["DATA_NEWER STRICT_BAD_ENTRY", "A later release wrote the data. Start that release."],
+    ["DATA_DATABASES", "The data uses more databases than the node has. Raise `--databases`."],
     ["DATA_HASH", "Another hash function placed the keys. Set the one that the message names."],
     [
       "DATA_OLD DATA_REPLACED",

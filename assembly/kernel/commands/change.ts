@@ -10,6 +10,7 @@ import {
   FLAG_RAW,
   FLAG_TAGGED,
   isMerged,
+  isPlainIn,
   nextAccess,
   recordBytes,
   recordExpiry,
@@ -117,7 +118,7 @@ function incrementBy(argv: u32, hash: u32, by: i64): i32 {
 function countOn(record: u32, digits: u32, length: u32, value: i64, by: i64): bool {
   const sum = value + by;
   // An overflow also gives a negative sum.
-  if ((value | sum) < 0 || recordFlags(record) != database) return false;
+  if ((value | sum) < 0 || !isPlainIn(record, database)) return false;
   const reply = outNext;
   replyInteger(sum);
   if (outNext - reply != length + 3) {
@@ -125,7 +126,7 @@ function countOn(record: u32, digits: u32, length: u32, value: i64, by: i64): bo
     return false;
   }
   copyCalled(digits, reply + 1, length);
-  recordSetAccess(record, nextAccess(record), database);
+  recordSetAccess(record, nextAccess(record), recordFlags(record));
   entryChanged(record);
   return true;
 }

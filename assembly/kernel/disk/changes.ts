@@ -17,7 +17,8 @@
 
 import { AUX, FRAME_AT } from "../../generated/frames";
 import { journalLength } from "../records/journal";
-import { FRAME_FLOOR, FRAME_TOMBSTONE, FRAME_WRITE, FLOOR_BYTES, putHeader } from "../ring/links/frames";
+import { noteDatabaseUsed } from "../records/databases";
+import { databaseBits, FRAME_FLOOR, FRAME_TOMBSTONE, FRAME_WRITE, FLOOR_BYTES, putHeader } from "../ring/links/frames";
 import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-frames";
 import { now } from "../clock";
 import { RING } from "../features";
@@ -127,18 +128,19 @@ export function noteGone(record: u32, isEvicted: bool): void {
   const bytes = writeBytes(recordKeyLength(record), 0);
   const at = takeFrame(bytes);
   if (at == 0) return;
-  putHeld(at, bytes, FRAME_WRITE, FRAME_TOMBSTONE | recordDatabase(record), record);
-  store<u16>(at, <u16>(recordFlags(record) & FLAG_TOMBSTONE ? AUX_FORGOTTEN : isEvicted ? AUX_EVICTED : AUX_GONE), FRAME_AT.aux);
+  putHeld(at, bytes, FRAME_WRITE, FRAME_TOMBSTONE | databaseBits(recordDatabase(record)), record);
+  store<u8>(at, <u8>(recordFlags(record) & FLAG_TOMBSTONE ? AUX_FORGOTTEN : isEvicted ? AUX_EVICTED : AUX_GONE), FRAME_AT.aux);
   if (recordExpiry(record) > now) store<u64>(at, <u64>recordNode(record), FRAME_AT.expiryAndNode);
 }
 
 /** Records that everything in a database up to a stamp is removed. */
 export function noteFloor(database: u32, stamp: u64, node: u32): void {
+  noteDatabaseUsed(database);
   if (!changesOn) return;
   tellPending();
   const at = takeFrame(FLOOR_BYTES);
   if (at == 0) return;
-  putHeader(at, FLOOR_BYTES, FRAME_FLOOR, database);
+  putHeader(at, FLOOR_BYTES, FRAME_FLOOR, databaseBits(database));
   store<u64>(at, stamp, FRAME_AT.stamp);
   store<u64>(at, <u64>node, FRAME_AT.node);
 }
@@ -165,7 +167,7 @@ function tell(record: u32): void {
   putWrite(at, record, bytes, recordDatabase(record));
   // In the feed, the frame of a hidden counter says that its key is gone.
   if (RING && recordFlags(record) & FLAG_TOMBSTONE) store<u8>(at, load<u8>(at, FRAME_AT.flags) | <u8>FRAME_TOMBSTONE, FRAME_AT.flags);
-  if (load<u16>(at, FRAME_AT.aux) == 0) return;
+  if (load<u8>(at, FRAME_AT.aux) == 0) return;
   if (leftOut == NONE) leftOut = at - frames();
 }
 

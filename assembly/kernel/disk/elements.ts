@@ -19,7 +19,7 @@
 
 import { ELEMENT, ELEMENTS_AT, ELEMENT_AT, ELEMENT_BYTES, LIST_RUN_AT } from "../../generated/collections";
 import { AUX, FRAME_AT } from "../../generated/frames";
-import { FRAME_OBJECT, FRAME_WRITE, KEY_HEADER_BYTES } from "../ring/links/frames";
+import { databaseBits, FRAME_OBJECT, FRAME_WRITE, KEY_HEADER_BYTES } from "../ring/links/frames";
 import { putHeld, writeBytes } from "../ring/links/record-frames";
 import { flagsAt, isLargeAt, kindOf } from "../collections/shape";
 import { expiryOf, nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
@@ -122,8 +122,8 @@ function begin(record: u32): bool {
 
 function putHead(at: u32, record: u32, aux: u32): void {
   const bytes = writeBytes(recordKeyLength(record), 0);
-  putHeld(at, bytes, FRAME_WRITE, FRAME_OBJECT | recordDatabase(record), record);
-  store<u16>(at, <u16>aux, FRAME_AT.aux);
+  putHeld(at, bytes, FRAME_WRITE, FRAME_OBJECT | databaseBits(recordDatabase(record)), record);
+  store<u8>(at, <u8>aux, FRAME_AT.aux);
   store<u32>(at + bytes, kindOf(record) | (flagsAt(recordValue(record)) << 8) | (isLargeAt(record) ? 0x10000 : 0));
 }
 

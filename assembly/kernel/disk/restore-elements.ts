@@ -86,7 +86,7 @@ export function takeElements(frame: u32, hash: u32): i32 {
   let before: u32 = 0;
   let isSameStamp = false;
   const expiry = frameExpiryAndNode(frame) >> 16;
-  const isWhole = <u32>load<u16>(frame, FRAME_AT.aux) == AUX_WHOLE;
+  const isWhole = <u32>load<u8>(frame, FRAME_AT.aux) == AUX_WHOLE;
   const ofKind = <u32>load<u8>(value);
   const isNumbered = load<u8>(value, ELEMENTS_AT.isLarge) != 0;
   let hasExpired = expiry != 0 && expiry <= expiredUpTo;

@@ -10,6 +10,7 @@ import { RING } from "../features";
 import { detachOlder } from "../table/detached";
 import { drop, entryExpire } from "../table/entries";
 import { dropValueIfDue } from "../table/expired-values";
+import { DATABASES, noteDatabaseUsed } from "../records/databases";
 import { keepsTombstones } from "../records/tombstones";
 import { setFloor } from "../merge/flush";
 import { FLAG_OBJECT, recordExpiry, recordFlags, recordNode, recordStamp } from "../records/record";
@@ -78,6 +79,7 @@ export function restoreFrames(at: u32, end: u32): u32 {
     }
     const type = frameType(at);
     if (type >= FRAME_HOST) status = RESTORE_HOST;
+    else if (<u32>load<u8>(at, FRAME_AT.highDatabase) >= DATABASES >> 4) status = RESTORE_BROKEN;
     else if (type == FRAME_FLOOR && length == FLOOR_BYTES) restoreFloor(at);
     else if (type == FRAME_WRITE && length >= KEY_HEADER_BYTES && frameKeyLength(at) <= length - KEY_HEADER_BYTES) status = restoreWrite(at);
     else status = RESTORE_BROKEN;
@@ -119,14 +121,17 @@ export function restoredRecords(): f64 {
 function restoreFloor(frame: u32): void {
   observeStamp(frameStamp(frame));
   const database = frameDatabase(frame);
+  noteDatabaseUsed(database);
   if (keepsTombstones()) setFloor(database, frameStamp(frame), frameNode(frame));
   else if (tableEntries(database) != 0) detachOlder(database, frameStamp(frame), frameNode(frame));
 }
 
 function restoreWrite(frame: u32): u32 {
-  const aux = <u32>load<u16>(frame, FRAME_AT.aux);
+  const aux = <u32>load<u8>(frame, FRAME_AT.aux);
   const flags = frameFlags(frame);
   records++;
+  // The files have this frame, even if it leaves no key.
+  if (!RING) noteDatabaseUsed(frameDatabase(frame));
   observeStamp(frameStamp(frame));
   if (aux == AUX_LEFT_OUT) return RESTORE_DONE;
   if (!RING && flags & FRAME_OBJECT && aux >= AUX_WHOLE) {

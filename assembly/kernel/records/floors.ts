@@ -3,9 +3,11 @@
 //
 //   per database   0 u64 stamp   8 u64 node
 
+import { DATABASES } from "./databases";
+
 const FLOOR_BYTES: u32 = 16;
-const FLOORS: u32 = 16;
-const floors: usize = memory.data(16 * 16, 16);
+const FLOORS: u32 = DATABASES;
+const floors: usize = memory.data(FLOORS * FLOOR_BYTES, 16);
 
 export function floorsInit(): void {
   memory.fill(floors, 0, FLOORS * FLOOR_BYTES);

@@ -15,9 +15,11 @@
 // The stamp belongs to the write that produced the value. A TINY record stores only 56 bits of it.
 // The upper 8 bits are derived from the node's newest stamp, which no record exceeds.
 //
+// The upper 4 bits of the node are those of the database, so records from database 16 on are EXPIRES or LONG.
+//
 // The key's hash is stored only in the index, so compaction recomputes it.
 
-import { LONE_FORM, LONE_HEADER_BYTES, LONE_MASK, LONE_RECORD_AT, LONE_SHIFT } from "../../generated/records";
+import { LONE_FORM, LONE_HEADER_BYTES, LONE_MASK, LONE_NODE, LONE_RECORD_AT, LONE_SHIFT } from "../../generated/records";
 import { lastStamp } from "../clock";
 import { sameBytes } from "../memory/bytes";
 
@@ -53,7 +55,7 @@ const STAMP_MASK: u64 = (1 << 56) - 1;
 
 /**
  * Returns the form for a record with `unused` bytes after its value. `expires` is true if the
- * record has an expiry or another node's stamp.
+ * record has an expiry or another node's stamp, or belongs to a database from 16 on.
  */
 export function formOf(keyLength: u32, valueLength: u32, expires: bool, unused: u32, isTagged: bool): u32 {
   const isShort = keyLength <= MOST_KEY && valueLength <= MOST_VALUE && unused < MOST_UNUSED && !isTagged;
@@ -217,5 +219,7 @@ export function loneSetStamp(record: u32, stamp: u64): void {
 /** Sets the stamp, and also the expiry and node if the record has a field for them. */
 export function loneStampWith(record: u32, stamp: u64, expiryAndNode: u64): void {
   loneSetStamp(record, stamp);
-  if (hasExpiryPlace(record)) store<u64>(record, expiryAndNode, LONE_RECORD_AT.expiry);
+  if (!hasExpiryPlace(record)) return;
+  const mask = <u64>LONE_NODE.database;
+  store<u64>(record, (expiryAndNode & ~mask) | (<u64>load<u16>(record, LONE_RECORD_AT.expiry) & mask), LONE_RECORD_AT.expiry);
 }

@@ -12,7 +12,7 @@
 //
 // lone-record.ts has the layout for a standalone node. The accessors in this file work for both.
 
-import { LONE_RECORD_AT, RECORD, RECORD_AT, RECORD_STATE, TAG } from "../../generated/records";
+import { LONE_NODE, LONE_RECORD_AT, RECORD, RECORD_AT, RECORD_STATE, TAG } from "../../generated/records";
 import { accessClock, countsFrequency } from "../clock";
 import { RING } from "../features";
 import {
@@ -29,6 +29,7 @@ import {
   loneValue,
   loneValueLength,
 } from "./lone-record";
+import { isHighDatabase } from "./databases";
 import { countAccess } from "./frequency";
 import { keyHash } from "./key-hash";
 
@@ -50,8 +51,10 @@ export const FLAG_RAW: u32 = RECORD.raw;
  */
 export const FLAG_TAGGED: u32 = RECORD.tagged;
 export const TAG_BYTES: u32 = TAG.bytes;
-/** The bits that hold the database number. */
+/** The bits that hold the lower four bits of the database number. */
 export const FLAG_DATABASE: u32 = RECORD.database;
+/** The bits of a standalone record's node field that hold the upper four. */
+const NODE_DATABASE: u16 = <u16>LONE_NODE.database;
 
 const DEAD: u32 = RECORD_STATE.dead;
 /** The record is a collection with a merge state, or a counter string. */
@@ -133,7 +136,7 @@ export function recordSetStamp(record: u32, stamp: u64, node: u32): void {
   }
   loneSetStamp(record, stamp);
   // A standalone node has no node index.
-  if (hasExpiryPlace(record)) store<u16>(record, 0, RECORD_AT.expiry);
+  if (hasExpiryPlace(record)) store<u16>(record, load<u16>(record, RECORD_AT.expiry) & NODE_DATABASE, RECORD_AT.expiry);
 }
 // @ts-ignore: decorator
 @inline
@@ -143,13 +146,14 @@ export function recordNode(record: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function recordExpiryAndNode(record: u32): u64 {
-  return RING || hasExpiryPlace(record) ? load<u64>(record, RECORD_AT.expiry) : 0;
+  if (RING) return load<u64>(record, RECORD_AT.expiry);
+  return hasExpiryPlace(record) ? load<u64>(record, RECORD_AT.expiry) & ~<u64>NODE_DATABASE : 0;
 }
 /** Returns the expiry in ms since the epoch, or 0 if the entry does not expire. */
 // @ts-ignore: decorator
 @inline
 export function recordExpiry(record: u32): u64 {
-  return recordExpiryAndNode(record) >> 16;
+  return RING || hasExpiryPlace(record) ? load<u64>(record, RECORD_AT.expiry) >> 16 : 0;
 }
 // @ts-ignore: decorator
 @inline
@@ -239,5 +243,28 @@ export function recordRoom(record: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function recordDatabase(record: u32): u32 {
-  return recordFlags(record) & FLAG_DATABASE;
+  const low = recordFlags(record) & FLAG_DATABASE;
+  return RING || !hasExpiryPlace(record) ? low : low | (<u32>(load<u16>(record, RECORD_AT.expiry) & NODE_DATABASE) >> 8);
+}
+/** Returns true if a record belongs to a database, and has no flag. */
+// @ts-ignore: decorator
+@inline
+export function isPlainIn(record: u32, database: u32): bool {
+  return RING ? recordFlags(record) == database : recordFlags(record) <= FLAG_DATABASE && recordDatabase(record) == database;
+}
+/**
+ * Like recordSetAccess(), and also sets the database. On a standalone node, this clears the node of
+ * the stamp. The record must have a field for an expiry if isHighDatabase() is true.
+ */
+// @ts-ignore: decorator
+@inline
+export function recordSetDatabase(record: u32, clock: u32, flags: u32, database: u32): void {
+  if (RING || !hasExpiryPlace(record)) recordSetAccess(record, clock, flags | (RING ? database : database & 0xff));
+  else setDatabaseAndNode(record, clock, flags, database);
+}
+
+function setDatabaseAndNode(record: u32, clock: u32, flags: u32, database: u32): void {
+  const high = isHighDatabase(database) ? database & ~FLAG_DATABASE : 0;
+  recordSetAccess(record, clock, flags | ((database - high) & 0xff));
+  store<u16>(record, <u16>(high << 8), RECORD_AT.expiry);
 }

@@ -9,7 +9,6 @@ import { accessClock } from "../clock";
 import { RING } from "../features";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import {
-  FLAG_DATABASE,
   nextAccess,
   recordAccess,
   recordDatabase,
@@ -142,7 +141,7 @@ export function accessesMerge(start: u32, length: u32): void {
 }
 
 function homeOf(element: u32): u32 {
-  return tableHome(load<u32>(element, 4) & FLAG_DATABASE & (DATABASES - 1), load<u32>(element));
+  return tableHome(load<u32>(element, 4) & (DATABASES - 1), load<u32>(element));
 }
 
 /** Loads the slots and then the records of some elements, so that their cache misses overlap. */

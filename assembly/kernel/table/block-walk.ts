@@ -22,7 +22,8 @@ import { moveLargeDown } from "../records/arena";
 import { FLAG_OBJECT, recordFlags, recordSize, recordValue, recordValueLength } from "../records/record";
 import { REMOVED_AT, stateOf } from "../records/state";
 import { recordMoved } from "./detached";
-import { DATABASES, slotRecord } from "./table";
+import { usedDatabases } from "../records/databases";
+import { slotRecord } from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 import { loggedKeyOf } from "./undo-log";
 
@@ -69,10 +70,10 @@ export function walkBlocks(bytes: u32, all: bool): bool {
   // giveBlock() must not retain blocks for the readers of the collection that happens to be open.
   const openedMark = mark;
   openMark(0);
-  while (database < DATABASES && walkDatabase()) database++;
+  while (database < usedDatabases() && walkDatabase()) database++;
   openMark(openedMark);
   walkProfit -= (<i32>bytes - budget) >> 3;
-  if (database < DATABASES) return false;
+  if (database < usedDatabases()) return false;
   blockWalkInit();
   return true;
 }

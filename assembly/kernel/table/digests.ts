@@ -61,7 +61,7 @@ let leafBits: u32 = LEAF_BITS;
 let leafMask: u32 = 0;
 
 // 16 bytes per database: u64 hash below which entries are counted, u32 address of the leaves.
-const databases: usize = memory.data(16 * 16, 16);
+const databases: usize = memory.data(DATABASES * 16, 16);
 
 /** The number of entries that the last digestsList() wrote, and that all calls have examined. */
 let listed: u32 = 0;

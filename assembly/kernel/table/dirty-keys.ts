@@ -6,6 +6,7 @@
 import { DIRTY_KEY_AT } from "../../generated/table";
 import { bufferClear, bufferInit, bufferLength, bufferStart, bufferTake } from "../memory/buffer";
 import { copyCalled } from "../memory/bytes";
+import { DATABASES } from "../records/databases";
 import { isStaging, recordDatabase, recordKey, recordKeyLength } from "../records/record";
 import { INDEXES, observe, observers } from "./observers";
 
@@ -14,17 +15,19 @@ const HEADER_BYTES: u32 = DIRTY_KEY_AT.key;
 /** A key that does not fit within this size makes its database stale. */
 const MAX_QUEUE_BYTES: u32 = 16 << 20;
 
+const STALE_BYTES: u32 = ((DATABASES + 31) >> 5) << 2;
+
 const prefixes: u32 = <u32>memory.data(12, 4);
 const queue: u32 = <u32>memory.data(12, 4);
 /** The offset of the last entry, if the queue is not empty. */
 let lastOffset: u32 = 0;
 /** One bit for each database with changes that are not in the queue. */
-let stale: u32 = 0;
+const stale: usize = memory.data(STALE_BYTES, 4);
 
 export function dirtyKeysInit(): void {
   bufferInit(prefixes);
   bufferInit(queue);
-  stale = 0;
+  memory.fill(stale, 0, STALE_BYTES);
 }
 
 /** Queues the key of a record that was written or is being removed, if an index covers it. */
@@ -36,7 +39,9 @@ export function noteDirty(record: u32): void {
 
 /** Records that any key of a database may have changed, so that its indexes must be rebuilt. */
 export function noteStale(database: u32): void {
-  stale |= 1 << database;
+  if (database >= DATABASES) return;
+  const at = stale + (database >> 5 << 2);
+  store<u32>(at, load<u32>(at) | (1 << (database & 31)));
 }
 
 function queueIfCovered(record: u32): void {
@@ -99,9 +104,9 @@ export function dirtyTake(): u32 {
   return bufferStart(queue);
 }
 
-/** Returns the bits of the stale databases, and clears them. */
-export function dirtyTakeStale(): u32 {
-  const taken = stale;
-  stale = 0;
+/** Returns the bits of the 32 databases from `first` on, a multiple of 32, and clears them. */
+export function dirtyTakeStale(first: u32): u32 {
+  const taken = load<u32>(stale + (first >> 3));
+  store<u32>(stale + (first >> 3), 0);
   return taken;
 }

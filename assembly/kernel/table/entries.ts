@@ -17,6 +17,7 @@ import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
   isMerged,
+  isPlainIn,
   nextAccess,
   recordBytes,
   recordDatabase,
@@ -146,7 +147,7 @@ export function entryOverwrite(
 ): u32 {
   if (slotMarks(slot) != 0) return 0;
   const record = slotRecord(slot);
-  if (recordFlags(record) != database || isMerged(record) || !isKey(record, key, keyLength)) return 0;
+  if (!isPlainIn(record, database) || isMerged(record) || !isKey(record, key, keyLength)) return 0;
   const left = RING ? recordSize(record) - recordBytes(keyLength, valueLength) : recordRoom(record) - valueLength;
   if (left > (RING ? MAX_WASTE_BYTES : loneWaste(record, MAX_WASTE_BYTES))) return 0;
   fill(record, database, valueLength, 0, nextAccess(record));

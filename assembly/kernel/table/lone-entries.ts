@@ -3,6 +3,7 @@
 import { copyBytes } from "../memory/bytes";
 import { noteMovedRecord } from "../disk/changes";
 import { arenaFree, arenaTake } from "../records/arena";
+import { isHighDatabase } from "../records/databases";
 import { EXPIRES, formOf, hasExpiryPlace, headerOf, loneBegin, loneForm, loneWaste } from "../records/lone-record";
 import {
   FLAG_OBJECT,
@@ -13,6 +14,7 @@ import {
   recordKeyLength,
   recordRoom,
   recordSetAccess,
+  recordSetDatabase,
   recordStamp,
   recordValueLength,
   TAG_BYTES,
@@ -37,7 +39,7 @@ export function entryPutAlone(
   expires: bool,
 ): u32 {
   const bodyLength = valueLength + (flags & FLAG_TAGGED ? TAG_BYTES : 0);
-  const form = formOf(keyLength, bodyLength, expires, slack, (flags & FLAG_TAGGED) != 0);
+  const form = formOf(keyLength, bodyLength, expires || isHighDatabase(database), slack, (flags & FLAG_TAGGED) != 0);
   const old = slot == 0 ? 0 : slotRecord(slot);
   if (old != 0) {
     if (observers & LISTS) listingChanges(database, slot, marks);
@@ -96,7 +98,7 @@ export function expiryPlace(database: u32, slot: u32): u32 {
  * `valueLength` bytes. Returns 0 at the memory ceiling.
  */
 export function loneRecord(database: u32, key: u32, keyLength: u32, valueLength: u32): u32 {
-  const record = begin(formOf(keyLength, valueLength, false, 0, false), key, keyLength, valueLength, valueLength);
-  if (record != 0) recordSetAccess(record, 0, database);
+  const record = begin(formOf(keyLength, valueLength, isHighDatabase(database), 0, false), key, keyLength, valueLength, valueLength);
+  if (record != 0) recordSetDatabase(record, 0, 0, database);
   return record;
 }

@@ -4,6 +4,7 @@ import { ACCESSES, POLICY } from "../../generated/table";
 import { accessClock, countsFrequency } from "../clock";
 import { RING } from "../features";
 import { random } from "../random";
+import { usedDatabases } from "../records/databases";
 import { frequencyOf, idleMinutes, MAX_FREQUENCY } from "../records/frequency";
 import { uneven } from "../records/key-hash";
 import { recordAccess, recordExpiry } from "../records/record";
@@ -87,10 +88,10 @@ export function accessScore(access: u32): u32 {
  */
 function pickDatabase(onlyVolatile: bool): u32 {
   let total: u64 = 0;
-  for (let database: u32 = 0; database < DATABASES; database++) total += evictable(database, onlyVolatile);
+  for (let database: u32 = 0; database < usedDatabases(); database++) total += evictable(database, onlyVolatile);
   if (total == 0) return DATABASES;
   let at = random() % total;
-  for (let database: u32 = 0; database < DATABASES; database++) {
+  for (let database: u32 = 0; database < usedDatabases(); database++) {
     const entries = evictable(database, onlyVolatile);
     if (at < entries) return database;
     at -= entries;

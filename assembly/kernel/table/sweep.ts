@@ -7,6 +7,7 @@ import { RING } from "../features";
 import { entryExpire, expiryHeld, isRetained } from "./entries";
 import { firstFieldExpiry } from "./expired-fields";
 import { dropExpiredValues, expiredValuesInit } from "./expired-values";
+import { usedDatabases } from "../records/databases";
 import { expiryTime } from "../records/far-expiry";
 import { recordExpiry } from "../records/record";
 import {
@@ -29,7 +30,7 @@ let sweepHash: u32 = 0;
 let sum: f64 = 0;
 let count: f64 = 0;
 /** For each database, the mean expiry in ms since the epoch, or 0 if unknown. */
-const means: usize = memory.data(16 * 8, 16);
+const means: usize = memory.data(DATABASES * 8, 16);
 
 // For the current pass over all databases, and for the last complete one: tableVersion() at the
 // start of the pass, and the earliest expiry that the pass has found.
@@ -60,7 +61,7 @@ export function expireSome(slots: u32): u32 {
   let looked: u32 = 0;
   let idle: u32 = 0;
   if (sweepDatabase == 0 && sweepHash == 0) beginPass();
-  while (looked < slots && idle < DATABASES) {
+  while (looked < slots && idle < usedDatabases()) {
     if (looked != 0 && sweepDatabase == 0 && sweepHash == 0 && sweepDueAt() > <f64>now) break;
     if (tableVolatile(sweepDatabase) + tableWithFields(sweepDatabase) == 0) {
       nextDatabase();
@@ -111,7 +112,7 @@ function nextDatabase(): void {
   sum = 0;
   count = 0;
   sweepHash = 0;
-  sweepDatabase = (sweepDatabase + 1) & (DATABASES - 1);
+  sweepDatabase = (sweepDatabase + 1) % usedDatabases();
   if (sweepDatabase != 0) return;
   sweptVersion = passVersion;
   sweptEarliest = passEarliest;

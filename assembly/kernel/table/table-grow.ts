@@ -3,6 +3,7 @@
 
 import { RING } from "../features";
 import { PAGE_BYTES } from "../memory/pages";
+import { noteDatabaseUsed } from "../records/databases";
 import { listingFollows, listingLeaves, listingMark } from "./listing";
 import { LISTS, noteMade, observers, WATCHES } from "./observers";
 import {
@@ -104,6 +105,7 @@ function createIndex(database: u32): bool {
     freeTablePages(directory, 1);
     return false;
   }
+  noteDatabaseUsed(database);
   store<u32>(directory, segment);
   store<u32>(indexAt(database), directory);
   store<u32>(indexAt(database), 0, 4);

@@ -18,11 +18,12 @@ import { DATABASE_NUMBER, MEMORY } from "../../generated/table";
 import { sameBytes } from "../memory/bytes";
 import { RING } from "../features";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
+import { DATABASES, databasesInit } from "../records/databases";
 import { isLoneKey } from "../records/lone-record";
 import { FLAG_OBJECT, recordDatabase, recordFlags, recordHash, recordKey, recordKeyLength } from "../records/record";
 import { COUNTED_AT, stateOf } from "../records/state";
 
-export const DATABASES: u32 = DATABASE_NUMBER.count;
+export { DATABASES };
 /**
  * Number of detached indexes (detached.ts), which are numbered after the databases. A power of 2.
  */
@@ -34,7 +35,7 @@ export const WATCHED: u32 = DATABASES + DETACHED;
  * steps. Its number is chosen so that its records have FLAG_TOMBSTONE, which no other record on
  * such a node has.
  */
-export const STAGING: u32 = DATABASE_NUMBER.staging;
+export const STAGING: u32 = RING ? DATABASE_NUMBER.staging : DATABASE_NUMBER.loneStaging;
 /** The last index is used only while two databases are swapped. */
 export const SPARE: u32 = STAGING + 1;
 export const SLOT_BITS: u32 = 13;
@@ -62,7 +63,7 @@ const KIND_MARKS: u32 = MARK_VOLATILE | MARK_OTHER;
 export const DATABASE_BYTES: u32 = 32;
 const WITH_FIELDS_AT: u32 = 24;
 const FIELDS_ONLY_AT: u32 = 28;
-const databases: usize = memory.data((16 + 64 + 16 + 2) * 32, 16);
+const databases: usize = memory.data((SPARE + 1) * DATABASE_BYTES, 16);
 
 /** Number of used slots in each segment, indexed by page. */
 export const takenSlots: usize = memory.data(65536 * 2, 16);
@@ -130,6 +131,7 @@ export function tableVolatile(database: u32): u32 {
 /** Resets all indexes. The pages must already have been freed by pagesInit(). */
 export function tableInit(): void {
   memory.fill(databases, 0, (SPARE + 1) * DATABASE_BYTES);
+  databasesInit();
   tablePages = 0;
   allEntries = 0;
   noteMoved();

@@ -16,7 +16,7 @@ import {
   recordDatabase,
   recordFlags,
   recordHash,
-  recordSetAccess,
+  recordSetDatabase,
   recordSetValueLength,
 } from "../records/record";
 import { stateOf } from "../records/state";
@@ -66,7 +66,7 @@ function frequencyAfter(old: u32, flags: u32): u32 {
 export function fill(record: u32, database: u32, valueLength: u32, flags: u32, access: u32): void {
   if (!RING) written(record);
   recordSetValueLength(record, valueLength);
-  recordSetAccess(record, access, flags | database);
+  recordSetDatabase(record, access, flags, database);
   // The journal needs the record's database, which is part of the flags.
   if (RING) written(record);
   noteDirty(record);

@@ -39,6 +39,7 @@ import { noteFreed, noteWhole } from "../disk/changes";
 import { beginWrite, isMerging, trackAdded, trackAllGone, trackGone } from "../disk/tracking";
 import { RING } from "../features";
 import { elementHash } from "../records/key-hash";
+import { isHighDatabase } from "../records/databases";
 import { formOf, headerOf, loneValueOfEach } from "../records/lone-record";
 import {
   FLAG_OBJECT,
@@ -224,7 +225,7 @@ function beginState(wasVisible: bool, wasOtherKind: bool): void {
  */
 function write(wanted: u32, expiry: u64, isNew: bool): bool {
   const bytes = min(wanted, MAX_LEAF);
-  const head = (RING ? RECORD_HEADER_BYTES : headerOf(formOf(keyLength, bytes, expiry != 0, 0, false))) + keyLength;
+  const head = (RING ? RECORD_HEADER_BYTES : headerOf(formOf(keyLength, bytes, expiry != 0 || isHighDatabase(database), 0, false))) + keyLength;
   // Use the record's padding too, up to the size that a tree leaf can take over.
   const whole = min(((head + bytes + 7) & ~7) - head, MAX_LEAF);
   // Consumers of changes see the collection once, not at every intermediate size.

@@ -29,10 +29,12 @@ export const FRAME_FIRST_OF = { kernel: 0x10, host: 0x30 } as const;
 export const FRAME_AT = {
   /** u8: a FRAME type. */
   type: 4,
-  /** u8: the FRAME_FLAG bits and the database. */
+  /** u8: the FRAME_FLAG bits and the lower four bits of the database. */
   flags: 5,
-  /** u16: in a WRITE, an AUX value or 0. */
+  /** u8: in a WRITE, an AUX value or 0. */
   aux: 6,
+  /** u8: the upper four bits of the database. It is 0 in a ring. */
+  highDatabase: 7,
   /** u64: in all frames of the kernel except ACKS and FAIL. */
   stamp: 8,
   /** u48: the upper bits of the stamp, which are its time in ms since the epoch. */

@@ -30,7 +30,7 @@ export const RECORD = {
   raw: 0x40,
   /** The value is a string that is followed by a tag. */
   tagged: 0x80,
-  /** The bits that hold the database number. */
+  /** The lower four bits of the database number. See LONE_NODE for the others. */
   database: 0x0f,
 } as const;
 
@@ -61,6 +61,12 @@ export const LONE_RECORD_AT = {
   /** u32. Only in the form `long`. */
   valueLength: 28,
 } as const;
+
+/**
+ * The masks of the 16 node bits of a standalone record. A ring has at most 1,023 members, which leaves
+ * space for the upper four bits of the database. Records from database 16 on always have this field.
+ */
+export const LONE_NODE = { node: 0x0fff, database: 0xf000 } as const;
 
 /** The forms of a standalone record, as they appear in the upper two bits of `lengths`. */
 export const LONE_FORM = {

@@ -10,8 +10,10 @@ export const DATABASE_NUMBER = {
   most: 256,
   /** The number of detached databases. A database of watched keys for each client database follows. */
   detached: DETACHED,
-  /** The database of the staging keys. */
+  /** The database of the staging keys in the kernel of a ring. */
   staging: DATABASES + DETACHED + DATABASES,
+  /** The same in the standalone kernel. Its lowest byte gives the records the same flags. */
+  loneStaging: 0x260,
 } as const;
 
 /** How the table allocates and counts memory. */

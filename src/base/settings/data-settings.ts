@@ -12,6 +12,17 @@ export const DATA_SETTINGS = {
     description:
       "Directory in which the node persists its data across restarts and crashes. It is created if necessary, and cannot be shared with another node. If not set, the data is held in memory only.",
   },
+  databases: {
+    type: "integer",
+    unit: "",
+    default: 16,
+    min: 0,
+    max: 2 ** 31 - 1,
+    flag: "databases",
+    atRunTime: false,
+    description:
+      "Number of databases of a standalone node, or of a cluster with --strict all. Other modes have 16. A value below 16 gives 16, and a value above 256 gives 256. A strict cluster uses the highest value of any member, and never lowers the number.",
+  },
   strictDatabases: {
     type: "text",
     default: "",

@@ -6,7 +6,7 @@
 import { fnv1a } from "../../base/fnv1a.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
 import { u32At } from "../../base/little-endian.ts";
-import { DATABASE_MASK, FRAME, FRAME_BYTES, FRAME_FLAG, frameLength } from "../../link/frame.ts";
+import { FRAME, FRAME_BYTES, FRAME_FLAG, frameDatabase, frameLength } from "../../link/frame.ts";
 
 /** Bounds the time that keys with colliding hashes can take. Their frames simply remain. */
 const MAX_PROBES = 8;
@@ -71,13 +71,10 @@ function overrides(frames: Uint8Array, later: number, earlier: number): boolean 
   return order > 0 || (order === 0 && isDeletion);
 }
 
-const databaseOf = (frames: Uint8Array, at: number): number =>
-  frames[at + FRAME_AT.flags]! & DATABASE_MASK;
-
 /** FNV-1a, with the upper bits mixed into the lower bits, which select the slot. */
 function hashOfKey(frames: Uint8Array, at: number): number {
   const end = at + FRAME_BYTES.key + u32At(frames, at + FRAME_AT.keyLength);
-  let hash = fnv1a(frames, at + FRAME_BYTES.key, end, databaseOf(frames, at));
+  let hash = fnv1a(frames, at + FRAME_BYTES.key, end, frameDatabase(frames, at));
   hash = Math.imul(hash ^ (hash >>> 16), 0x9e3779b1);
   return hash ^ (hash >>> 15);
 }
@@ -89,5 +86,5 @@ function hasSameKey(frames: Uint8Array, one: number, other: number): boolean {
   for (let i = FRAME_BYTES.key + length - 1; i >= FRAME_BYTES.key; i--) {
     if (frames[one + i] !== frames[other + i]) return false;
   }
-  return databaseOf(frames, one) === databaseOf(frames, other);
+  return frameDatabase(frames, one) === frameDatabase(frames, other);
 }

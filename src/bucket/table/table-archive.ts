@@ -144,7 +144,9 @@ export class TableArchive implements ArchivedTable {
 
   get format(): number | undefined {
     const store = this.#store ?? this.#parts.source.store;
-    return store?.types.hasUsedFilters() ? BUCKET_FORMAT.bloomFilters : this.#earlierFormat;
+    if (store?.hasUsedHighDatabases) return BUCKET_FORMAT.highDatabases;
+    const hasFilters = store !== undefined && store.types.hasUsedFilters() !== 0;
+    return this.#earlierFormat ?? (hasFilters ? BUCKET_FORMAT.bloomFilters : undefined);
   }
 
   get wantsCut(): boolean {

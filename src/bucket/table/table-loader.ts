@@ -26,6 +26,7 @@ import { EntryRoom } from "../../store/disk/entries.ts";
 import { EntryTaker, loadLimits } from "../../store/disk/entry-taker.ts";
 import { EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { TrapGuard } from "../../store/kernel/trap-guard.ts";
 import { CATALOG_FRAME } from "../../store/search/index-catalog.ts";
 import { resultOf } from "../../store/slices/computation.ts";
@@ -129,7 +130,10 @@ export class TableLoader implements LoadedTable {
     const ceilingBytes = settings.get("ceilingBytes");
     // The new hash function also keeps the keys, which arrive in hash order, from clustering.
     const secret = runtime.randomBytes(SECRET_BYTES);
-    const store = new EmbeddedStore(this.#kernel, secret, { ceilingBytes });
+    const store = new EmbeddedStore(this.#kernel, secret, {
+      ceilingBytes,
+      databases: MAX_DATABASES,
+    });
     store.trackAccessesFor(settings.get("maxMemoryPolicy"));
     const taker = new EntryTaker(store, loadLimits(ceilingBytes));
     taker.beginFiles();

@@ -60,6 +60,6 @@ export interface LiveSource<Options = unknown> {
 
 /** The options of a live query on a local database, apart from `as`. */
 export interface LocalLiveOptions {
-  /** The database number, from 0 to 15. Default: 0. */
+  /** The database number. Default: 0. */
   readonly database?: number;
 }

@@ -17,7 +17,7 @@ export const flushall: Command<"OK"> = {
   dangerous: true,
   run({ args, reply, store, isOfScript }) {
     checkFlushOption(args);
-    store.beforeFlush?.(store.databases, isOfScript === true);
+    store.beforeFlush?.(store.usedDatabases, isOfScript === true);
     store.flushAll();
     reply.ok();
   },

@@ -40,7 +40,7 @@ export const swapdb: Command = {
     const [first, second] = [indexAt(call, 1, "first"), indexAt(call, 2, "second")];
     const [one, other] = [databaseAt(store, first), databaseAt(store, second)];
     if (one !== other) {
-      store.types.hostExchange(one.index, other.index);
+      if (store.types.hostExchange(one.index, other.index) === 0) throw store.outOfMemory();
       store.indexCatalog?.swap(one.index, other.index);
     }
     reply.ok();

@@ -116,7 +116,6 @@ export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
     harmless: /^yes$/i,
     advice: "DEBUG is always available, and has no subcommands that crash or stop the node",
   },
-  databases: { severity: "warning", harmless: /^16$/, advice: "there are always 16 databases" },
   "bf-error-rate": filterDefault(/^0?\.010*$/),
   "bf-initial-size": filterDefault(/^100$/),
   "bf-expansion-factor": filterDefault(/^2$/),

@@ -9,7 +9,7 @@ import { searchCounter } from "../../server/commands/info/search.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { memoryUse } from "../../server/memory-use.ts";
 import { isOutOfMemory } from "../../server/storage-faults.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import type { Database } from "../../store/database.ts";
 import type { RespDoor } from "../resp/door.ts";
 import { addCommandMetrics } from "./command-metrics.ts";
 
@@ -21,7 +21,6 @@ export function addNodeMetrics(
   door: RespDoor,
 ): void {
   const { access, store, clients, statistics, facts, runtime } = dispatcher;
-  const tableOf = (index: number) => dispatcher.keyspaces.storeOf(index).databases[index]!;
   const startedAt = runtime.now();
   metrics.add({
     name: "ringlet_build",
@@ -149,13 +148,13 @@ export function addNodeMetrics(
     name: "ringlet_keys",
     type: "gauge",
     help: "Keys, including expired keys that are not removed yet.",
-    read: () => perDatabase((database) => tableOf(database).size),
+    read: () => perDatabase(dispatcher.keyspaces.used, "size"),
   });
   metrics.add({
     name: "ringlet_keys_with_expiry",
     type: "gauge",
     help: "Keys that have an expiry.",
-    read: () => perDatabase((database) => tableOf(database).volatileSize),
+    read: () => perDatabase(dispatcher.keyspaces.used, "volatileSize"),
   });
   for (const [name, counter, help] of [
     ["ringlet_keyspace_hits", "hits", "Reads that found their key."],
@@ -255,9 +254,11 @@ export function addNodeMetrics(
   });
 }
 
-function perDatabase(read: (database: number) => number) {
-  return Array.from({ length: DATABASES }, (_, database) => ({
-    labels: { database: String(database) },
-    value: read(database),
-  })).filter(({ value }) => value !== 0);
+function perDatabase(databases: readonly Database[], count: "size" | "volatileSize") {
+  return databases
+    .map((database) => ({
+      labels: { database: String(database.index) },
+      value: database[count],
+    }))
+    .filter(({ value }) => value !== 0);
 }

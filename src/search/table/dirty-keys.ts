@@ -3,7 +3,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { DIRTY_KEY_AT } from "../../base/layouts/table.ts";
-import type { Table } from "../../store/table.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
 
 export interface KeyFollower {
@@ -16,18 +16,20 @@ export interface KeyFollower {
 
 /** An entry is a u32 length, followed by its name: the database as one byte, and the key. */
 const LENGTH_BYTES = DIRTY_KEY_AT.database;
+/** The number of databases in one mask of stale databases. */
+const MASK_BITS = 32;
 /** The kernel tests every write against all prefixes, so it gets shorter ones if there are more. */
 const MAX_KERNEL_PREFIXES = 16;
 const MAX_KERNEL_PREFIX_BYTES = 64;
 
 export class DirtyKeys {
-  readonly #store: Table;
+  readonly #store: EmbeddedStore;
   #followers: readonly KeyFollower[] = [];
   /** The followers by the database and prefix, in the form of an entry's name. */
   readonly #byPrefix = new Map<string, KeyFollower[]>();
   #prefixLengths: readonly number[] = [];
 
-  constructor(store: Table) {
+  constructor(store: EmbeddedStore) {
     this.#store = store;
   }
 
@@ -59,10 +61,13 @@ export class DirtyKeys {
       this.#deliverKey(memory.bytes[at]!, latin1(memory.bytes, at + 1, keyLength));
       at += 1 + keyLength;
     }
-    const stale = types.dirtyTakeStale();
-    if (stale === 0) return;
-    for (const follower of this.#followers) {
-      if (stale & (1 << follower.database)) follower.rebuild();
+    for (let first = 0; first < this.#store.usedDatabases.length; first += MASK_BITS) {
+      const stale = types.dirtyTakeStale(first);
+      if (stale === 0) continue;
+      for (const follower of this.#followers) {
+        const bit = follower.database - first;
+        if (bit >= 0 && bit < MASK_BITS && stale & (1 << bit)) follower.rebuild();
+      }
     }
   }
 

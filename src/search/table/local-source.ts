@@ -63,11 +63,11 @@ export class LocalSource implements SearchSource {
   }
 
   readWords<Request, Result>(read: WordsRead<Request, Result>, request: Request): Work<Result> {
-    return read.run(this.#catalog.words[this.#database]!, request);
+    return read.run(this.#catalog.wordsOf(this.#database), request);
   }
 
   hasSynonyms({ name }: IndexDefinition): boolean {
-    return this.#catalog.words[this.#database]!.all.has(synonymList(name));
+    return this.#catalog.wordsOf(this.#database).all.has(synonymList(name));
   }
 
   change(change: CatalogChange): Work<number> {

@@ -1,4 +1,4 @@
-// SELECT: changes the connection's database (0 to 15).
+// SELECT: changes the connection's database.
 
 import { readInteger } from "../../commands/parse.ts";
 import { SELECT, selectedBy } from "../../engine/connection-commands.ts";
@@ -12,7 +12,13 @@ export const select: SessionCommand = {
     if (host.clustering.ports.hasOneDatabase(session) && readInteger(args, 1) !== 0n) {
       throw new CommandError("ERR SELECT is not allowed in cluster mode");
     }
-    session.database = selectedBy(args);
+    const refusal = host.strict?.databaseWait?.refusalOf(Number(args.text(1)));
+    if (refusal !== undefined) {
+      // Clients such as ioredis ignore the error, and would continue in their previous database.
+      if (refusal.startsWith("TRYAGAIN")) session.closing = true;
+      throw new CommandError(refusal);
+    }
+    session.database = selectedBy(args, host.keyspaces.count);
     host.clustering.shares.exempt(session);
     reply.ok();
   },

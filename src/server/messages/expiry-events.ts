@@ -10,7 +10,7 @@ import { ChangeReader } from "../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { FieldEvent } from "../../store/field-events.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { type Notifier, publishKeyEvent } from "./notifier.ts";
 
 export interface ExpiryEventsParts {
@@ -19,7 +19,7 @@ export interface ExpiryEventsParts {
   readonly log: Logger;
 }
 
-const ALL_KEYS = Array.from({ length: DATABASES }, (_, database) => ({
+const ALL_KEYS = Array.from({ length: MAX_DATABASES }, (_, database) => ({
   database,
   keys: [],
   prefixes: [new Uint8Array(0)],

@@ -8,7 +8,6 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import { errorReply } from "../../engine/encoded-replies.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import { CHEAP_READ, combinedReply, commandCall, isShardFailure, writeAll } from "./all-shards.ts";
 import { type Answer, type Call, done, NOBODY, NOT_RUN, NOTHING } from "./calls.ts";
 import { type DefinitionKind, INDEXES, LIBRARIES, repairsOf, unionOf } from "./definitions.ts";
@@ -20,6 +19,7 @@ export interface CoordinatorParts {
   readonly router: Router;
   readonly strict: {
     readonly group: { readonly leads: boolean };
+    readonly databaseCount: number;
     covers(database: number): boolean;
   };
   readonly runtime: Pick<Runtime, "monotonic">;
@@ -135,7 +135,7 @@ export class DefinitionCoordinator {
     this.#mayDiffer = false;
     if (router.map.all.length === 1) return undefined;
     this.#retryAt = runtime.monotonic() + RETRY_MS;
-    const databases = Array.from({ length: DATABASES }, (_, index) => index);
+    const databases = Array.from({ length: strict.databaseCount }, (_, index) => index);
     const failures = await Promise.all([
       this.#compareKind(LIBRARIES, 0),
       ...databases

@@ -168,7 +168,7 @@ export class Forwarding implements ShardForwarding {
 
   countOwnKeys(): ClusterCounts {
     const { all, own } = this.#router.map;
-    const databases = (own && this.#strict.store?.databases.map(countsOf)) ?? [];
+    const databases = (own && this.#strict.store?.usedDatabases.map(countsOf)) ?? [];
     return { databases, missingShards: all.filter((one) => one !== own).map((one) => one.number) };
   }
 

@@ -3,7 +3,6 @@ import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import { countsOf } from "../commands/info/keyspace.ts";
 import { NOBODY, NOTHING } from "./calls.ts";
 import type { Router, ShardResult } from "./router.ts";
@@ -12,10 +11,10 @@ import type { ClusterCounts, KeyCounts } from "./shard-forwarding.ts";
 /** Client libraries send INFO when they connect, so it does not wait long for a shard. */
 const TIMEOUT_MS = 500;
 
-/** Encodes a 0 byte and the counts of each database. */
+/** Encodes a 0 byte and the counts of each used database, of which there are at least 16. */
 export function encodeCounts(store: EmbeddedStore): Uint8Array {
   const writer = new FieldWriter().u8(0);
-  for (const database of store.databases) {
+  for (const database of store.usedDatabases) {
     const { keys, expires, withFields, meanTtl } = countsOf(database);
     writer.integer(keys).integer(expires).integer(withFields).text(String(meanTtl));
   }
@@ -43,16 +42,18 @@ export async function countKeys(
     });
   });
   const readers = results.map(({ bytes }) => new FieldReader(bytes.subarray(1)));
-  const databases = Array.from({ length: DATABASES }, (): KeyCounts => {
+  const databases: KeyCounts[] = [];
+  while (readers.some(({ isAtEnd }) => !isAtEnd)) {
     let [keys, expires, withFields, totalTtl] = [0, 0, 0, 0];
-    for (const reader of readers) {
+    for (const reader of readers.filter(({ isAtEnd }) => !isAtEnd)) {
       keys += reader.integer();
       const expiring = reader.integer();
       expires += expiring;
       withFields += reader.integer();
       totalTtl += expiring * Number(reader.text());
     }
-    return { keys, expires, withFields, meanTtl: Math.round(totalTtl / Math.max(expires, 1)) };
-  });
+    const meanTtl = Math.round(totalTtl / Math.max(expires, 1));
+    databases.push({ keys, expires, withFields, meanTtl });
+  }
   return { databases, missingShards: [...missing] };
 }

@@ -1,7 +1,6 @@
 /** Completes a FLUSHDB or FLUSHALL that has run in only one shard. */
 import { fromLatin1, keywordOf } from "../../base/latin1.ts";
 import type { QueuedCommand } from "../../engine/transaction.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Shard } from "../../strict/shards/shard-map.ts";
 import { commandCall, isShardFailure } from "./all-shards.ts";
@@ -13,7 +12,7 @@ import { firstError, type Router } from "./router.ts";
 
 interface FlushParts {
   readonly router: Router;
-  readonly strict: Pick<StrictKeyspace, "covers" | "store">;
+  readonly strict: Pick<StrictKeyspace, "covers" | "databaseCount" | "store">;
 }
 
 export const isFlush = (name: string): boolean => name === "flushdb" || name === "flushall";
@@ -36,7 +35,8 @@ export async function completeFlush(
 async function dropIndexes({ router, strict }: FlushParts, { database, args }: QueuedCommand) {
   // Without search, the flush of one shard must not depend on the other shards.
   if (strict.store?.indexCatalog?.isUsed !== true) return undefined;
-  const databases = keywordOf(args[0]) === "flushall" ? [...Array(DATABASES).keys()] : [database];
+  const databases =
+    keywordOf(args[0]) === "flushall" ? [...Array(strict.databaseCount).keys()] : [database];
   const failures = await Promise.all(
     databases.filter((one) => strict.covers(one)).map((one) => dropIndexesOf(router, one)),
   );

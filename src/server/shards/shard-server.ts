@@ -109,6 +109,8 @@ export class ShardServer {
       if (served.cancelledBy === "caller") return NOT_RUN;
     }
     if (!this.#owns(call)) return NOT_RUN;
+    // Each shard adds databases through its own log, so the caller's may have more for a moment.
+    if (this.#lacksDatabase(call)) return NOT_RUN;
     const standIn = new StandIn(--this.#lastId, call.caller);
     standIn.origin ??= {
       get isGone() {
@@ -129,6 +131,14 @@ export class ShardServer {
     if (standIn.isStale) return NOT_RUN;
     return READ_OUTSIDE_LOG.has(call.kind) && !this.#owns(call) ? NOT_RUN : answer;
   };
+
+  #lacksDatabase({ kind, caller, body }: Call): boolean {
+    const count = this.#parts.strict.databaseCount;
+    if (caller.database >= count) return true;
+    if (kind !== "transaction") return false;
+    const { commands, watched } = decodeTransaction(body);
+    return [...commands, ...watched].some(({ database }) => database >= count);
+  }
 
   #owns({ slot, whole }: Call): boolean {
     const { slots } = this.#parts.shards;

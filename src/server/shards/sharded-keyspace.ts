@@ -91,6 +91,10 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     return this.#parts.strict.store;
   }
 
+  get databaseCount(): number {
+    return this.#parts.strict.databaseCount;
+  }
+
   covers(database: number): boolean {
     return this.#parts.strict.covers(database);
   }

@@ -6,7 +6,6 @@ import type { ReplicaReports, ReportListener } from "../../ring/changes/replica-
 import { isAutomatic, isChange, keyTextOf } from "../../store/changes/change.ts";
 import { allKeysOf } from "../../store/changes/followers.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { ChangePushes } from "../pushes/change-pushes.ts";
 
@@ -19,7 +18,7 @@ export interface ChangeListener extends ReportListener {
 }
 
 export interface ChangedKeysHost {
-  readonly keyspaces: Pick<Keyspaces, "all" | "of">;
+  readonly keyspaces: Pick<Keyspaces, "all" | "count" | "of">;
   readonly changes: Pick<ChangePushes, "relay">;
   readonly strict: Pick<StrictKeyspace, "group"> | undefined;
 }
@@ -44,7 +43,7 @@ export class ChangedKeys {
     const starts: Promise<unknown>[] = [];
     try {
       for (const keyspace of host.keyspaces.all) {
-        const databases = Array.from({ length: DATABASES }, (_, index) => index).filter(
+        const databases = Array.from({ length: host.keyspaces.count }, (_, index) => index).filter(
           (index) => host.keyspaces.of(index) === keyspace,
         );
         if (databases.length === 0) continue;

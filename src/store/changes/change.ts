@@ -1,4 +1,5 @@
 /** Decodes the frames of the change feed into the events of a change stream. */
+
 import { latin1 } from "../../base/latin1.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
 import { COUNTER_STATE, COUNTER_STATE_AT } from "../../base/layouts/merge-states.ts";
@@ -11,6 +12,7 @@ import {
   FRAME_FLAG,
   frameHead,
   newFrame,
+  setFlagsAndDatabase,
 } from "../../link/frame.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 
@@ -81,7 +83,7 @@ export function withoutState(frame: Uint8Array, now: number): Uint8Array {
   }
   if (!isCounter || length > MAX_VALUE_BYTES) return shortened(frame, valueAt);
   const plain = shortened(frame, valueAt + length);
-  plain[FRAME_AT.flags] = database;
+  setFlagsAndDatabase(plain, 0, 0, database);
   for (let i = 0; i < length; i++)
     plain[valueAt + i] = frame[valueAt + COUNTER_STATE_AT.value + i]!;
   return plain;
@@ -91,7 +93,8 @@ export function withoutState(frame: Uint8Array, now: number): Uint8Array {
 function shortened(frame: Uint8Array, length: number): Uint8Array {
   const copy = frame.slice(0, length);
   setU32(copy, 0, length);
-  return copy.fill(0, FRAME_AT.aux, FRAME_BYTES.header);
+  copy[FRAME_AT.aux] = 0;
+  return copy;
 }
 
 /** Returns the kind of a frame for which isChange() is true. */

@@ -81,6 +81,8 @@ interface Owner {
 
 export class DeviceTable {
   /** Ordered from least to most recently written. */
+  /** The highest database that a device has ever had. */
+  lastDatabase = 0;
   readonly #devices = new Map<string, Device>();
   readonly #owners = new Map<string, Owner>();
   readonly #watchers = new Map<string, Set<() => void>>();
@@ -191,6 +193,7 @@ export class DeviceTable {
   #put(device: Device): void {
     this.#remove(device.id);
     this.#devices.set(device.id, device);
+    this.lastDatabase = Math.max(this.lastDatabase, device.database);
     const owner = this.#owners.get(device.owner) ?? { ids: new Set(), bytes: 0 };
     this.#owners.set(device.owner, owner);
     owner.ids.add(device.id);

@@ -21,10 +21,12 @@ import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * The newest directory version, which has a records file. Version 1 has no manifest. A release
+ * The newest directory version, which has databases above 15. Version 1 has no manifest. A release
  * refuses to open a directory with a version that it does not know.
  */
-const FOLDER_VERSION = 8;
+const FOLDER_VERSION = 9;
+/** The version of a directory that has a records file. */
+const RECORDS_FILE_VERSION = 8;
 /** The version of a directory that has Bloom filters. */
 const FILTERS_VERSION = 7;
 /** The version of a directory that has other module types, or search indexes. */
@@ -66,16 +68,25 @@ export interface TableFeatures {
   readonly hasModules?: boolean | undefined;
   /** True if the files may contain Bloom filters. */
   readonly hasFilters?: boolean | undefined;
+  /** True if the files may contain frames of a database above 15. */
+  readonly hasHighDatabases?: boolean | undefined;
 }
 
 /** Returns the features that a store has used or loaded. */
-export function featuresUsedBy({ types, indexCatalog }: EmbeddedStore): TableFeatures {
-  if (types.hasUsedFilters() !== 0) return { hasModules: true, hasFilters: true };
-  return types.hasUsedModules() !== 0 || indexCatalog?.isUsed === true ? { hasModules: true } : {};
+export function featuresUsedBy(store: EmbeddedStore): TableFeatures {
+  const hasFilters = store.types.hasUsedFilters() !== 0;
+  const hasModules = hasFilters || store.types.hasUsedModules() !== 0 || store.indexCatalog?.isUsed;
+  return {
+    ...(hasModules && { hasModules }),
+    ...(hasFilters && { hasFilters }),
+    ...(store.hasUsedHighDatabases && { hasHighDatabases: true }),
+  };
 }
 
 /** Returns the lowest directory version that allows the features. */
-export function versionFor({ hasModules, hasFilters }: TableFeatures = {}): number {
+export function versionFor(features: TableFeatures = {}): number {
+  const { hasModules, hasFilters, hasHighDatabases } = features;
+  if (hasHighDatabases === true) return FOLDER_VERSION;
   if (hasFilters === true) return FILTERS_VERSION;
   return hasModules === true ? MODULES_VERSION : PLAIN_VERSION;
 }
@@ -268,7 +279,8 @@ const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
 function versionOf({ ringFormat, table, records }: Contents): number {
-  if (records?.isFile === true) return FOLDER_VERSION;
+  if (table?.hasHighDatabases === true) return FOLDER_VERSION;
+  if (records?.isFile === true) return RECORDS_FILE_VERSION;
   if (table?.hasModules === true) return versionFor(table);
   if (table?.isSingle === true || table?.hasDevices === true) return SINGLE_FILE_VERSION;
   if (ringFormat !== undefined) return RING_FORMAT_VERSION;

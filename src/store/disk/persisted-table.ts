@@ -107,6 +107,8 @@ export class PersistedTable implements Settling {
   #unstoredFormat: NewFormat | undefined;
   /** True if the first Bloom filter must wait for a new directory version. */
   #watchesForFilters: boolean;
+  /** The same for the first use of a database above 15. */
+  #watchesForHighDatabases: boolean;
   #storingFormat: Promise<void> | undefined;
   #isRecovering = false;
   #writingTable: Promise<void> | undefined;
@@ -163,6 +165,7 @@ export class PersistedTable implements Settling {
     // A single file updates its manifest synchronously, and a ring format covers a member's filters.
     this.#watchesForFilters =
       !this.#files.isSingle && !store.hasRingKernel && store.types.hasUsedFilters() === 0;
+    this.#watchesForHighDatabases = !this.#files.isSingle && !store.hasUsedHighDatabases;
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
     // A standalone Durable Object has too little memory to hold slices, and would pay for their rows.
@@ -779,10 +782,14 @@ export class PersistedTable implements Settling {
     void this.#storeFormat({ ringFormat: format });
   }
 
-  /** Returns true while changes must wait for the manifest. Starts its update at the first filter. */
+  /** Returns true while changes must wait for the manifest. Starts its update when that is due. */
   #awaitsFormat(): boolean {
     if (this.#watchesForFilters && this.#parts.store.types.hasUsedFilters() !== 0) {
       this.#watchesForFilters = false;
+      void this.#storeFormat({});
+    }
+    if (this.#watchesForHighDatabases && this.#parts.store.hasUsedHighDatabases) {
+      this.#watchesForHighDatabases = false;
       void this.#storeFormat({});
     }
     return this.#unstoredFormat !== undefined;

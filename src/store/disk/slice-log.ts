@@ -9,7 +9,7 @@
 import { ByteWriter } from "../../base/byte-writer.ts";
 import { AUX, FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Pausable } from "../../base/pausable.ts";
-import { decodeWrite, encodeWrite, view } from "../../link/frame.ts";
+import { decodeWrite, encodeWrite } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { slicesOfTrim } from "../slices/long-removal.ts";
 import type { SliceWriter, SliceWriters } from "./slice-writer.ts";
@@ -76,7 +76,7 @@ function encodeRecord({ stamp, node }: LoggedChange, { kind, value }: SliceRecor
   const key = Uint8Array.of(kind);
   const frame = encodeWrite({ database: 0, flags: 0, stamp, expiry: 0n, node, key, value });
   frame[FRAME_AT.type] = SLICE_FRAME;
-  view(frame).setUint16(FRAME_AT.aux, AUX.part, true);
+  frame[FRAME_AT.aux] = AUX.part;
   return frame;
 }
 

@@ -2,7 +2,6 @@
  * Writes the whole table to a file, one page at a time, while the node continues to serve clients.
  */
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../kernel/kernel-ring.ts";
 import { recordSlices } from "../replication/record-frames.ts";
 import { type PageOptions, TablePages } from "../replication/table-pages.ts";
@@ -124,7 +123,7 @@ export function* tablePages(
   };
   const pages = withoutCeiling(kernel, () => new TablePages(store, PAGE_BYTES));
   try {
-    for (let place = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
+    for (let place = { database: 0, cursor: 0 }; place.database < store.usedDatabases.length; ) {
       const page = withoutCeiling(kernel, () => pages.read(place, pageOptions));
       place = page.next;
       yield page.parts;

@@ -81,8 +81,10 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   unreadNumber(): number;
   unreadKind(): number;
 
-  /** Swaps the contents of two databases. */
-  hostExchange(one: number, other: number): void;
+  /** Swaps the contents of two databases. Returns 0, and changes no key, if there is no memory. */
+  hostExchange(one: number, other: number): number;
+  /** Returns the first database from which none has ever had a key or a frame, but at least 16. */
+  usedDatabases(): number;
 
   /**
    * Opens the value at a key, and returns its KIND, or 0 if the key is missing. It stays open until
@@ -189,7 +191,8 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   dirtyPrefixes(bytes: number): number;
   dirtyLength(): number;
   dirtyTake(): number;
-  dirtyTakeStale(): number;
+  /** Takes the bits of the 32 databases from `first` on. */
+  dirtyTakeStale(first: number): number;
   /** Returns the earliest expiry of a field of a hash, in ms since the epoch, or Infinity. */
   firstFieldExpiry(entry: number): number;
   /**

@@ -5,7 +5,6 @@
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { decodeWrite, encodeFloor, encodeWriteHead, frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_NODE, AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 import { peekRecord } from "../records.ts";
 import { filterFrames, isLargeFilter } from "./filter-frames.ts";
@@ -157,7 +156,7 @@ export class TablePages {
     this.#brief.length = 0;
     let place = from;
     while (
-      place.database < DATABASES &&
+      place.database < this.#store.databases.length &&
       page.bytes < pageOptions.pageBytes &&
       page.steps < maxSteps
     ) {

@@ -11,7 +11,6 @@ import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { FRAME_BYTES, newFrame } from "../../link/frame.ts";
 import type { ChangeFeed } from "../changes/feed.ts";
-import { DATABASES } from "../kernel/kernel.ts";
 import { type WordEdit, WordLists } from "./word-lists.ts";
 
 /** The type of the frames that hold edits. They occur only in files and snapshots. */
@@ -31,15 +30,18 @@ export interface NameEdit {
   readonly value: string | undefined;
 }
 
+interface DatabaseCatalog {
+  readonly index: Map<string, string>;
+  readonly alias: Map<string, string>;
+  readonly words: WordLists;
+}
+
 export class IndexCatalog {
   /** Called after the names or the words of a database have changed. */
   onChange: (database: number) => void = () => {};
-  /** The word lists of each database. */
-  readonly words: readonly WordLists[] = Array.from({ length: DATABASES }, () => new WordLists());
-  readonly #databases = Array.from({ length: DATABASES }, () => ({
-    index: new Map<string, string>(),
-    alias: new Map<string, string>(),
-  }));
+  /** The highest database that has ever been edited. */
+  lastDatabase = 0;
+  readonly #databases: DatabaseCatalog[] = [];
   readonly #journal: ((frame: Uint8Array) => void) | undefined;
   #isUsed = false;
 
@@ -54,7 +56,21 @@ export class IndexCatalog {
   }
 
   entries(database: number, kind: NameEdit["kind"]): ReadonlyMap<string, string> {
-    return this.#databases[database]![kind];
+    return this.#of(database)[kind];
+  }
+
+  /** The word lists of all databases. */
+  get words(): readonly WordLists[] {
+    return this.#databases.map(({ words }) => words);
+  }
+
+  wordsOf(database: number): WordLists {
+    return this.#of(database).words;
+  }
+
+  /** Returns true if a database has an index, an alias or a word list. */
+  has(database: number): boolean {
+    return this.#contents(database).length !== 0;
   }
 
   edit(database: number, edits: readonly CatalogEdit[]): void {
@@ -102,17 +118,25 @@ export class IndexCatalog {
 
   #apply(database: number, edit: CatalogEdit): void {
     this.#isUsed = true;
-    const names = this.#databases[database]!;
-    if ("words" in edit) this.words[database]!.apply(edit);
+    this.lastDatabase = Math.max(this.lastDatabase, database);
+    const names = this.#of(database);
+    if ("words" in edit) names.words.apply(edit);
     else if (edit.value === undefined) names[edit.kind].delete(edit.name);
     else names[edit.kind].set(edit.name, edit.value);
+  }
+
+  #of(database: number): DatabaseCatalog {
+    while (this.#databases.length <= database) {
+      this.#databases.push({ index: new Map(), alias: new Map(), words: new WordLists() });
+    }
+    return this.#databases[database]!;
   }
 
   #contents(database: number): CatalogEdit[] {
     const edits: CatalogEdit[] = NAME_KINDS.flatMap((kind) =>
       Array.from(this.entries(database, kind), ([name, value]) => ({ kind, name, value })),
     );
-    for (const [name, list] of this.words[database]!.all) {
+    for (const [name, list] of this.wordsOf(database).all) {
       edits.push({ kind: "addWords", name, words: [...list] });
     }
     return edits;

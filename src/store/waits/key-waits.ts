@@ -3,9 +3,11 @@
  * blocked. After each command or transaction, the clients of the keys that it wrote retry their
  * commands. A retry may itself write a key and serve further clients.
  */
+
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { READY } from "../../base/layouts/table.ts";
 import type { Database } from "../database.ts";
+import { MAX_DATABASES } from "../kernel/kernel.ts";
 import type { Table } from "../table.ts";
 import type { AwaitedType } from "./wait-request.ts";
 
@@ -213,4 +215,4 @@ export class KeyWaits {
   }
 }
 
-const nameOf = (database: number, hash: number): number => hash * 16 + database;
+const nameOf = (database: number, hash: number): number => hash * MAX_DATABASES + database;

@@ -8,7 +8,7 @@
  */
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { StrictMachine } from "../machine/machine.ts";
-import { LAST_POSITION, planSlice, type Slice } from "./slice.ts";
+import { lastPositionOf, planSlice, type Slice } from "./slice.ts";
 
 export interface ScansParts {
   readonly machine: StrictMachine;
@@ -103,7 +103,7 @@ export class Scans {
     compare(slice);
     const now = runtime.monotonic();
     const restMs = Math.min(Math.max(now - began, MIN_SLICE_MS), MAX_SLICE_MS) * pace.restFactor;
-    if (slice.last !== LAST_POSITION) {
+    if (slice.last < lastPositionOf(machine.store!)) {
       pass.next = slice.last + 1n;
       this.#after(restMs, pace, pass);
       return;

@@ -4,7 +4,6 @@ import type { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fnv1a } from "../../base/fnv1a.ts";
 import type { Scripts } from "../../scripts/scripts.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 
 /**
  * A range of positions, both ends included. A position is the number of a database, followed by the
@@ -21,7 +20,9 @@ export interface Slice {
 }
 
 const LAST_IN_DATABASE = 2n ** 64n - 1n;
-export const LAST_POSITION = (BigInt(DATABASES) << 64n) - 1n;
+
+export const lastPositionOf = ({ databases }: EmbeddedStore): bigint =>
+  (BigInt(databases.length) << 64n) - 1n;
 
 export const databaseOf = (position: bigint): number => Number(position >> 64n);
 
@@ -31,7 +32,8 @@ export function planSlice(store: EmbeddedStore, first: bigint, since: bigint, wo
   for (let from = first, left = work; ; left = kernel.contentWorkLeft()) {
     const reached = kernel.contentPlan(databaseOf(from), from, since, left, store.walkArea);
     const last = (from & ~LAST_IN_DATABASE) | (reached & LAST_IN_DATABASE);
-    if (last === LAST_POSITION || kernel.contentWorkLeft() === 0) return { first, last, since };
+    if (last >= lastPositionOf(store) || kernel.contentWorkLeft() === 0)
+      return { first, last, since };
     from = last + 1n;
   }
 }
@@ -66,6 +68,6 @@ export function writeSlice(writer: FieldWriter, { first, last, since }: Slice): 
 }
 
 export function readSlice(reader: FieldReader): Slice {
-  const position = () => (BigInt(reader.u8() % DATABASES) << 64n) | reader.u64();
+  const position = () => (BigInt(reader.u8()) << 64n) | reader.u64();
   return { first: position(), last: position(), since: reader.u64() };
 }

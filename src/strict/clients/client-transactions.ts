@@ -7,6 +7,7 @@ import { commands } from "../../commands/commands.ts";
 import type { Client } from "../../engine/client.ts";
 import { encodeRequest, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
 import type { EndedTransaction, RunQueued, WatchedKey } from "../../engine/transaction.ts";
+import { isStrictIn } from "../../store/strict-setting.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "../log/transaction.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 import type { PlacedKey } from "../machine/watches.ts";
@@ -117,7 +118,7 @@ export class ClientTransactions {
   ): LaterReply {
     try {
       return await execInLog(session, ended, runQueued, {
-        covers: (database) => this.#parts.databases.has(database),
+        covers: (database) => isStrictIn(this.#parts.databases, database),
         commit: (transaction) => this.run(session, transaction, slot),
       });
     } catch (error) {

@@ -8,6 +8,7 @@
  *                in a shard also: u32 log version, and the shard's slots (owned-slots.ts)
  *     time       no body; only advances the time
  *     version    u32: the log version under which all later entries are applied
+ *                optionally, from version 10 on: u32 number of databases, if it is higher than before
  *     batch      u64 session   f64 since, number, floor (see DedupTable)
  *                the proposals: raw client requests, or a transaction (transaction.ts)
  *                for each proposal: u8 flags   u8 database   u32 length
@@ -30,6 +31,7 @@ import { concat } from "../../codec/concat.ts";
 import type { ReadsFrom } from "../../engine/client.ts";
 import type { Origin } from "../../engine/origin.ts";
 import { view } from "../../link/frame.ts";
+import { DATABASES, MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { ReadableKeys } from "../../store/search/index-reader.ts";
 import { MOST_ENDS } from "../machine/reply-marks.ts";
 import { OwnedSlots } from "../shards/owned-slots.ts";
@@ -115,7 +117,7 @@ export type StrictEntry = { readonly time: number; readonly of: StateDigest } & 
   | { readonly kind: "begin"; readonly secret: Uint8Array; readonly shard?: ShardBeginning }
   | { readonly kind: "time" }
   | { readonly kind: "rewind"; readonly totalMs: number }
-  | { readonly kind: "version"; readonly version: number }
+  | { readonly kind: "version"; readonly version: number; readonly databases: number }
   | { readonly kind: "batch"; readonly batch: Batch }
   | { readonly kind: "split"; readonly step: Uint8Array }
 );
@@ -303,8 +305,14 @@ export function stampBatch(
   writeHead(batch, logVersion === LOG_VERSION.initial ? "batch" : "batch2", time, of);
 }
 
-export function encodeVersion(time: number, of: StateDigest, version: number): Uint8Array {
-  const entry = new Uint8Array(HEAD_BYTES + 4);
+export function encodeVersion(
+  time: number,
+  of: StateDigest,
+  version: number,
+  databases?: number,
+): Uint8Array {
+  const entry = new Uint8Array(HEAD_BYTES + (databases === undefined ? 4 : 8));
+  if (databases !== undefined) setU32(entry, HEAD_BYTES + 4, databases);
   writeHead(entry, "version", time, of);
   setU32(entry, HEAD_BYTES, version);
   return entry;
@@ -385,9 +393,13 @@ export function decodeEntry(entry: Uint8Array): StrictEntry {
     case "rewind":
       if (entry.length < HEAD_BYTES + 8) throw badEntry();
       return { kind, time, of, totalMs: data.getFloat64(HEAD_BYTES, true) };
-    case "version":
+    case "version": {
       if (entry.length < HEAD_BYTES + 4) throw badEntry();
-      return { kind, time, of, version: knownLogVersion(data.getUint32(HEAD_BYTES, true)) };
+      const version = knownLogVersion(u32At(entry, HEAD_BYTES));
+      const databases = entry.length < HEAD_BYTES + 8 ? DATABASES : u32At(entry, HEAD_BYTES + 4);
+      if (databases > MAX_DATABASES) throw badEntry();
+      return { kind, time, of, version, databases };
+    }
     case "split":
       return { kind, time, of, step: entry.subarray(HEAD_BYTES) };
     case "spread":

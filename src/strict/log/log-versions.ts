@@ -13,7 +13,15 @@ import type { MemberParts } from "../member-parts.ts";
 
 type Parts = Pick<
   MemberParts,
-  "fullName" | "links" | "log" | "runtime" | "who" | "machine" | "maxLogVersion" | "postpones"
+  | "fullName"
+  | "links"
+  | "log"
+  | "runtime"
+  | "who"
+  | "machine"
+  | "maxLogVersion"
+  | "postpones"
+  | "wantedDatabases"
 >;
 
 /** The interval at which a linked member that has announced nothing is asked again, in ms. */
@@ -80,6 +88,11 @@ export class LogVersions {
       return LOG_VERSION.initial;
     }
     return Math.min(this.#own, ...others.map((member) => this.versionOf(member)));
+  }
+
+  /** The number of databases that a version entry should add, or 0. */
+  get wantedDatabases(): number {
+    return this.#parts.wantedDatabases?.() ?? 0;
   }
 
   get state(): LogVersionState {

@@ -2,7 +2,7 @@
  * Creates the entries that a leader appends to the Raft log: timestamped batches, the entry that
  * creates the state, version switches, and entries that only change the time.
  */
-import { SHARD_LOG_VERSION } from "../../base/log-version.ts";
+import { LOG_VERSION, SHARD_LOG_VERSION } from "../../base/log-version.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { StrictMachine } from "../machine/machine.ts";
@@ -29,7 +29,7 @@ const MAX_WAITING_BYTES = 16 * 1024 * 1024;
 export interface LogWriterParts {
   readonly machine: StrictMachine;
   readonly clock: LogClock;
-  readonly versions: Pick<LogVersions, "common" | "hasOutdated">;
+  readonly versions: Pick<LogVersions, "common" | "hasOutdated" | "wantedDatabases">;
   readonly runtime: Pick<Runtime, "randomBytes">;
   readonly firstSlots?: MemberParts["firstSlots"];
 }
@@ -39,7 +39,7 @@ export class LogWriter {
   /** The term in which this member proposed the "begin" entry. */
   #begunIn = -1;
   /** The last version entry that this member has appended. */
-  #offered = { term: -1, version: 0 };
+  #offered = { term: -1, version: 0, databases: 0 };
   /** The batches that arrived before this leader knew the time. */
   #waiting: { readonly batches: Uint8Array[]; bytes: number } | undefined;
 
@@ -120,13 +120,18 @@ export class LogWriter {
     this.#switchVersion(raft);
   }
 
-  /** Switches to the newest log version that all members support. */
+  /** Switches to the newest log version that all members support, and adds the wanted databases. */
   #switchVersion(raft: Raft): void {
     const { clock, machine, versions } = this.#parts;
-    const version = versions.common;
-    if (version <= machine.logVersion) return;
-    if (this.#offered.term === raft.term && this.#offered.version >= version) return;
-    const { outcome } = raft.propose([encodeVersion(clock.read(), machine.of, version)]);
-    if (outcome === "appended") this.#offered = { term: raft.term, version };
+    const version = Math.max(versions.common, machine.logVersion);
+    const databases = version >= LOG_VERSION.moreDatabases ? versions.wantedDatabases : 0;
+    const addsDatabases = databases > machine.databaseCount;
+    if (version === machine.logVersion && !addsDatabases) return;
+    const offered = this.#offered;
+    const isOffered = offered.version >= version && offered.databases >= databases;
+    if (offered.term === raft.term && isOffered) return;
+    const added = addsDatabases ? databases : undefined;
+    const { outcome } = raft.propose([encodeVersion(clock.read(), machine.of, version, added)]);
+    if (outcome === "appended") this.#offered = { term: raft.term, version, databases };
   }
 }

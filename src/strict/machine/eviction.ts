@@ -8,8 +8,8 @@ import { encodeRequest } from "../../engine/kernel-driver.ts";
 import { capacityOf } from "../../store/capacity.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { mayEvict } from "../../store/fullness.ts";
-import { type MaxMemoryPolicy, POLICIES, RECORD } from "../../store/kernel/kernel.ts";
-import { flagsOf } from "../../store/records.ts";
+import { type MaxMemoryPolicy, POLICIES } from "../../store/kernel/kernel.ts";
+import { databaseOfRecord } from "../../store/records.ts";
 import type { Proposal } from "../log/entry.ts";
 
 export interface EvictionParts {
@@ -90,7 +90,7 @@ export class Eviction {
       const entry = store.types.leastLikedRecord(POLICIES[policy]) >>> 0;
       if (chosen.has(entry)) continue;
       chosen.add(entry);
-      const database = store.databases[flagsOf(store, entry) & RECORD.database]!;
+      const database = store.databases[databaseOfRecord(store, entry)]!;
       left -= database.recordBytes(entry) + database.objectBytes(entry);
       const keys = byDatabase.get(database.index) ?? [];
       byDatabase.set(database.index, keys);

@@ -18,7 +18,7 @@ import type { LogIndex } from "../../raft/position.ts";
 import { DeviceTable, devicesOf } from "../../store/changes/devices.ts";
 import type { Database } from "../../store/database.ts";
 import { EmbeddedStore } from "../../store/embedded-store.ts";
-import { DATABASES, type KernelExports } from "../../store/kernel/kernel.ts";
+import { DATABASES, type KernelExports, MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import { splitFrames } from "../../store/replication/state-frames.ts";
 import { TablePages } from "../../store/replication/table-pages.ts";
@@ -135,6 +135,7 @@ export class StrictMachine {
   #sessions = new DedupTable(MAX_SESSIONS);
   #slots: OwnedSlots | undefined;
   readonly #onSlots: (() => void)[] = [];
+  readonly #onDatabaseCount: (() => void)[] = [];
   #index: LogIndex = 0;
   /** The highest timestamp of an applied entry. */
   #time = 0;
@@ -158,6 +159,16 @@ export class StrictMachine {
 
   #announce(store: EmbeddedStore): void {
     for (const listener of this.#onStore) listener(store);
+    for (const listener of this.#onDatabaseCount) listener();
+  }
+
+  get databaseCount(): number {
+    return this.#live?.store.databases.length ?? DATABASES;
+  }
+
+  /** Calls `listener` when an entry has raised `databaseCount`, or the table has been replaced. */
+  onDatabaseCount(listener: () => void): void {
+    this.#onDatabaseCount.push(listener);
   }
 
   /** The key of the table's hash function, which all members share. It must not be published. */
@@ -251,7 +262,7 @@ export class StrictMachine {
   }
 
   get hasAnyVolatile(): boolean {
-    return this.#live?.store.databases.some(mayExpire) === true;
+    return this.#live?.store.usedDatabases.some(mayExpire) === true;
   }
 
   /** Returns true if a batch has been applied or will never be applied. */
@@ -332,7 +343,10 @@ export class StrictMachine {
     }
     this.#live?.store.setNow(this.now);
     if (entry.kind === "rewind") yield* this.#rewind(entry.totalMs, isSliceOver);
-    if (entry.kind === "version") this.#switchTo(entry.version);
+    if (entry.kind === "version") {
+      this.#switchTo(entry.version);
+      this.#addDatabases(entry.databases);
+    }
     if (entry.kind === "split") {
       this.slots = this.splits!.apply(entry.step, this.store!, this.#slots!) ?? this.#slots;
     }
@@ -372,6 +386,15 @@ export class StrictMachine {
     this.#parts.log.info(`The strict databases use log version ${version} from here on.`, {
       entry: this.#index + 1,
     });
+  }
+
+  #addDatabases(count: number): void {
+    if (this.#live === undefined || count <= this.databaseCount) return;
+    this.#live.store.setDatabaseCount(count);
+    this.#parts.log.info(`There are ${count} strict databases from here on.`, {
+      entry: this.#index + 1,
+    });
+    for (const listener of this.#onDatabaseCount) listener();
   }
 
   /** Runs the table's background maintenance. See EmbeddedStore. */
@@ -415,7 +438,7 @@ export class StrictMachine {
     const pages = new TablePages(store, PART_BYTES);
     const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PART_BYTES };
     try {
-      for (let place = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
+      for (let place = { database: 0, cursor: 0 }; place.database < store.usedDatabases.length; ) {
         const page = pages.read(place, { ...pageOptions, isForDisk: true });
         place = page.next;
         for (const part of page.parts) if (part.length !== 0) yield part;
@@ -452,8 +475,11 @@ export class StrictMachine {
   get beginning(): Uint8Array {
     const live = this.#live;
     const writer = new FieldWriter().integer(this.now).bytes(live?.secret ?? NOTHING);
-    for (const { size } of live?.store.databases ?? []) writer.integer(size);
+    const sizes = live?.store.usedDatabases.map(({ size }) => size) ?? [];
+    // Every release expects the log version after exactly 16 sizes.
+    for (const size of sizes.slice(0, DATABASES)) writer.integer(size);
     if (this.logVersion !== LOG_VERSION.initial) writer.integer(this.logVersion);
+    for (const size of sizes.slice(DATABASES)) writer.integer(size);
     return writer.done();
   }
 
@@ -472,6 +498,7 @@ export class StrictMachine {
     if (store.logVersion >= LOG_VERSION.jsonAndSearch) head.list(catalogOf(store).snapshot());
     if (store.logVersion >= LOG_VERSION.rewinds) head.integer(this.#rewoundMs);
     if (store.logVersion >= LOG_VERSION.loadedScripts) head.u32(scripts?.cache.loadedSize ?? 0);
+    if (store.logVersion >= LOG_VERSION.moreDatabases) head.u32(store.databases.length);
     if (this.#slots !== undefined) head.bytes(this.#slots.encode());
     if (this.splits !== undefined) head.bytes(this.splits.encode());
     return head.done();
@@ -549,6 +576,9 @@ export class StrictMachine {
       for (const frame of head.list()) catalogOf(live.store).load(frame);
       if (live.store.logVersion >= LOG_VERSION.rewinds) rewoundMs = head.integer();
       if (live.store.logVersion >= LOG_VERSION.loadedScripts) loadedScripts = head.u32();
+      if (live.store.logVersion >= LOG_VERSION.moreDatabases) {
+        live.store.setDatabaseCount(Math.min(head.u32(), MAX_DATABASES));
+      }
       if (!head.isAtEnd) slots = OwnedSlots.decode(head.bytes());
       if (!head.isAtEnd) splits = head.bytes();
     };
@@ -568,8 +598,10 @@ export class StrictMachine {
         const sizes: number[] = [];
         // The first release does not send the database sizes.
         while (!reader.isAtEnd && sizes.length < DATABASES) sizes.push(reader.integer());
+        const version = reader.isAtEnd ? LOG_VERSION.initial : knownLogVersion(reader.integer());
+        while (!reader.isAtEnd && sizes.length < MAX_DATABASES) sizes.push(reader.integer());
         live = this.#begin(secret, sizes);
-        if (!reader.isAtEnd) live.store.logVersion = knownLogVersion(reader.integer());
+        live.store.logVersion = version;
         live.store.setNow(time);
         live.store.types.accessesLoading();
       },

@@ -13,7 +13,6 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { GroupLinks } from "../../group/links/links.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { StrictMachine } from "./machine.ts";
 
 export interface SharedAccessesParts {
@@ -179,7 +178,9 @@ export class SharedAccesses {
       const [asked, next] = [readPlace(reader), readPlace(reader)];
       while (isAlike && !reader.isAtEnd) merge(store, reader.bytes());
       if (peer?.next?.database !== asked.database || peer.next.cursor !== asked.cursor) return;
-      peer.next = next.database < DATABASES ? next : undefined;
+      // The database takes one byte, so the end of 256 databases arrives as the very first place.
+      const isEnd = next.database >= store.databases.length || next.database + next.cursor === 0;
+      peer.next = isEnd ? undefined : next;
       peer.askAt = 0;
     }
     links.flush();
@@ -188,8 +189,9 @@ export class SharedAccesses {
   #sendPage(store: EmbeddedStore, to: string, asked: Place, isAlike: boolean): void {
     const out = store.walkArea;
     const lists: Uint8Array[] = [];
-    let { database, cursor } = isAlike ? asked : { database: DATABASES, cursor: 0 };
-    while (database < DATABASES && lists.length < PAGE_STEPS) {
+    const end = store.databases.length;
+    let { database, cursor } = isAlike ? asked : { database: end, cursor: 0 };
+    while (database < end && lists.length < PAGE_STEPS) {
       const isEmpty = store.databases[database]!.size === 0;
       cursor = isEmpty ? 0 : store.types.accessesWalk(database, cursor, out) >>> 0;
       const { bytes } = store.memory;
@@ -220,6 +222,6 @@ function merge({ types, memory, walkArea }: EmbeddedStore, list: Uint8Array): vo
 }
 
 const writePlace = (writer: FieldWriter, { database, cursor }: Place): FieldWriter =>
-  writer.u8(database).u32(cursor);
+  writer.u8(database & 0xff).u32(cursor);
 
 const readPlace = (reader: FieldReader): Place => ({ database: reader.u8(), cursor: reader.u32() });

@@ -275,7 +275,7 @@ export class LogScripts extends Scripts {
   /** Applies a recorded effect other than a write to keys. Returns false for any other command. */
   applyEffect(args: Arguments, connection: Pick<ScriptConnection, "database">): boolean {
     const name = args.word(0);
-    if (name === "select") connection.database = selectedBy(args);
+    if (name === "select") connection.database = selectedBy(args, this.#store.databases.length);
     else if (name === "seed") this.#store.types.randomSeed(BigInt(args.text(1)));
     else if (name === "publish" || name === "spublish") publishWith(this.#publish, name, args);
     else if (name === "libraries") {
@@ -486,7 +486,7 @@ class LogCommands implements ScriptHost {
     connection: ScriptConnection,
   ): void {
     if (fullName === "select") {
-      connection.database = selectedBy(args);
+      connection.database = selectedBy(args, this.#store.databases.length);
       this.#supervisor.note(fullName, args.view(1));
       reply.ok();
     } else if (fullName === "publish" || fullName === "spublish") {

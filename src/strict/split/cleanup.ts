@@ -6,7 +6,6 @@
 import type { LogIndex, Term } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { ForeignKeys } from "../../store/foreign-keys.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 import type { SplitStep } from "./split-step.ts";
 
@@ -52,7 +51,7 @@ export class Cleanup {
     const pass = this.#pass;
     if (index < pass.index) return;
     const { databases } = store!;
-    while (pass.database < DATABASES && databases[pass.database]!.size === 0) {
+    while (pass.database < databases.length && databases[pass.database]!.size === 0) {
       pass.database++;
       pass.cursor = 0;
     }

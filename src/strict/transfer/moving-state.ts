@@ -7,7 +7,6 @@
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { putValuesIn } from "../../store/disk/host-values.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import { type PagePlace, TablePages } from "../../store/replication/table-pages.ts";
 
@@ -50,7 +49,10 @@ export class MovingState {
     const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PAGE_BYTES };
     try {
       let bytesSince = 0;
-      for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
+      for (
+        let place: PagePlace = { database: 0, cursor: 0 };
+        place.database < this.store.usedDatabases.length;
+      ) {
         const page = pages.read(place, { ...pageOptions, isForDisk: true, isBrief: true });
         place = page.next;
         for (const bytes of page.parts) {

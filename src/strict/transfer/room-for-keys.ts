@@ -5,7 +5,7 @@
  */
 
 import { FRAME_AT } from "../../base/layouts/frames.ts";
-import { DATABASE_MASK, FRAME, FRAME_BYTES } from "../../link/frame.ts";
+import { FRAME, FRAME_BYTES, frameDatabase } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
 /** The number of keys at which an index segment splits (assembly/kernel/table/table-grow.ts). */
@@ -28,7 +28,7 @@ export function countKeys(frames: Uint8Array, counts: number[]): void {
   for (let at = 0; at + FRAME_BYTES.header <= frames.length; ) {
     const length = view.getUint32(at, true);
     if (length < FRAME_BYTES.header) break;
-    const database = frames[at + FRAME_AT.flags]! & DATABASE_MASK;
+    const database = frameDatabase(frames, at);
     if (frames[at + FRAME_AT.type] === FRAME.write) counts[database] = (counts[database] ?? 0) + 1;
     at += length;
   }

@@ -2,12 +2,13 @@
  * Tests version 2 frames: the constants match the kernel's, frames survive a round trip, and a
  * stream may be split anywhere.
  */
+
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import * as layouts from "../../../src/base/layouts/frames.ts";
+import { FRAME_MASK } from "../../../src/base/layouts/frames.ts";
 import { CONTROL } from "../../../src/link/control-frame.ts";
 import {
-  DATABASE_MASK,
   decodeBatch,
   decodeFloor,
   decodeRead,
@@ -16,7 +17,6 @@ import {
   encodeFloor,
   encodeRead,
   encodeWrite,
-  FLAGS_MASK,
   FRAME,
   FRAME_BYTES,
   FRAME_FIRST_OF,
@@ -94,7 +94,7 @@ test("frame types, flags and lengths match the kernel's constants", () => {
     object: kernel.get("FRAME_OBJECT"),
     tagged: kernel.get("FRAME_TAGGED"),
   });
-  expect([FLAGS_MASK, DATABASE_MASK]).toEqual([
+  expect([FRAME_MASK.flags, FRAME_MASK.database]).toEqual([
     kernel.get("FRAME_FLAGS"),
     kernel.get("FRAME_DATABASE"),
   ]);

@@ -84,7 +84,7 @@ describe("COMMAND", () => {
       "select",
       [
         "summary",
-        "Selects a database (0 to 15) for the connection.",
+        "Selects a database for the connection.",
         "since",
         "1.0.0",
         "group",

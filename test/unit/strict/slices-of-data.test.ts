@@ -6,7 +6,7 @@ import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import {
   digestOf,
-  LAST_POSITION,
+  lastPositionOf,
   planSlice,
   type Slice,
 } from "../../../src/strict/checks/slice.ts";
@@ -17,7 +17,7 @@ const storeOf = ({ machine }: Member) => machine.store!;
 
 function slicesOf(member: Member, work: number, since = 0n): Slice[] {
   const slices = [planSlice(storeOf(member), 0n, since, work)];
-  while (slices.at(-1)!.last !== LAST_POSITION) {
+  while (slices.at(-1)!.last !== lastPositionOf(storeOf(member))) {
     slices.push(planSlice(storeOf(member), slices.at(-1)!.last + 1n, since, work));
   }
   return slices;

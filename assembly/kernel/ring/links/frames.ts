@@ -27,6 +27,7 @@
 // answer on a link belongs to the n-th request. The types 0x00–0x0f belong to the link layer, and
 // 0x30 and above to the host.
 
+import { RING } from "../../features";
 import { FAIL, FRAME, FRAME_AT, FRAME_BYTES, FRAME_FIRST_OF, FRAME_FLAG, FRAME_MASK } from "../../../generated/frames";
 import { recordIsTagged, TAG_BYTES } from "../../records/record";
 
@@ -106,7 +107,14 @@ export function frameFlags(frame: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function frameDatabase(frame: u32): u32 {
-  return <u32>load<u8>(frame, FRAME_AT.flags) & FRAME_DATABASE;
+  const low = <u32>load<u8>(frame, FRAME_AT.flags) & FRAME_DATABASE;
+  return RING ? low : low | ((<u32>load<u8>(frame, FRAME_AT.highDatabase) & FRAME_DATABASE) << 4);
+}
+/** Returns the bits that name a database in the `flags` of putHeader(). */
+// @ts-ignore: decorator
+@inline
+export function databaseBits(database: u32): u32 {
+  return RING ? database : (database & FRAME_DATABASE) | (database >> 4 << 16);
 }
 // @ts-ignore: decorator
 @inline

@@ -21,7 +21,7 @@ import {
   recordValueLength,
 } from "../../records/record";
 import { DIGEST_AT, stateOf } from "../../records/state";
-import { FRAME_OBJECT, FRAME_TOMBSTONE, FRAME_WRITE, KEY_HEADER_BYTES, putHeader, tagFlag } from "./frames";
+import { databaseBits, FRAME_OBJECT, FRAME_TOMBSTONE, FRAME_WRITE, KEY_HEADER_BYTES, putHeader, tagFlag } from "./frames";
 
 /**
  * In the `aux` field of a WRITE: the frame has the key and the stamp, but not the value. Such a
@@ -71,9 +71,9 @@ export function putWrite(at: u32, record: u32, bytes: u32, database: u32): void 
   if (flags & FLAG_OBJECT || isMerged(record)) frameFlags = FRAME_OBJECT;
   // A value that is left out has no tag either.
   else if (!leftOut) frameFlags |= tagFlag(record);
-  putHeld(at, isMerged(record) ? head : bytes, FRAME_WRITE, frameFlags | database, record);
+  putHeld(at, isMerged(record) ? head : bytes, FRAME_WRITE, frameFlags | databaseBits(database), record);
   if (leftOut) {
-    store<u16>(at, <u16>AUX_LEFT_OUT, FRAME_AT.aux);
+    store<u8>(at, <u8>AUX_LEFT_OUT, FRAME_AT.aux);
   } else if (isMerged(record)) {
     store<u32>(at, bytes);
     const length = recordValueLength(record);

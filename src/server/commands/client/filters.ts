@@ -4,7 +4,6 @@
 import { ownValue } from "../../../base/own-value.ts";
 import { parseInteger } from "../../../commands/parse.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
-import { DATABASES } from "../../../store/kernel/kernel.ts";
 import { flagsOf, secondsBetween } from "../../client-line.ts";
 import type { ClientHandle } from "../../clients.ts";
 import { isHidden } from "../../own-connections.ts";
@@ -103,10 +102,11 @@ const NEGATABLE: Readonly<Record<string, FilterReader>> = {
     if (!host.access.hasUser(value)) throw new CommandError(`ERR No such user '${value}'`);
     return ({ session }) => session.userName === value;
   },
-  db(value, name) {
+  db(value, name, { host }) {
+    const { count } = host.keyspaces;
     const database = readNumber(value, name);
-    if (database < 0 || database >= DATABASES) {
-      throw new CommandError(`ERR ${name} number should be between 0 and ${DATABASES - 1}`);
+    if (database < 0 || database >= count) {
+      throw new CommandError(`ERR ${name} number should be between 0 and ${count - 1}`);
     }
     return ({ session }) => session.database === database;
   },

@@ -22,6 +22,9 @@ export const get: SessionCommand = subcommand(
   ({ host, session, args, reply }) => {
     const read = (parameter: Parameter): string => {
       if (parameter.subject === "fsync") return fsyncOf(host.settings, session.database);
+      if (parameter.subject === "databases") {
+        return String(host.strict?.databaseWait?.expected ?? host.keyspaces.count);
+      }
       if (parameter.subject !== "clusterEnabled") return parameter.read(host.settings);
       // A plain port hides that strict shards or other ports have enabled this setting.
       return host.clustering.modeOf(session) === "cluster" ? "yes" : "no";

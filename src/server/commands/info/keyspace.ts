@@ -16,21 +16,23 @@ export const keyspaceWith = (ofShards?: ClusterCounts): Section => ({
   title: "Keyspace",
   byDefault: true,
   lines: ({ store, keyspaces, clustering }, session) => [
-    ...store.databases.flatMap((own): Line[] => {
-      const { index } = own;
-      const database = keyspaces.storeOf(index).databases[index]!;
-      const summed = keyspaces.of(index).group && ofShards?.databases[index];
-      if (summed === undefined && database.size === 0) return [];
-      const all = summed ?? countsOf(database);
-      const stored = [all.keys, all.expires, all.withFields];
-      const [keys, expires, withFields] =
-        database === own && summed === undefined
-          ? clustering.shares.ofStored(session, stored)
-          : stored;
-      if (keys === 0) return [];
-      const counts = `keys=${keys},expires=${expires},avg_ttl=${all.meanTtl}`;
-      return [[`db${index}`, `${counts},keys_with_volatile_items=${withFields}`]];
-    }),
+    ...Array.from({ length: ofShards ? keyspaces.count : keyspaces.used.length }).flatMap(
+      (_, index): Line[] => {
+        const own = store.databases[index];
+        const database = keyspaces.storeOf(index).databases[index];
+        const summed = keyspaces.of(index).group && ofShards?.databases[index];
+        if (summed === undefined && !database?.size) return [];
+        const all = summed ?? countsOf(database!);
+        const stored = [all.keys, all.expires, all.withFields];
+        const [keys, expires, withFields] =
+          database === own && summed === undefined
+            ? clustering.shares.ofStored(session, stored)
+            : stored;
+        if (keys === 0) return [];
+        const counts = `keys=${keys},expires=${expires},avg_ttl=${all.meanTtl}`;
+        return [[`db${index}`, `${counts},keys_with_volatile_items=${withFields}`]];
+      },
+    ),
     ...(ofShards?.missingShards.length
       ? [["shards_not_counted", ofShards.missingShards.join(",")] as Line]
       : []),

@@ -18,13 +18,13 @@ export const digest: SessionCommand = subcommand(
       "Returns a digest of each non-empty database on this node. Replicas with the same data have the same digest.",
   },
   ({ host, reply }) => {
-    const { store, keyspaces, backend } = host;
+    const { keyspaces, backend } = host;
     if (backend !== undefined) {
       throw new CommandError(
         "ERR the backend stores the data in proxy mode: request a digest from the backend",
       );
     }
-    const digests = store.databases
+    const digests = keyspaces.used
       .map(({ index }) => ({ index, value: tableDigest(keyspaces.storeOf(index), index) }))
       .filter(({ value }) => value !== 0n);
     reply.map(digests.length);

@@ -3,12 +3,12 @@ import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { loadSearchModule } from "../../../../src/runtime/node/wasm/search.ts";
 import { SearchEngine } from "../../../../src/search/engine.ts";
-import { digestOf, LAST_POSITION } from "../../../../src/strict/checks/slice.ts";
+import { digestOf, lastPositionOf } from "../../../../src/strict/checks/slice.ts";
 import { Cluster } from "../../strict/cluster-under-test.ts";
 import { Member } from "../../strict/machine-under-test.ts";
 
 const digest = ({ machine }: Member) =>
-  digestOf(machine.store!, { first: 0n, last: LAST_POSITION, since: 0n });
+  digestOf(machine.store!, { first: 0n, last: lastPositionOf(machine.store!), since: 0n });
 
 it("a copy of the state has the indexes, and data checks cover their definitions", () => {
   const source = new Member().begin().switchTo(LOG_VERSION.jsonAndSearch);

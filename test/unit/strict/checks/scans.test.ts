@@ -3,9 +3,11 @@
  */
 import { expect, it } from "vitest";
 import { Scans } from "../../../../src/strict/checks/scans.ts";
-import { LAST_POSITION, type Slice } from "../../../../src/strict/checks/slice.ts";
+import { lastPositionOf, type Slice } from "../../../../src/strict/checks/slice.ts";
 import { encodeTime } from "../../../../src/strict/log/entry.ts";
 import { Member } from "../machine-under-test.ts";
+
+const LAST_POSITION = lastPositionOf(new Member().begin().machine.store!);
 
 /** Scans 40 MB, where every slice takes `sliceMs`. */
 function scanning(sliceMs: number) {

@@ -1,7 +1,7 @@
 /** Random commands of all families, called by scripts of strict databases. */
 import { expect, it } from "vitest";
 import { commands } from "../../../../src/commands/commands.ts";
-import { digestOf, LAST_POSITION } from "../../../../src/strict/checks/slice.ts";
+import { digestOf, lastPositionOf } from "../../../../src/strict/checks/slice.ts";
 import { isRepeatable } from "../../../../src/strict/scripts/lua-commands.ts";
 import { breadth } from "../../../breadth.ts";
 import { bitmapCommand } from "../../../system/differential/bitmap-commands.ts";
@@ -55,7 +55,7 @@ async function withCopy(versions: number[] = []): Promise<{ cluster: Cluster; co
 }
 
 const contentsOf = ({ machine }: Seat) =>
-  `${digestOf(machine.store!, { first: 0n, last: LAST_POSITION, since: 0n })} ${machine.of.digest}`;
+  `${digestOf(machine.store!, { first: 0n, last: lastPositionOf(machine.store!), since: 0n })} ${machine.of.digest}`;
 
 const distinct = (values: readonly string[]) => new Set(values).size;
 
