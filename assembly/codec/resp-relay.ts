@@ -46,7 +46,7 @@ export const NAME_SLOTS: u32 = 256;
 
 const SLOT_BYTES: u32 = 24;
 const NAMES: usize = memory.data(6144, 16);
-const RESULT: usize = memory.data(32, 16);
+const RESULT: usize = memory.data(48, 16);
 const STATE: usize = memory.data(272, 16);
 
 /** Returns the address of the result of the last call. */
@@ -184,6 +184,7 @@ export function commandRun(input: u32, length: u32, each: bool, unauthenticated:
         status = RELAY_NAMED;
         break;
       }
+      store<u32>(result, at - input, COMMAND_RUN_AT.lastAt);
       commands++;
     } else if (inline) {
       // An empty line gets no reply and does not need to be forwarded.

@@ -69,6 +69,17 @@ export const CTX_RUN_GROUP: u32 = CONTEXT.runGroup * 4;
 export const CTX_RUN_LEVEL: u32 = CONTEXT.runLevel * 4;
 export const CTX_RUN_WRITES: u32 = CONTEXT.runWrites * 4;
 
+/** For CLIENT LIST: how many commands of a feed have run in the kernel, and the number of the last. */
+export const CTX_RAN_COMMANDS: u32 = CONTEXT.ranCommands * 4;
+const CTX_LAST_COMMAND: u32 = CONTEXT.lastCommand * 4;
+
+// @ts-ignore: decorator
+@inline
+export function noteRan(context: u32, commands: u32, last: u32): void {
+  store<u32>(context, load<u32>(context, CTX_RAN_COMMANDS) + commands, CTX_RAN_COMMANDS);
+  store<u32>(context, last, CTX_LAST_COMMAND);
+}
+
 // The remaining fields are private to the kernel.
 export const CTX_INDEX: u32 = 64;
 export const CTX_END: u32 = 68;

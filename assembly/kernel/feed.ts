@@ -51,11 +51,13 @@ import {
   CTX_OUTPUT,
   CTX_PARSE_STATUS,
   CTX_PARSED,
+  CTX_RAN_COMMANDS,
   CTX_STATUS,
   CTX_TAKEN,
   CTX_WANTED,
   indexEntries,
   INLINE_ARGUMENTS,
+  noteRan,
   releaseBigIndex,
 } from "./context";
 import {
@@ -145,6 +147,7 @@ export function feed(context: u32, connection: u32, input: u32, length: u32): i3
   store<u32>(context, 0, CTX_BATCH_COUNT);
   store<u32>(context, 0, CTX_BATCH_NEXT);
   store<u32>(context, 0, CTX_WANTED);
+  store<u32>(context, 0, CTX_RAN_COMMANDS);
   store<u32>(context, REQUEST_COMPLETE, CTX_PARSE_STATUS);
   connectionProgress(connection, 0, 0);
   return resume(context);
@@ -338,6 +341,7 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
     if (outcome != LARGE) store<u32>(context, load<u32>(entry, BATCH_END), CTX_CONSUMED);
     if (outcome == DONE) {
       if (RING || !(flags & CONNECTION_UNHEARD)) countCall(command, reply);
+      noteRan(context, 1, command);
       arenaMaintain();
       if (readyCount == 0) continue;
       store<u32>(context, next, CTX_BATCH_NEXT);
@@ -347,6 +351,7 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
     store<u32>(context, command, CTX_COMMAND);
     if (outcome == LARGE) {
       countLarge(command);
+      noteRan(context, 1, command);
       store<u32>(context, largePointer, CTX_LARGE);
       store<u32>(context, largeLength, CTX_LARGE_LENGTH);
       return STATUS_LARGE;

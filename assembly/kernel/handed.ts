@@ -26,6 +26,7 @@ import {
   CTX_OUT_LENGTH,
   CTX_OUTPUT,
   CTX_PARSE_STATUS,
+  noteRan,
 } from "./context";
 import { identify } from "./names";
 import { MIN_ROOM } from "./reply";
@@ -78,6 +79,7 @@ export function runHanded(context: u32): bool {
   );
   if (outcome != DONE) return false;
   if (!(flags & CONNECTION_UNHEARD)) countCall(load<u32>(context, CTX_COMMAND), reply);
+  noteRan(context, 1, load<u32>(context, CTX_COMMAND));
   store<u32>(context, length + ranLength(), CTX_OUT_LENGTH);
   return true;
 }

@@ -24,6 +24,8 @@ export interface CommandRun {
   end: number;
   /** Number of commands in the run that the server will reply to. */
   commands: number;
+  /** The distance from the start of the run to its last command. */
+  lastAt: number;
   /**
    * For "stop": the number registered for the command's name, INLINE_COMMAND, or 0 for any other
    * name. `stopEnd` is the offset after that command.
@@ -92,6 +94,7 @@ export class RespRelay {
     status: "end",
     end: 0,
     commands: 0,
+    lastAt: 0,
     name: 0,
     stopEnd: 0,
     wanted: 0,
@@ -137,6 +140,7 @@ export class RespRelay {
     const run = this.#run;
     run.end = offset + data.getUint32(at + PARSED_AT.read, true);
     run.commands = data.getUint32(at + PARSED_AT.count, true);
+    run.lastAt = data.getUint32(at + COMMAND_RUN_AT.lastAt, true);
     switch (status) {
       case COMPLETE:
         run.status = "end";

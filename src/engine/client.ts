@@ -33,8 +33,6 @@ export interface Client extends IndexReader {
   readonly watched: WatchedKeys;
   /** Set by a write command in a strict database, for WAIT. */
   hasStrictWrite?: boolean;
-  /** The name of its last command, for CLIENT LIST. */
-  lastCommand?: string;
   /** Its series of numbered writes, if the series is stored in the Raft log. */
   strictSeries: string | undefined;
   /** The number of the write that is about to run, if it has one. */
@@ -82,6 +80,8 @@ export type ReadsFrom = "newest" | "here" | "logged";
 /** A connection whose replies may arrive after its requests have been consumed. */
 export interface SessionClient extends FeedClient {
   readonly session: Client;
+  /** Counts commands that skip the dispatcher, for CLIENT LIST. `last` is the name of the last. */
+  countCommands?(commands: number, last: string): void;
   /** Suspends the connection until answer() is called. */
   awaitAnswer(): void;
   /**

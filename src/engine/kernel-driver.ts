@@ -109,6 +109,8 @@ export interface FeedClient {
    * runHanded() or runTransaction().
    */
   giveBack?(driver: KernelDriver): boolean;
+  /** Reports commands that the kernel has run or forwarded, with the kernel's number of the last. */
+  ranInKernel?(commands: number, last: number): void;
   /** Forwards a run and returns its replies. Required for the clients of a ring. */
   forward?(run: ForwardedRun): LaterReply;
   /** Returns a pipeline if the commands after this host command need not wait for its reply. */
@@ -247,6 +249,7 @@ export class KernelDriver {
     for (;;) {
       switch (status) {
         case STATUS.host:
+          this.#reportRan(client);
           if (this.#holdsBack(client)) return this.#finish(client, input);
           if (client.giveBack?.(this) === true) {
             this.#store.afterCommand();
@@ -263,7 +266,11 @@ export class KernelDriver {
           if (client.mustWait?.()) return this.#stop(client, input);
           break;
         case STATUS.large:
-          if (client.mustWait?.(this.#field(CONTEXT.largeLength))) return this.#stop(client, input);
+          if (client.mustWait?.(this.#field(CONTEXT.largeLength))) {
+            // The command will be fed and counted again.
+            this.#memory.words[this.#fields + CONTEXT.ranCommands]!--;
+            return this.#stop(client, input);
+          }
           this.#sendLarge(client);
           break;
         case STATUS.forward:
@@ -339,6 +346,7 @@ export class KernelDriver {
     try {
       this.#openTransaction(client, commands);
       this.#runUntil(client, end);
+      this.#reportRan(client);
     } finally {
       this.#withheld = undefined;
       if (!wasOnHost && !client.closing) this.#memory.words[flagsAt]! &= ~CONNECTION.host;
@@ -456,8 +464,17 @@ export class KernelDriver {
     const { words } = this.#memory;
     outcome.consumed = words[this.#fields + CONTEXT.consumed]! - input;
     outcome.wanted = words[this.#fields + CONTEXT.wanted]!;
+    this.#reportRan(client);
     this.#sendOutput(client);
     return outcome;
+  }
+
+  #reportRan(client: FeedClient): void {
+    const { words } = this.#memory;
+    const commands = words[this.#fields + CONTEXT.ranCommands]!;
+    if (commands === 0) return;
+    words[this.#fields + CONTEXT.ranCommands] = 0;
+    client.ranInKernel?.(commands, words[this.#fields + CONTEXT.lastCommand]!);
   }
 
   #stop(client: FeedClient, input: number): FeedOutcome {

@@ -1,4 +1,5 @@
-// Formats one client for CLIENT LIST and CLIENT INFO, with the same fields and order as Redis.
+// Formats one client for CLIENT LIST and CLIENT INFO, with the same fields and order as Redis, and
+// with the traffic counters of Valkey.
 // Fields that do not apply to Ringlet have Redis's empty values: fd=-1, rbs=0.
 
 import type { ClientHandle } from "./clients.ts";
@@ -40,12 +41,16 @@ export function clientLine(
     ["omem", handle.pendingOutputBytes],
     ["tot-mem", input + queued + handle.pendingOutputBytes],
     ["events", "r"],
-    ["cmd", session.lastCommand],
+    // The kernel names a subcommand with a space.
+    ["cmd", transaction?.names.at(-1) ?? session.lastCommand.replace(" ", "|")],
     ["user", session.userName],
     ["redir", session.tracker?.pending.redirect ?? -1],
     ["resp", session.protocol],
     ["lib-name", session.library],
     ["lib-ver", session.libraryVersion],
+    ["tot-net-in", handle.inputBytes],
+    ["tot-net-out", handle.outputBytes],
+    ["tot-cmds", handle.commandCount],
   ];
   return fields.map(([name, value]) => `${name}=${value}`).join(" ");
 }

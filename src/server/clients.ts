@@ -29,6 +29,8 @@ export interface ClientHandle extends SubscribedClient {
   /** Bytes received and sent since the client connected. */
   readonly inputBytes: number;
   readonly outputBytes: number;
+  /** The number of commands that have been run, queued or refused. */
+  readonly commandCount: number;
   /** The number of reads from the client's stream, and of writes to it. */
   readonly reads: number;
   readonly writes: number;
@@ -46,6 +48,8 @@ export interface ClientHandle extends SubscribedClient {
   readonly isFinishing: boolean;
   /** True if a command has started and its reply is not complete yet. */
   readonly awaitsReply: boolean;
+  /** Counts commands that skip the dispatcher. `last` is the name of the last. */
+  countCommands(commands: number, last: string): void;
   /** Closes the connection, either immediately or after pending replies have been sent. */
   kill(afterReplies: boolean): void;
   /** Records the reason why the connection is about to be closed. */

@@ -11,6 +11,7 @@ import { runHandedCommand } from "../engine/run-command.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { ClientState } from "./client-state.ts";
+import type { ClientHandle } from "./clients.ts";
 import { runTransaction } from "./run-transaction.ts";
 import type { Statistics } from "./statistics.ts";
 
@@ -25,7 +26,7 @@ export interface ShortcutsHost {
   isLoaded(args: Arguments): boolean;
 }
 
-type Connection = FeedClient & { readonly session: ClientState };
+type Connection = FeedClient & Pick<ClientHandle, "session" | "countCommands">;
 
 export class KernelShortcuts {
   readonly #host: ShortcutsHost;
@@ -65,7 +66,7 @@ export class KernelShortcuts {
     this.#multi!.counters.calls.total++;
     exec.counters.calls.total++;
     statistics.hostCommands.total += 2;
-    session.lastCommand = exec.fullName;
+    client.countCommands(2, exec.fullName);
     session.lastCommandAt = store.now;
     return true;
   }

@@ -37,6 +37,8 @@ export const CONTEXT = {
   runGroup: 33,
   runLevel: 34,
   runWrites: 35,
+  ranCommands: 36,
+  lastCommand: 37,
   marks: 1024,
 } as const;
 

@@ -52,6 +52,8 @@ export const COMMAND_RUN_AT = {
   /** For an incomplete command: where to resume, and the number of missing arguments. */
   resumeAt: 24,
   left: 28,
+  /** The start of the last command of the run. */
+  lastAt: 32,
 } as const;
 
 /** The number that commandRun() reports as the name of an inline command. */

@@ -99,6 +99,7 @@ export class RespConnection
   /** The number of feeds for the input that is running. */
   #feeds = 0;
   endsFeed = false;
+  commandCount = 0;
   /** True if the client can be expected to connect again, and to subscribe again, after a close. */
   canReconnect = false;
   readonly #hasPace: boolean;
@@ -332,6 +333,7 @@ export class RespConnection
     this.#hasMoreCommands = bytesAfterCommand !== 0;
     const mayRunScript = this.session.subscriber !== undefined && RUNS_SCRIPT.test(args.word(0));
     const outcome = dispatcher.execute(this.session, args, reply);
+    if (!(outcome instanceof ComesAgain)) this.commandCount++;
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
     this.#finder?.ranOnHost();
     if (mayRunScript && outcome instanceof Promise) this.output.awaitsScript = true;
@@ -411,6 +413,7 @@ export class RespConnection
     setReplies(this.session, "on");
     table.get("client|reply")!.counters.calls.total += skipped.removed;
     statistics.hostCommands.total += skipped.removed;
+    this.commandCount += skipped.removed;
     return skipped.input;
   }
 
@@ -423,6 +426,7 @@ export class RespConnection
     if (deferred === undefined) return undefined;
     const { commands, count, bytes, laterBytes } = deferred;
     this.#deferred = deferred;
+    this.commandCount += count;
     this.#door.memory.countInput(this);
     this.#hasMoreCommands = true;
     if (this.#hasPace && this.#door.pace.isLimited) this.#spend({ commands: count, bytes });
@@ -432,6 +436,15 @@ export class RespConnection
   #endDeferring(): void {
     this.#deferred = undefined;
     this.#door.memory.countInput(this);
+  }
+
+  countCommands(commands: number, last: string): void {
+    this.commandCount += commands;
+    this.session.lastCommand = last;
+  }
+
+  ranInKernel(commands: number, last: number): void {
+    this.countCommands(commands, this.#door.dispatcher.statistics.kernelNames[last]!);
   }
 
   giveBack(driver: KernelDriver): boolean {
@@ -863,10 +876,16 @@ export class RespConnection
       this.#awaitsWholeReply = false;
       this.session.awaited?.replied(reply.length);
     });
-    if (write.unrun !== undefined) this.#pending.begin(write.unrun());
+    if (write.unrun !== undefined) this.#feedAgain(write.unrun());
     this.output.wrotePart(this.session.closing ? undefined : write.rest, before);
     if (this.output.rest === undefined) this.#isAnswered();
     else this.resume();
+  }
+
+  /** Returns requests that did not run to the input. They will be counted again. */
+  #feedAgain(requests: Uint8Array): void {
+    this.commandCount -= new ChunkRequests([requests], requests.length).list().length;
+    this.#pending.begin(requests);
   }
 
   /** Continues after an asynchronous reply has been sent completely. */

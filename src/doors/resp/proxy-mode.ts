@@ -6,12 +6,13 @@ import type { ProxyBackend } from "../../node/backend.ts";
 import { BackendStream } from "../../proxy/backend-stream.ts";
 import { NAMED_COMMANDS } from "../../proxy/redis/backend-commands.ts";
 import { BackendRequests } from "../../proxy/redis/backend-requests.ts";
-import { RelayedCommands } from "../../proxy/redis/relayed-commands.ts";
+import { type CommandCounter, RelayedCommands } from "../../proxy/redis/relayed-commands.ts";
 import { RING_NAMED_COMMANDS } from "../../proxy/ring/ring-named-commands.ts";
 import { RingRequests } from "../../proxy/ring/ring-requests.ts";
 import { addBackendMetrics, addRingServerMetrics } from "../metrics/backend-metrics.ts";
 import type { ProxyParts } from "../served-node.ts";
 import type { RespDoorParts } from "./door.ts";
+import { RequestWalker } from "./request-walker.ts";
 
 /** Returns the function that wraps each client's stream, so that its commands reach the backend. */
 export function serveFromBackend(
@@ -50,7 +51,20 @@ export function serveFromBackend(
                 blockedRetryMs: () => settings.get("blockedRetryMs"),
                 maxTransactionBytes: () => settings.get("maxRequestBytes"),
               });
-        return new RelayedCommands(requests, client, { session, codec });
+        const counter = counterOf(dispatcher, session.id);
+        return new RelayedCommands(requests, client, { session, codec, counter });
       },
     });
+}
+
+function counterOf({ clients, table }: ProxyParts["dispatcher"], id: number): CommandCounter {
+  return {
+    total: () => clients.get(id)?.commandCount ?? 0,
+    add(commands, requests, lastAt) {
+      const walker = new RequestWalker(requests);
+      walker.endOf(lastAt);
+      // An unknown name is the client's own text, and could forge fields of CLIENT LIST.
+      clients.get(id)?.countCommands(commands, table.get(walker.name)?.fullName ?? "NULL");
+    },
+  };
 }

@@ -117,7 +117,7 @@ export class CutOffClients {
     return connection.isRefused;
   }
 
-  /** The fast paths do not record their commands, so the last command counts only if it is recent. */
+  /** The last command counts only if no input has followed it. */
   #isOperator({ session, lastInputAt }: RespConnection): boolean {
     return (
       session.lastCommandAt >= lastInputAt && this.#parts.isOperatorCommand(session.lastCommand)

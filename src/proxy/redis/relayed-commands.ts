@@ -23,6 +23,14 @@ export interface CommandRequests
 export interface RelayedCommandsParts {
   readonly session: { readonly authenticated: boolean };
   readonly codec: Backend["codec"];
+  readonly counter: CommandCounter;
+}
+
+/** Counts a client's commands for CLIENT LIST. The node counts those that it answers itself. */
+export interface CommandCounter {
+  total(): number;
+  /** The last of the commands starts at `lastAt`. Only its name must be complete. */
+  add(commands: number, requests: Uint8Array, lastAt: number): void;
 }
 
 /** The number of leading bytes that are enough to read a command's name. */
@@ -34,12 +42,14 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
   readonly #client: RequestClient;
   readonly #session: RelayedCommandsParts["session"];
   readonly #codec: Backend["codec"];
+  readonly #counter: CommandCounter;
 
   constructor(requests: CommandRequests, client: RequestClient, parts: RelayedCommandsParts) {
     this.#requests = requests;
     this.#client = client;
     this.#session = parts.session;
     this.#codec = parts.codec;
+    this.#counter = parts.counter;
   }
 
   get outstanding(): number {
@@ -59,9 +69,12 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
     return this.#codec.relay.commands(bytes, at, limit, isStranger, isStranger);
   }
 
-  pass(bytes: Uint8Array, { commands }: CommandRun): boolean {
+  pass(bytes: Uint8Array, { commands, lastAt }: CommandRun): boolean {
     // Empty arrays are not commands and get no reply.
-    return commands === 0 || this.#requests.pass(bytes, commands);
+    if (commands === 0) return true;
+    const isPassed = this.#requests.pass(bytes, commands);
+    if (isPassed) this.#counter.add(commands, bytes, lastAt);
+    return isPassed;
   }
 
   perform(bytes: Uint8Array, { status, name }: CommandRun): boolean {
@@ -73,9 +86,12 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
 
   passLong(held: HeldRequests, end: number): boolean {
     const requests = this.#requests;
-    const number = this.#codec.relay.nameOf(held.head(HEAD_BYTES));
+    const head = held.head(HEAD_BYTES);
+    const number = this.#codec.relay.nameOf(head);
     if (number !== 0) return this.#perform(number, concat(held.peek(end)));
-    return requests.passLong(() => held.peek(end));
+    const isPassed = requests.passLong(() => held.peek(end));
+    if (isPassed) this.#counter.add(1, head, 0);
+    return isPassed;
   }
 
   rest(bytes: Uint8Array, left: number): CommandRest {
@@ -96,12 +112,13 @@ export class RelayedCommands implements ClientRequests<CommandRun> {
     const codec = this.#codec;
     const args = codec.parseRequests(bytes).commands[0];
     if (args === undefined) return true;
-    if (number !== INLINE_COMMAND) return this.#requests.perform(number, args, bytes);
-    const request = codec.writeRequest(args);
-    const known = codec.relay.nameOf(request);
-    return known === 0
-      ? this.#requests.pass(request, 1)
-      : this.#requests.perform(known, args, request);
+    const request = number === INLINE_COMMAND ? codec.writeRequest(args) : bytes;
+    const known = number === INLINE_COMMAND ? codec.relay.nameOf(request) : number;
+    const before = this.#counter.total();
+    const hasRun =
+      known === 0 ? this.#requests.pass(request, 1) : this.#requests.perform(known, args, request);
+    if (hasRun && this.#counter.total() === before) this.#counter.add(1, request, 0);
+    return hasRun;
   }
 
   /**

@@ -40,7 +40,11 @@ export const exec: SessionCommand = {
     }
     const keyspace = host.keyspaces.ofTransaction(session, ended);
     const runQueued: RunQueued = (command, to, result) => {
-      if (result === undefined) return host.runQueued(session, command, to);
+      if (result === undefined) {
+        host.runQueued(session, command, to);
+        session.lastCommand = "exec";
+        return;
+      }
       const row = host.table.get(command.name)!;
       host.statistics.hostCommands.total++;
       row.counters.calls.total++;

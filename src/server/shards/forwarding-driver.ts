@@ -112,6 +112,7 @@ export class ForwardingDriver implements RequestDriver {
     // If an incomplete command follows, the filter has already recorded the end of the last one.
     if (ends.length < count) ends.push(end);
     this.#requests += count;
+    client.countCommands?.(count, scanner.lastName);
     if (scanner.writes) session.hasStrictWrite = true;
     const { own } = router.map;
     const foreign = slots.find((slot) => !own?.slots.has(slot));

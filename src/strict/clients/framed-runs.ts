@@ -49,7 +49,6 @@ export class FramedRuns implements FramedRunTaker {
     const isWatched = run.watched !== undefined;
     // Missing keys are then released in the same entry. A shard may have to feed the run again.
     if (isWatched && proposals.slots === undefined) session.watched.clear();
-    if (isWatched) session.lastCommand = "exec";
     let isAwaited = false;
     let isAnswered = false;
     const deliver = (write: (to: RespWriter) => number): void => {

@@ -292,6 +292,14 @@ export class RequestScanner {
     return last < argc ? slot : -1;
   }
 
+  /** The name of the last command in the last scan. */
+  get lastName(): string {
+    let run = this.#runCount - 1;
+    // The scan may have stopped in the first command of a run.
+    if (run >= 0 && this.#before[run] === this.count) run--;
+    return run < 0 ? "" : this.#runs[run]!.text;
+  }
+
   /** Returns the command of each request in the last scan. */
   listCommands(): Pick<PlainCommand, "facts" | "writes" | "runsLua">[] {
     const commands: Known[] = [];

@@ -212,7 +212,7 @@ export class StrictDriver implements RequestDriver {
         scanner.rescan(proposal.bytes.subarray(0, served.consumed));
       }
       scanner.tally();
-      this.#requests += scanner.count;
+      this.#count(client, scanner.count, scanner.lastName);
       if (typeof served === "object") {
         return { ...this.#outcome, consumed: at + served.consumed, later: served.later };
       }
@@ -297,7 +297,8 @@ export class StrictDriver implements RequestDriver {
     if (writes && (session.isMoved || !databases.admits(run.body.length, scanner.grows)))
       return undefined;
     for (const { kind, commands } of run.units) {
-      this.#requests += kind === "transaction" ? commands + 2 : commands;
+      if (kind === "transaction") this.#count(client, commands + 2, "exec");
+      else this.#count(client, commands, scanner.lastName);
     }
     if (writes) session.hasStrictWrite = true;
     const watched = isWatched && run.encodeWatched(session.database, this.#encoder);
@@ -307,6 +308,11 @@ export class StrictDriver implements RequestDriver {
     session.observer?.starting(run.requestsFrom(0));
     const isAnswered = this.#framed!.serve(client, run, proposal, share, track?.());
     return { end: run.inputEnd, isAnswered };
+  }
+
+  #count(client: SessionClient, requests: number, last: string): void {
+    this.#requests += requests;
+    if (requests !== 0) client.countCommands?.(requests, last);
   }
 
   /** Shortens the last scan, which began at `from`, to the client's window. */

@@ -1,9 +1,17 @@
 // Connections to chosen members, which stand for the connections that a load balancer spreads.
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { ClusterMember } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { runInProcess } from "../run-in-process.ts";
+
+export type Three = readonly [ClusterMember, ClusterMember, ClusterMember];
+
+export const STRICT = ["--strict", "all"];
+export const ONE_SERVER = ["--one-server", "yes"];
+export const errorWith = (text: string) => ({ error: expect.stringContaining(text) });
+export const onAll = <T>(members: Three, read: (member: ClusterMember) => Promise<T>) =>
+  Promise.all(members.map(read));
 
 export async function open({ port }: { readonly port: number }, name?: string) {
   const raw = await RawClient.connect({ host: "127.0.0.1", port });

@@ -3,24 +3,21 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { testDirectory } from "../certificates.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
+import { type Cluster, places } from "../cluster-harness.ts";
 import {
   addressOf,
   ask,
   countNamed,
+  errorWith,
   infoField,
+  ONE_SERVER,
+  onAll,
   open,
+  STRICT,
   settingOf,
   statusOf,
+  type Three,
 } from "./member-clients.ts";
-
-type Three = readonly [ClusterMember, ClusterMember, ClusterMember];
-
-const STRICT = ["--strict", "all"];
-const ONE_SERVER = ["--one-server", "yes"];
-const errorWith = (text: string) => ({ error: expect.stringContaining(text) });
-const onAll = <T>(members: Three, read: (member: ClusterMember) => Promise<T>) =>
-  Promise.all(members.map(read));
 
 describe("a strict cluster with --one-server", () => {
   let cluster: Cluster;

@@ -15,8 +15,8 @@ describe("CLIENT LIST and INFO", () => {
     await node.runtime.advance(2000);
     const list = String(one.run("CLIENT", "LIST"));
     expect(list.split("\n")).toEqual([
-      "id=1 addr=127.0.0.1:50000 laddr=127.0.0.1:8102 fd=-1 name= age=7 idle=0 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 qbuf=26 qbuf-free=0 argv-mem=10 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=26 events=r cmd=client|list user=default redir=-1 resp=2 lib-name= lib-ver=",
-      "id=2 addr=127.0.0.1:50001 laddr=127.0.0.1:8102 fd=-1 name=second age=2 idle=2 flags=x db=7 sub=0 psub=0 ssub=0 multi=1 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=11 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=11 events=r cmd=multi user=default redir=-1 resp=2 lib-name= lib-ver=",
+      "id=1 addr=127.0.0.1:50000 laddr=127.0.0.1:8102 fd=-1 name= age=7 idle=0 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 qbuf=26 qbuf-free=0 argv-mem=10 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=26 events=r cmd=client|list user=default redir=-1 resp=2 lib-name= lib-ver= tot-net-in=26 tot-net-out=0 tot-cmds=0",
+      "id=2 addr=127.0.0.1:50001 laddr=127.0.0.1:8102 fd=-1 name=second age=2 idle=2 flags=x db=7 sub=0 psub=0 ssub=0 multi=1 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=11 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=11 events=r cmd=set user=default redir=-1 resp=2 lib-name= lib-ver= tot-net-in=112 tot-net-out=24 tot-cmds=4",
       "",
     ]);
     expect(one.run("CLIENT", "INFO")).toMatch(/^id=1 .* cmd=client\|info .*\n$/);

@@ -135,7 +135,9 @@ describe("RESET", () => {
     expect(client.run("EXEC")).toEqual(failed("ERR EXEC without MULTI"));
     expect(client.raw("GET", "a")).toBe("$-1\r\n");
     const line = String(client.run("CLIENT", "INFO"));
-    expect(line).toMatch(/ name= .* flags=N db=0 .* multi=-1 .* resp=2 lib-name=lib lib-ver=\n$/);
+    expect(line).toMatch(
+      / name= .* flags=N db=0 .* multi=-1 .* resp=2 lib-name=lib lib-ver= tot-net-in=/,
+    );
   });
 
   it("deauthenticates the connection", () => {

@@ -16,7 +16,7 @@
 import { countLarge, failCall, uncountCall } from "../../calls";
 import { argument, argumentLength, hashOf, withKeyAt } from "../../commands/command";
 import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_HOST_SCRIPTS, GATE_WATCHING } from "../../connection";
-import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
+import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES, noteRan } from "../../context";
 import { BLIND, DELETE, EXPIRE, EXPIREAT, GET, MGET, PEXPIRE } from "../../generated/commands";
 import { ordersWrites } from "../../ring-format";
 import { rulesAllow } from "../../rules";
@@ -282,6 +282,7 @@ export function gatherRun(context: u32): void {
     }
     if (isTransaction) {
       countRequests(at, transactionEnd, 1);
+      noteRan(context, transactionRequests, EXEC);
       count += transactionRequests;
       at = transactionEnd;
       if (isWatched) break;
@@ -290,6 +291,7 @@ export function gatherRun(context: u32): void {
     noteSource(command);
     countLarge(command);
     countCrossTag(command, commandArgv, 1);
+    noteRan(context, 1, command);
     count++;
     at = commandEnd;
   }
