@@ -11,7 +11,8 @@
 #
 # Choose a cluster's mode before the first start. Changing it later means copying the data.
 #   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
-#           Add --env RINGLET_STRICT=all on every member.
+#           Add --env RINGLET_STRICT=all on every member, and behind a load balancer
+#           also --env RINGLET_ANSWER_AS=plain.
 #   ring    The default. Eventually consistent, and not for BullMQ or locks.
 
 FROM node:24-bookworm-slim AS build

@@ -10,20 +10,25 @@
 #   ring    The default. Eventually consistent, and not for BullMQ or locks.
 name: ringlet
 
+x-defaults: &defaults
+  # For clients that detect the kind of server: plain, cluster, or sentinel, which opens port 28102.
+  RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-any}
+
 x-member: &member
   build:
     context: ..
     dockerfile: deploy/Dockerfile
   command: ["serve", "--peers", "ringlet1,ringlet2,ringlet3", "--hash", "slot"]
   environment:
+    <<: *defaults
     # Uncomment before the first start for a strict cluster. Otherwise, this is a ring.
     # RINGLET_STRICT: all
+    # Uncomment with it, so that every member reports itself as a master behind the balancer.
+    # RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-plain}
     # Optional: the number of member processes in each container. Set it before the first start.
     RINGLET_MEMBERS: ${RINGLET_MEMBERS:-}
     # Set it to yes for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
     RINGLET_CLUSTER_REDIRECTS: ${RINGLET_CLUSTER_REDIRECTS:-no}
-    # For clients that detect the kind of server: plain, cluster, or sentinel, which opens port 28102.
-    RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-any}
     # For HAProxy's health checks. The port is not published.
     RINGLET_STATS_LISTEN: 0.0.0.0:22222
     RINGLET_REQUIREPASS: ${RINGLET_REQUIREPASS:?set it to the password for clients}

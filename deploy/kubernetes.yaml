@@ -1,6 +1,6 @@
 # A cluster of three members. Before you apply this file, set the image, and create a Secret named
 # "ringlet" with the keys "password" and "cluster". Clients connect to ringlet-balancer:8100.
-# See docs/operations/deployment.md#kubernetes.
+# See docs/operations/deployment.md#kubernetes. deploy/helm/ringlet is a Helm chart.
 #
 # Choose the mode before the first start. Changing it later means copying the data.
 #   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
@@ -27,6 +27,32 @@ spec:
   selector: { app: ringlet }
   ports: [{ name: redis, port: 8102 }]
 ---
+# For HAProxy, each pod has an address that outlives it. DNS would return the address of a replaced
+# pod for up to 30 seconds.
+apiVersion: v1
+kind: Service
+metadata: { name: ringlet-0 }
+spec:
+  publishNotReadyAddresses: true
+  selector: { statefulset.kubernetes.io/pod-name: ringlet-0 }
+  ports: [{ name: redis, port: 8102 }, { name: stats, port: 22222 }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: ringlet-1 }
+spec:
+  publishNotReadyAddresses: true
+  selector: { statefulset.kubernetes.io/pod-name: ringlet-1 }
+  ports: [{ name: redis, port: 8102 }, { name: stats, port: 22222 }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: ringlet-2 }
+spec:
+  publishNotReadyAddresses: true
+  selector: { statefulset.kubernetes.io/pod-name: ringlet-2 }
+  ports: [{ name: redis, port: 8102 }, { name: stats, port: 22222 }]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: { name: ringlet }
@@ -35,8 +61,8 @@ spec:
   replicas: 3
   # A member is ready only when a majority is running, so the pods must start together.
   podManagementPolicy: Parallel
-  # A restarted pod has a new address, and DNS may return the old one for 30 seconds. The balancer
-  # must know the new address before the next pod stops.
+  # A restarted pod has a new address, and DNS may return the old one for 30 seconds. Cluster and
+  # Sentinel clients must know the new address before the next pod stops. Other clients need no pause.
   minReadySeconds: 35
   selector: { matchLabels: { app: ringlet } }
   template:
@@ -64,7 +90,7 @@ spec:
           image: registry.example/ringlet
           # Pods that exceed their request are evicted first, in spite of the disruption budget. Raise
           # the request as the data grows.
-          resources: { requests: { memory: 1Gi } }
+          resources: { requests: { cpu: 100m, memory: 1Gi } }
           args:
             - serve
             - --peers
@@ -76,6 +102,9 @@ spec:
           env:
             # Uncomment before the first start for a strict cluster. Otherwise, this is a ring.
             # - { name: RINGLET_STRICT, value: all }
+            # Uncomment with it, so that every member reports itself as a master behind the balancer.
+            # Other values are cluster, and sentinel, which opens port 28102 at the names of the pods.
+            # - { name: RINGLET_ANSWER_AS, value: plain }
             - name: RINGLET_REQUIREPASS
               valueFrom: { secretKeyRef: { name: ringlet, key: password } }
             - name: RINGLET_CLUSTER_SECRET
@@ -91,9 +120,6 @@ spec:
               value: $(POD_NAME).ringlet-peers.$(POD_NAMESPACE).svc
             # Uncomment for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
             # - { name: RINGLET_CLUSTER_REDIRECTS, value: "yes" }
-            # For clients that detect the kind of server: plain, cluster, or sentinel, which opens
-            # port 28102 at the names of the pods.
-            # - { name: RINGLET_ANSWER_AS, value: plain }
             # Uncomment before the first start to use four cores and up to 16 GiB in each pod, and
             # enlarge the volume. Pods then also use ports 8202-8205 and 8302-8304.
             # - { name: RINGLET_MEMBERS, value: "4" }
@@ -104,13 +130,14 @@ spec:
           # Allows an hour for loading the data.
           startupProbe:
             httpGet: { path: /healthz, port: 22222 }
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 2
-            failureThreshold: 1800
+            failureThreshold: 3600
           readinessProbe:
             httpGet: { path: /readyz, port: 22222 }
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 2
+            failureThreshold: 5
           livenessProbe:
             httpGet: { path: /healthz, port: 22222 }
             periodSeconds: 10
@@ -164,17 +191,22 @@ spec:
       containers:
         - name: haproxy
           image: haproxy:2.6
-          resources: { requests: { memory: 128Mi } }
+          resources: { requests: { cpu: 50m, memory: 128Mi } }
           env:
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             # HAProxy needs full names. Replace cluster.local if your cluster has another domain.
-            - { name: PEERS, value: "ringlet-peers.$(POD_NAMESPACE).svc.cluster.local" }
-            - { name: MEMBER1, value: "ringlet-0.$(PEERS)" }
-            - { name: MEMBER2, value: "ringlet-1.$(PEERS)" }
-            - { name: MEMBER3, value: "ringlet-2.$(PEERS)" }
+            - { name: DOMAIN, value: "$(POD_NAMESPACE).svc.cluster.local" }
+            - { name: MEMBER1, value: "ringlet-0.$(DOMAIN)" }
+            - { name: MEMBER2, value: "ringlet-1.$(DOMAIN)" }
+            - { name: MEMBER3, value: "ringlet-2.$(DOMAIN)" }
           ports: [{ name: redis, containerPort: 8100 }]
-          readinessProbe: { tcpSocket: { port: 8100 }, periodSeconds: 2 }
+          # The pod is ready once it has reached a member, and stays ready without a leader.
+          startupProbe:
+            { httpGet: { path: /member, port: 8404 }, periodSeconds: 1, failureThreshold: 3600 }
+          readinessProbe: { httpGet: { path: /self, port: 8404 }, periodSeconds: 2 }
+          # Accepts clients until every node has removed the pod from the Service.
+          lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -187,7 +219,8 @@ kind: PodDisruptionBudget
 metadata: { name: ringlet-balancer }
 spec: { maxUnavailable: 1, selector: { matchLabels: { app: ringlet-balancer } } }
 ---
-# A copy of deploy/haproxy.cfg, which explains the settings.
+# A copy of deploy/haproxy.cfg, which explains the settings. The added section "probes" answers /self,
+# and turns any other request into a health check of a member.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: ringlet-balancer }
@@ -240,3 +273,14 @@ data:
       server member1 "${MEMBER1}:8102" check port 22222
       server member2 "${MEMBER2}:8102" check port 22222
       server member3 "${MEMBER3}:8102" check port 22222
+    listen probes
+      bind :8404
+      mode http
+      timeout client 5s
+      timeout server 5s
+      monitor-uri /self
+      http-request set-method GET
+      http-request set-uri /healthz
+      server member1 "${MEMBER1}:22222" track ringlet/member1
+      server member2 "${MEMBER2}:22222" track ringlet/member2
+      server member3 "${MEMBER3}:22222" track ringlet/member3

@@ -32,9 +32,9 @@ const HOSTS = ["machine1", "machine2", "machine3"];
 export const readDeployFile = (name: string): string =>
   readFileSync(new URL(`../../deploy/${name}`, import.meta.url), "utf8");
 
-/** Reads a file in which the operator has uncommented the line for a strict cluster. */
+/** Reads a file in which the operator has uncommented the lines for a strict cluster. */
 export const readAsStrict = (name: string): string =>
-  readDeployFile(name).replace(/^( *)# ?(?=(- \{ name: )?RINGLET_STRICT\b)/m, "$1");
+  readDeployFile(name).replace(/^( *)# ?(?=(- \{ name: )?RINGLET_(STRICT|ANSWER_AS)\b)/gm, "$1");
 
 const variablesOf = ({ password, cluster }: Secrets): Variables => ({
   RINGLET_REQUIREPASS: password,
@@ -58,7 +58,7 @@ function instruction(name: string): string {
 }
 
 /** Returns what the image starts with the given arguments and variables. */
-function container(args: readonly string[] | undefined, env: Variables) {
+export function container(args: readonly string[] | undefined, env: Variables) {
   const [program, ...rest] = [
     ...JSON.parse(instruction("ENTRYPOINT")),
     ...(args ?? JSON.parse(instruction("CMD"))),
@@ -126,6 +126,7 @@ interface PodVariable {
   readonly value?: string;
   readonly valueFrom?: {
     readonly secretKeyRef?: { readonly key: keyof Secrets; readonly optional?: boolean };
+    readonly configMapKeyRef?: { readonly key: string };
     readonly fieldRef?: { readonly fieldPath: "metadata.name" | "metadata.namespace" };
   };
 }
@@ -135,12 +136,14 @@ export function podVariables(
   list: readonly PodVariable[],
   pod: string,
   secrets: Secrets,
+  configMap: Variables = {},
 ): Variables {
   const fields = { "metadata.name": pod, "metadata.namespace": "shop" };
   const env: Record<string, string> = {};
-  for (const { name, value, valueFrom: { secretKeyRef, fieldRef } = {} } of list) {
+  for (const { name, value, valueFrom: { secretKeyRef, configMapKeyRef, fieldRef } = {} } of list) {
     if (secretKeyRef?.optional && !(secretKeyRef.key in secrets)) continue;
     if (secretKeyRef) env[name] = secrets[secretKeyRef.key];
+    else if (configMapKeyRef) env[name] = configMap[configMapKeyRef.key]!;
     else if (fieldRef) env[name] = fields[fieldRef.fieldPath];
     else env[name] = value!.replace(/\$\((\w+)\)/g, (text, earlier) => env[earlier] ?? text);
   }

@@ -27,10 +27,10 @@ function serversOf(env: Variables): string[] {
 }
 
 /** Returns the same for a member, whose HTTP endpoints must listen on all interfaces. */
-function addressOf({ host, clientPort, args, env }: DeployedMember, domain = ""): string {
+function addressOf({ host, clientPort, args, env }: DeployedMember): string {
   const flag = args.indexOf("--stats-listen");
   const stats = flag < 0 ? env.RINGLET_STATS_LISTEN! : args[flag + 1]!;
-  return `${host}${domain}:${clientPort}, ${stats.replace("0.0.0.0:", "")}`;
+  return `${host}:${clientPort}, ${stats.replace("0.0.0.0:", "")}`;
 }
 
 it("compose.yaml publishes HAProxy in front of its members", () => {
@@ -49,11 +49,23 @@ it("kubernetes.yaml has a Service for HAProxy, with the same configuration", () 
     selector: metadata.labels,
     ports: [{ port: PORT }],
   });
-  expect(find("ConfigMap").data).toEqual({ "haproxy.cfg": CONFIG });
+  expect(find("ConfigMap").data["haproxy.cfg"].split("listen probes\n")[0]).toBe(CONFIG);
   expect(spec.volumes).toEqual([{ name: "config", configMap: find("ConfigMap").metadata }]);
   expect(spec.containers[0].volumeMounts).toEqual([{ name: "config", mountPath: FOLDER }]);
   expect(serversOf(podVariables(spec.containers[0].env, "balancer", SECRETS))).toEqual(
-    kubernetesMembers(SECRETS).map((member) => addressOf(member, ".shop.svc.cluster.local")),
+    kubernetesMembers(SECRETS).map((member) => {
+      // The Service has the name of the pod, and an address that outlives the pod.
+      const pod = member.host.split(".")[0]!;
+      expect(objects.find(({ metadata }) => metadata.name === pod).spec).toEqual({
+        publishNotReadyAddresses: true,
+        selector: { "statefulset.kubernetes.io/pod-name": pod },
+        ports: [
+          { name: "redis", port: member.clientPort },
+          { name: "stats", port: 22222 },
+        ],
+      });
+      return addressOf({ ...member, host: `${pod}.shop.svc.cluster.local` });
+    }),
   );
 });
 

@@ -5,6 +5,7 @@ import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { freePorts } from "../cluster-harness.ts";
+import { readDeployFile } from "../deploy-files.ts";
 import { until } from "../until.ts";
 import { startHaproxy } from "./haproxy.ts";
 
@@ -118,6 +119,23 @@ it("keeps the connections of a busy member that is not known to be ready", async
   mocks[0]!.state = "busy";
   await mocks[0]!.outlastChecks();
   expect([await existing(), await fresh()]).toEqual(["a,b,c", "b,c"]);
+});
+
+it("passes the startup probe of kubernetes.yaml once it reaches a member, even without a leader", async (context) => {
+  const members = await planMembers();
+  const [port] = await freePorts(1);
+  const section = /listen probes.*/s
+    .exec(readDeployFile("kubernetes.yaml"))![0]
+    .replace(":8404", `127.0.0.1:${port}`)
+    .replace(/(\d)\}:22222/g, (_, n) => `${n}}:${members[n - 1]!.statsPort}`);
+  await startHaproxy(context, { members }, section);
+  const probe = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).status;
+  expect([await probe("/self"), await probe("/member")]).toEqual([200, 503]);
+
+  const mock = new MockMember();
+  mock.state = "unready";
+  await mock.listen("c", "127.0.0.1", members[2]!.port, members[2]!.statsPort);
+  await expect.poll(() => probe("/member")).toBe(200);
 });
 
 /** Starts a name server that answers with the address in `records`, or with NXDOMAIN. */

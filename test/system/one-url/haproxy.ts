@@ -14,13 +14,17 @@ import { until } from "../until.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
-/** Resolves when HAProxy accepts clients, to its port. */
-export async function startHaproxy(context: TestContext, addresses: Omit<Addresses, "port">) {
+/** Resolves when HAProxy accepts clients, to its port. `more` is appended to the file. */
+export async function startHaproxy(
+  context: TestContext,
+  addresses: Omit<Addresses, "port">,
+  more = "",
+) {
   const program = requireProgram(context, "haproxy");
   const [port] = (await freePorts(1)) as [number];
   const folder = mkdtempSync(join(tmpdir(), "ringlet-haproxy-"));
   const file = join(folder, "haproxy.cfg");
-  writeFileSync(file, haproxyConfig(ROOT, { ...addresses, port }));
+  writeFileSync(file, haproxyConfig(ROOT, { ...addresses, port }) + more);
   // With -dW, a warning about the file is an error.
   const child = spawn(program, ["-db", "-dW", "-f", file], { stdio: ["ignore", "ignore", "pipe"] });
   let log = "";
