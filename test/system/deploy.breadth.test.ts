@@ -18,7 +18,8 @@ import {
   readDeployFile,
   systemdMembers,
 } from "./deploy-files.ts";
-import { type RingletProcess, startRinglet } from "./harness.ts";
+import { type RingletProcess, runRinglet, startRinglet } from "./harness.ts";
+import { chartMembers, render } from "./helm/chart.ts";
 import { until } from "./until.ts";
 
 const SECRETS = { password: "the password", cluster: "the secret of the cluster" };
@@ -43,6 +44,7 @@ async function onLoopback(members: readonly DeployedMember[]) {
       members
         .reduce((result, { host }, j) => result.replaceAll(host, addressOf(j)), text)
         .replace(/^(0\.0\.0\.0|127\.0\.0\.1)\b/, address)
+        .replace(/^\/tmp\//, `${root}/${i}-`)
         .replace(member.volume, volume);
     const env = Object.fromEntries(
       Object.entries(member.env).map(([name, value]) => [name, local(value)]),
@@ -127,6 +129,25 @@ describe.runIf(process.platform === "linux")("the commands in deploy/", () => {
     }
   });
 
+  it.for(["strict", "ring", "standalone"])(
+    "the chart runs in the mode %s",
+    async (mode, context) => {
+      const members = await onLoopback(chartMembers(await render(context, { mode }), SECRETS));
+      const running = await Promise.all(members.map((member) => member.start()));
+      for (const member of members) await until(member.isHealthy);
+      for (const [i, member] of members.entries()) {
+        expect(await member.send(SECRETS.password, "INCR", "runs")).toBe(i + 1);
+        expect(await member.send(SECRETS.password, "INFO", "replication")).toContain("role:master");
+        const socket = /Unix socket (\S+?),/.exec(running[i]!.stdout)![1]!;
+        const env = { RINGLET_REQUIREPASS: SECRETS.password };
+        const { stdout } = await runRinglet(["status", "--node", socket], { env });
+        expect(stdout.includes("strict")).toBe(mode === "strict");
+        expect(running[i]!.stderr).not.toContain("no effect");
+      }
+      expect(members).toHaveLength(mode === "standalone" ? 1 : 3);
+    },
+  );
+
   it("Dockerfile with an empty RINGLET_DATA keeps the data only in the bucket", async () => {
     const bucket = mkdtempSync(join(tmpdir(), "ringlet-deploy-"));
     onTestFinished(() => rmSync(bucket, { recursive: true }));
@@ -159,10 +180,12 @@ it.each([
   ["compose.yaml", composeMembers],
   ["ringlet.env", systemdMembers],
   ["kubernetes.yaml", kubernetesMembers],
-])("%s selects strict databases only if the operator uncomments that line", (_, membersOf) => {
+])("%s selects strict databases only if the operator uncomments those lines", (_, membersOf) => {
   const ring = membersOf(SECRETS);
   expect(JSON.stringify(ring)).not.toMatch(/strict/i);
-  const strict = ring.map((one) => ({ ...one, env: { ...one.env, RINGLET_STRICT: "all" } }));
+  expect(JSON.stringify(ring)).not.toContain("plain");
+  const added = { RINGLET_STRICT: "all", RINGLET_ANSWER_AS: "plain" };
+  const strict = ring.map((one) => ({ ...one, env: { ...one.env, ...added } }));
   expect(membersOf(SECRETS, readAsStrict)).toEqual(strict);
 });
 

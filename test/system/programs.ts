@@ -25,13 +25,14 @@ const PROGRAMS = {
 export type Program = keyof typeof PROGRAMS;
 
 /**
- * Servers that Debian does not package, with their conda-forge packages and programs. `.ci/run`
+ * Servers and tools that Debian does not package, with their conda-forge packages and programs. `.ci/run`
  * installs them, and SeaweedFS only with `--full`.
  */
 const SERVERS = {
   "redis-8.8": ["redis-server=8.8.0", "redis-server"],
   "valkey-9.1": ["valkey-server=9.1.0", "redis-server"],
   minio: ["minio-server=2025.01.20.14.49.07", "minio"],
+  helm: ["kubernetes-helm=4.2.0", "helm"],
   seaweedfs: ["seaweedfs=4.18", "weed"],
 } as const;
 

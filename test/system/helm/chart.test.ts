@@ -1,0 +1,130 @@
+// The objects that the Helm chart renders, and the upgrades that it refuses.
+import { expect, it } from "vitest";
+import { parse, parseAllDocuments } from "yaml";
+import { RINGLET_VERSION } from "../../../src/base/version.ts";
+import { readDeployFile } from "../deploy-files.ts";
+import { chartMembers, find, type Objects, render } from "./chart.ts";
+
+const SECRETS = { password: "password", cluster: "secret" };
+
+/** Returns the objects that remain after `helm uninstall`. */
+function uninstalled(objects: Objects) {
+  const { replicas, volumeClaimTemplates } = find(objects, "StatefulSet").spec;
+  const claims = Array.from({ length: replicas }, (_, i) => ({
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: { ...volumeClaimTemplates[0].metadata, name: `data-ringlet-${i}` },
+  }));
+  const isKept = ({ metadata }) => metadata.annotations?.["helm.sh/resource-policy"] === "keep";
+  return [...objects.filter(isKept), ...claims];
+}
+
+it("has the version of the package", () => {
+  const { version, appVersion } = parse(readDeployFile("helm/ringlet/Chart.yaml"));
+  expect([version, appVersion]).toEqual([RINGLET_VERSION, RINGLET_VERSION]);
+});
+
+it("installs three strict members behind the HAProxy of kubernetes.yaml", async (context) => {
+  const objects = await render(context);
+  const members = chartMembers(objects, SECRETS);
+  expect(members).toHaveLength(3);
+  expect(members[2]!.env).toMatchObject({
+    RINGLET_STRICT: "all",
+    RINGLET_ONE_SERVER: "yes",
+    RINGLET_ANSWER_AS: "plain",
+    RINGLET_PEERS: "ringlet-0,ringlet-1,ringlet-2",
+    RINGLET_REQUIREPASS: SECRETS.password,
+    RINGLET_CLUSTER_SECRET: SECRETS.cluster,
+  });
+
+  const manifest = parseAllDocuments(readDeployFile("kubernetes.yaml")).map((each) => each.toJS());
+  const configOf = (all: Objects) => find(all, "ConfigMap", "ringlet-balancer").data["haproxy.cfg"];
+  expect(configOf(objects)).toBe(
+    configOf(manifest)
+      .replace(/ *presetenv.*\n/g, "")
+      .replace(/\$\{MEMBER(\d)\}/g, (_, n) => `ringlet-${n - 1}.shop.svc.cluster.local`),
+  );
+  const podOf = (all: Objects) => find(all, "Deployment", "ringlet-balancer").spec.template;
+  const { env: _, ...haproxy } = podOf(manifest).spec.containers[0];
+  expect(podOf(objects).spec.containers).toEqual([haproxy]);
+  expect(find(objects, "Service").spec.selector).toEqual(podOf(objects).metadata.labels);
+});
+
+it("grows with one value, which restarts HAProxy and no member", async (context) => {
+  const three = await render(context);
+  const five = await render(context, { members: 5 }, three);
+  expect(chartMembers(five, SECRETS)[4]!.env.RINGLET_PEERS).toMatch(/,ringlet-3,ringlet-4$/);
+  expect(find(five, "Service", "ringlet-4").spec.publishNotReadyAddresses).toBe(true);
+  const config = find(five, "ConfigMap", "ringlet-balancer").data["haproxy.cfg"];
+  expect(config.match(/server member5 "ringlet-4\./g)).toHaveLength(3);
+  const podOf = (all: Objects, kind: string, name?: string) => find(all, kind, name).spec.template;
+  expect(podOf(five, "StatefulSet")).toEqual(podOf(three, "StatefulSet"));
+  expect(podOf(five, "Deployment", "ringlet-balancer")).not.toEqual(
+    podOf(three, "Deployment", "ringlet-balancer"),
+  );
+});
+
+it("generates secrets, and reuses them after an uninstall", async (context) => {
+  const [first, other] = await Promise.all([render(context), render(context)]);
+  const { data } = find(first, "Secret");
+  expect(new Set([data, find(other, "Secret").data].flatMap(Object.values)).size).toBe(4);
+  expect(find(await render(context, {}, uninstalled(first)), "Secret").data).toEqual(data);
+});
+
+it("refuses another mode, also after an uninstall", async (context) => {
+  const strict = await render(context);
+  for (const installed of [strict, uninstalled(strict)]) {
+    await expect(render(context, { mode: "standalone" }, installed)).rejects.toThrow(
+      /have the mode strict.*Install a second release with mode=standalone/,
+    );
+  }
+});
+
+it("needs a confirmation for fewer members, which holds only once", async (context) => {
+  const five = await render(context, { members: 5 });
+  const steps = /ringlet leave ringlet-4:8101.*\n.*ringlet leave ringlet-3:8101.*\n.*RemovalTo=3/;
+  await expect(render(context, {}, five)).rejects.toThrow(steps);
+  await expect(render(context, { confirmRemovalTo: 4 }, uninstalled(five))).rejects.toThrow(steps);
+  const three = await render(context, { confirmRemovalTo: 3 }, five);
+  expect(find(three, "StatefulSet").spec.replicas).toBe(3);
+  await expect(render(context, { members: 5, confirmRemovalTo: 3 }, three)).rejects.toThrow(
+    "Set it to 0",
+  );
+});
+
+it("runs a standalone node with TLS, metrics, a given Secret and the user's settings", async (context) => {
+  const objects = await render(context, {
+    mode: "standalone",
+    existingSecret: "mine",
+    "tls.existingSecret": "certificate",
+    "tls.authClients": true,
+    "prometheus.enabled": true,
+    "resources.limits.memory": "1Gi",
+    "env.RINGLET_MAXMEMORY": 100_000_000,
+    "env.RINGLET_TLS_AUTH_CLIENTS": "optional",
+  });
+  expect(objects.map(({ kind }) => kind).sort()).toEqual(["PodMonitor", "Service", "StatefulSet"]);
+  const { metadata, spec } = find(objects, "StatefulSet").spec.template;
+  expect(find(objects, "Service").spec.selector).toEqual(metadata.labels);
+  expect(find(objects, "PodMonitor").spec.selector.matchLabels).toEqual(metadata.labels);
+  expect(spec.volumes).toContainEqual({ name: "tls", secret: { secretName: "certificate" } });
+  expect(spec.containers[0].resources.limits).toEqual({ memory: "1Gi" });
+  expect(JSON.stringify(spec)).toContain('{"key":"password","name":"mine"}');
+  expect(chartMembers(objects, SECRETS).map(({ env }) => env)).toMatchObject([
+    {
+      RINGLET_MAXMEMORY: "100000000",
+      RINGLET_TLS_CA_CERT_FILE: "/tls/ca.crt",
+      RINGLET_TLS_AUTH_CLIENTS: "optional",
+    },
+  ]);
+});
+
+it.for([
+  [{ replicas: 5 }, "replicas"],
+  [{ members: 2 }, "at least 3 members"],
+  [{ "env.RINGLET_STRICT": 0 }, "env cannot set RINGLET_STRICT"],
+  [{ "tls.authClients": true }, "set tls.existingSecret"],
+] as const)("refuses the values %j", async ([values, message], context) => {
+  // The message of the rejection would also quote the arguments.
+  expect(await render(context, values).catch(({ stderr }) => stderr)).toContain(message);
+});
