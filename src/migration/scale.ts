@@ -15,7 +15,7 @@ import type { Command } from "../snapshot/commands/read-commands.ts";
 import { applyRecord } from "../snapshot/merge-states.ts";
 import { CommandError } from "../store/command.ts";
 import { EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
-import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
+import { DATABASES, type KernelExports, MAX_DATABASES } from "../store/kernel/kernel.ts";
 
 /** The size at which the store is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;
@@ -56,7 +56,7 @@ export class Scale {
     const reply = new RespWriter();
     this.#guard(() => {
       withWords(store, command, (args) => {
-        runCommand(store, this.#table.find(args), args, reply, { database: database % DATABASES });
+        runCommand(store, this.#table.find(args), args, reply, { database: this.#own(database) });
       });
       store.afterCommand();
     });
@@ -65,7 +65,12 @@ export class Scale {
   /** Like run(), for encoded commands. These may belong to several keys. */
   feed(database: number, requests: Uint8Array): void {
     this.#feeder ??= this.#newFeeder();
-    this.#feeder(database % DATABASES, requests);
+    this.#feeder(this.#own(database), requests);
+  }
+
+  /** Returns the database to measure in. A node that lacks the original refuses the import anyway. */
+  #own(database: number): number {
+    return database % this.#store.databases.length;
   }
 
   #newFeeder(): Feed {
@@ -140,6 +145,7 @@ export class Scale {
   #emptyStore(): EmbeddedStore {
     const store = new EmbeddedStore(this.#kernel, webRuntime.randomBytes(16), {
       tombstones: this.isRing,
+      databases: this.isRing ? DATABASES : MAX_DATABASES,
       maxBulkBytes: ANY_NODE.maxArgumentBytes,
     });
     store.useRingFormat();

@@ -9,6 +9,7 @@ import {
   pageCapacity,
 } from "../store/capacity.ts";
 import { DEFAULT_CEILING_BYTES } from "../store/embedded-store.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 
 export interface MemoryState {
   readonly usedBytes: number;
@@ -33,6 +34,8 @@ export interface FreeMemory {
 
 /** A write to a collection needs this much free memory, in case it has to split tree nodes. */
 const WRITE_MARGIN_BYTES = 32 * 1024;
+/** The pages of an index with one key, including those that are free between them. */
+const INDEX_BYTES = 200 * 1024;
 const MIB = 2 ** 20;
 
 /** Returns how much used memory can be added by data with a spread, which an import measures. */
@@ -47,6 +50,19 @@ export function freeMemory(state: MemoryState, spread = MAX_SPREAD): FreeMemory 
     spread: pages === undefined ? MAX_SPREAD : spread,
   });
   return { bytes: Math.max(0, bytes - usedBytes), flag: limitName(limit, undefined) };
+}
+
+/**
+ * Returns the state with less capacity, for the indexes of the databases that an import fills. Used
+ * memory omits them, and the capacity allows for those of the first 16.
+ */
+export function withIndexesOf<State extends MemoryState>(
+  databases: Iterable<number>,
+  state: State,
+): State {
+  const { pages } = state;
+  const bytes = [...databases].filter((index) => index >= DATABASES).length * INDEX_BYTES;
+  return { ...state, pages: pages && { ...pages, capacityBytes: pages.capacityBytes - bytes } };
 }
 
 /** Returns the bytes of the pages that a node's data takes, without those that compaction can free. */

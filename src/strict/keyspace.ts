@@ -118,6 +118,8 @@ const GROWING_ITEM_COMMANDS: ReadonlySet<string> = new Set(
   memcachedCommands.filter(({ flags }) => flags.includes("denyoom")).map(({ name }) => name),
 );
 const FLUSHES: ReadonlySet<string> = new Set(["flushall", "flushdb"]);
+/** The most by which a record grows when it moves to a database above 15. */
+const SWAP_GROWTH_BYTES = 16;
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
   "NOPERM until all members are upgraded, scripts in strict databases need permission for all keys and commands; nothing was run";
@@ -217,7 +219,10 @@ export class StrictKeyspace implements Keyspace {
     const plain = commands.filter(
       ({ name, group, keys }) =>
         // Commands on indexes have no keys. They are dispatched, so that queries run in slices.
-        (group !== "search" || keys.first !== 0) && !guard.concerns(name),
+        (group !== "search" || keys.first !== 0) &&
+        // Only admit() knows how much memory SWAPDB needs.
+        name !== "swapdb" &&
+        !guard.concerns(name),
     );
     const { counters } = this;
     const scanner = new RequestScanner(
@@ -374,6 +379,7 @@ export class StrictKeyspace implements Keyspace {
         "ERR SWAPDB is not available in strict shards, because it cannot be atomic across shards; nothing was changed",
       );
     }
+    if (fullName === "swapdb") this.#requireSpaceToSwap(args);
     const queued = fullName === "exec" ? session.transaction : undefined;
     if (this.#parts.disk?.isLost && (queued?.writes ?? row.write)) {
       throw new CommandError(DIRECTORY_LOST);
@@ -385,6 +391,16 @@ export class StrictKeyspace implements Keyspace {
       : writes && !FLUSHES.has(fullName)
         ? this.#parts.space?.writeError(runsScripts)
         : undefined;
+    if (refusal !== undefined) throw new CommandError(refusal);
+  }
+
+  /** Records grow when they move above database 15, and no member may run out of memory for that. */
+  #requireSpaceToSwap(args: Arguments): void {
+    const indexes = [Number(args.text(1)), Number(args.text(2))];
+    if (!(Math.max(...indexes) >= DATABASES)) return;
+    const low = Math.min(...indexes);
+    const keys = low < DATABASES ? (this.store?.databases[low]?.size ?? 0) : 0;
+    const refusal = keys === 0 ? undefined : this.#proposals.growthError(keys * SWAP_GROWTH_BYTES);
     if (refusal !== undefined) throw new CommandError(refusal);
   }
 

@@ -7,9 +7,16 @@ import type { Connection } from "./connection.ts";
 import { type FoundKey, findKeys, type KeySearch } from "./key-search.ts";
 import { cellOf, KEY_TYPES, labelOf } from "./key-types.ts";
 import { KeyValue } from "./key-value.tsx";
-import { usePages } from "./use-pages.ts";
+import { type Page, usePages } from "./use-pages.ts";
 
-const DATABASES = Array.from({ length: 16 }, (_, index) => index);
+const FIRST_DATABASES = Array.from({ length: 16 }, (_, index) => index);
+
+/** Lists the databases that have keys. The list is empty if the user may not run INFO. */
+async function findDatabases(connection: Connection): Promise<Page<number>> {
+  const [info] = await connection.send([["INFO", "keyspace"]]);
+  const lines = typeof info === "string" ? [...info.matchAll(/^db(\d+):/gm)] : [];
+  return { items: lines.map(([, index]) => Number(index)) };
+}
 
 interface Props {
   readonly connection: Connection;
@@ -26,6 +33,8 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
     useCallback(() => findKeys(connection, search), [connection, search]),
     revision,
   );
+  const used = usePages(useCallback(() => findDatabases(connection), [connection]));
+  const databases = [...new Set([...FIRST_DATABASES, ...used.items, connection.database])];
   // The selected key may have been replaced by a key of another type.
   const listed = keys.items.find(({ name }) => name === selected?.name);
   if (listed !== undefined && listed.type !== selected?.type) setSelected(listed);
@@ -76,9 +85,11 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
               value={connection.database}
               onChange={(event) => selectDatabase(Number(event.currentTarget.value))}
             >
-              {DATABASES.map((index) => (
-                <option key={index}>{index}</option>
-              ))}
+              {databases
+                .sort((one, other) => one - other)
+                .map((index) => (
+                  <option key={index}>{index}</option>
+                ))}
             </select>
           </label>
           <button type="submit">Search</button>

@@ -7,7 +7,7 @@ import { VALKEY_FILTER_TYPE } from "../../rdb/bloom/format.ts";
 import { ARRAY_TYPE_NAME } from "../../rdb/read-file.ts";
 import { expiring, words } from "../../snapshot/commands/command-words.ts";
 import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { UnsupportedKeys } from "../rdb/unsupported-keys.ts";
 import type { StagingNode } from "./staging-node.ts";
 
@@ -63,7 +63,7 @@ export class Placeholders {
     const keys = [...this.#keys].map((key) => fromLatin1(key));
     const now = Date.now();
     for (const staging of keys.length === 0 ? [] : stagings) {
-      for (let database = 0; database < DATABASES; database++) {
+      for (let database = 0; database < MAX_DATABASES; database++) {
         await staging.connection.require("SELECT", database);
         for (const key of keys) {
           const value = staging.shortString(database, key);

@@ -339,7 +339,7 @@ function failure(command: Command, offset: number, reason: string): RdbError {
   }
   const advice =
     nameOf(command) === "select"
-      ? "Ringlet has the databases 0 to 15: move the keys on the server, run SAVE, and import dump.rdb"
+      ? "Ringlet has at most the databases 0 to 255: move the keys on the server, run SAVE, and import dump.rdb"
       : SAVE_INSTEAD;
   return new RdbError(
     "AOF_UNSUPPORTED",

@@ -17,6 +17,7 @@ import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { PROCESS_FACTS } from "../../runtime/node/process-facts.ts";
 import { loadTypes } from "../../runtime/node/wasm/kernel.ts";
 import type { Command } from "../../store/command.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { ValueFormat } from "../../store/value-format.ts";
 import type { Progress } from "../progress.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
@@ -53,6 +54,7 @@ export class StagingNode {
       loaded,
       log: SILENT,
       settings: {
+        databases: MAX_DATABASES,
         maxBulkBytes: SETTINGS.maxBulkBytes.max,
         maxRequestBytes: 2 * SETTINGS.maxBulkBytes.max,
         outputLimitBytes: 0,

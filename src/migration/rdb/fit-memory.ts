@@ -15,8 +15,10 @@ import {
   mebibytes,
   moreMembers,
   occupiedBytes,
+  withIndexesOf,
 } from "../../snapshot/free-memory.ts";
 import { MAX_SPREAD, pageCapacity } from "../../store/capacity.ts";
+import { isStrictIn } from "../../store/strict-setting.ts";
 import { type LoadKernel, Scale } from "../scale.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { weightOf } from "./commands-of.ts";
@@ -69,7 +71,7 @@ export async function requireMemory(
   placement = onOneNode(node),
 ): Promise<void> {
   const { nodes } = placement;
-  const memories = await Promise.all(nodes.map(memoryOf));
+  const memories = await Promise.all(nodes.map((one) => memoryFor(one, checked)));
   await requireFilterSpace(node, checked, memories[0]!);
   const leastFree = (memory: NodeMemory, spread?: number) =>
     Math.min(
@@ -81,7 +83,7 @@ export async function requireMemory(
   if ((await boundWithin(freeBytes, node, checked, loadKernel)) !== undefined) return;
   const needs = await measureGrowth(placement, checked, loadKernel);
   for (const [index, need] of needs.entries()) {
-    const memory = await untilFree(nodes[index]!, memories[index]!, need);
+    const memory = await untilFree(nodes[index]!, checked, memories[index]!, need);
     if (!fits(need, memory)) throw await lackIn(placement, index, need, memory, checked);
   }
   const growths = needs.map(({ bytes }) => bytes);
@@ -98,7 +100,7 @@ export async function requireMemoryWhenEmpty(
   loadKernel: LoadKernel,
 ): Promise<() => Promise<void>> {
   const placement = onOneNode(node);
-  const current = await memoryOf(node);
+  const current = await memoryFor(node, checked);
   await requireFilterSpace(node, checked, current);
   const empty = { ...current, usedBytes: Math.min(current.usedBytes, EMPTY_NODE_BYTES) };
   const freeBytes = (spread?: number) => freeMemory(empty, spread).bytes;
@@ -106,7 +108,7 @@ export async function requireMemoryWhenEmpty(
     (await boundWithin(freeBytes, node, checked, loadKernel)) ??
     (await measureGrowth(placement, checked, loadKernel, true))[0]!;
   if (!fits(need, empty)) throw await lackIn(placement, 0, need, empty, checked);
-  return async () => void (await untilFree(node, await memoryOf(node), need));
+  return async () => void (await untilFree(node, checked, await memoryFor(node, checked), need));
 }
 
 /** Except in strict databases, BF.LOADCHUNK refuses a filter above the memory limit, even an empty one. */
@@ -192,13 +194,18 @@ async function scalesFor(node: NodeConnection, now: number, loadKernel: LoadKern
 }
 
 /** Waits while the node is freeing memory and has too little. Resolves to its last state. */
-async function untilFree(node: NodeConnection, first: NodeMemory, need: Need) {
+async function untilFree(
+  node: NodeConnection,
+  checked: CheckedFile,
+  first: NodeMemory,
+  need: Need,
+) {
   let memory = first;
   while (!fits(need, memory)) {
     // After FLUSHALL, a node frees the memory in the background.
     const before = memory.usedBytes;
     await sleep(FREEING_MS);
-    memory = await memoryOf(node);
+    memory = await memoryFor(node, checked);
     if (memory.usedBytes >= before) break;
   }
   return memory;
@@ -350,7 +357,7 @@ export async function strictDatabasesOf(
   const strict = (await node.setting("strict")).toLowerCase();
   if (strict.includes("all")) return () => true;
   const numbers = strict.match(/\d+/g)?.map(Number) ?? [];
-  return (database) => numbers.includes(database);
+  return (database) => isStrictIn(new Set(numbers), database);
 }
 
 interface NodeMemory extends MemoryState {
@@ -361,6 +368,9 @@ interface NodeMemory extends MemoryState {
     | { readonly id: string; readonly freeBytes: number; readonly limitBytes: number }
     | undefined;
 }
+
+const memoryFor = async (node: NodeConnection, { contents }: CheckedFile): Promise<NodeMemory> =>
+  withIndexesOf(contents.databases.keys(), await memoryOf(node));
 
 async function memoryOf(node: NodeConnection): Promise<NodeMemory> {
   const info = new Map([...(await node.info("memory")), ...(await node.info("ringlet"))]);

@@ -8,6 +8,7 @@ import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
 import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import { howToGetDatabase } from "../../store/count-databases.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { typeNamed } from "../../store/types/registry.ts";
 import { ImportError } from "./import-error.ts";
@@ -27,7 +28,8 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
   for (const [database, features] of contents.databases) {
     const refusal = errorOf(await node.probe("SELECT", database));
     if (refusal !== undefined) {
-      throw misfit(`it has keys in database ${database}, and the node says: ${refusal}`);
+      const advice = refusal.endsWith("out of range") ? `. ${howToGetDatabase(database)}` : "";
+      throw misfit(`it has keys in database ${database}, and the node says: ${refusal}${advice}`);
     }
     for (const [feature, key] of features) {
       const probe = probeOf(feature);

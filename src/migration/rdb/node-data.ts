@@ -2,7 +2,7 @@
 
 import { stringOf } from "../../codec/resp-value.ts";
 import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { ringDatabasesOf } from "./fit-memory.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
@@ -15,7 +15,7 @@ export async function hasData(node: NodeConnection): Promise<boolean> {
 /** Counts the keys in all databases. Like deleteKeys(), it changes the selected database. */
 export async function countKeys(node: NodeConnection): Promise<number> {
   let keys = 0;
-  for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
+  for (let database = 0; database < MAX_DATABASES && (await node.trySelect(database)); database++) {
     keys += numberOf(await node.require("DBSIZE"));
   }
   return keys;
@@ -28,7 +28,7 @@ export async function deleteKeys(
   only?: number,
 ): Promise<void> {
   const isRing = await ringDatabasesOf(node);
-  const end = only === undefined ? DATABASES : only + 1;
+  const end = only === undefined ? MAX_DATABASES : only + 1;
   for (let database = only ?? 0; database < end && (await node.trySelect(database)); database++) {
     // A ring lists the keys of one replica, which may not have the latest writes yet.
     let deleted: number;

@@ -12,7 +12,7 @@ import { word } from "../../snapshot/commands/command-words.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { keyword } from "../aof/rewrite.ts";
 import type { ExpiryShift } from "../rdb/key-reader.ts";
 import type { NodeConnection } from "../rdb/node-connection.ts";
@@ -126,7 +126,11 @@ export class DeferredExpiry implements ExpiryShift {
   ): Promise<void> {
     if (!this.hasShifted) return;
     let keys = 0;
-    for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
+    for (
+      let database = 0;
+      database < MAX_DATABASES && (await node.trySelect(database));
+      database++
+    ) {
       // A ring lists the keys of one replica, which may not have the latest writes yet. The scan is
       // therefore repeated until it finds nothing to change.
       let changed: number;

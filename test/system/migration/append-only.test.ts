@@ -158,7 +158,7 @@ describe("nothing is imported", () => {
     ["a command that fails", single(logOf("LPUSH a 1")), "a.aof", /AOF_UNSUPPORTED.*WRONGTYPE/],
     ["a blocking command", single(logOf("BLPOP q 0")), "a.aof", /AOF_UNKNOWN_COMMAND/],
     ["an administrative command", single(logOf("SHUTDOWN")), "a.aof", /AOF_UNKNOWN_COMMAND/],
-    ["database 16", single(logOf("SELECT 16", "SET b 1")), "a.aof", /databases 0 to 15/],
+    ["database 256", single(logOf("SELECT 256", "SET b 1")), "a.aof", /databases 0 to 255/],
     ["an EXEC without MULTI", single(logOf("EXEC")), "a.aof", /AOF_BROKEN.*out of place/],
     ["zeros in the middle", single(`\0\0\0${FIRST}`), "a.aof", /AOF_BROKEN.*byte 27/],
     ["changed line ends", { "a.aof": FIRST.replaceAll("\r", "") }, "a.aof", /as a binary file/],
