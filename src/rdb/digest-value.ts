@@ -35,7 +35,12 @@ export function digestOfBody(
   }
 }
 
-function openValue(input: RdbInput, type: number, version: number): EncodedValue | undefined {
+/** Reads a value up to its elements. Returns undefined for a type that Ringlet does not have. */
+export function openValue(
+  input: RdbInput,
+  type: number,
+  version: number,
+): EncodedValue | undefined {
   if (type === TYPE.moduleBefore || (type === TYPE.array && version < FIRST_OF_VALKEY))
     return undefined;
   if (type !== TYPE.module) return { kind: kindOf(type, version), type };

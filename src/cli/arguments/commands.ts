@@ -241,6 +241,7 @@ export const COMMANDS = {
       "from",
       "replace",
       "force",
+      "full-check",
       "node",
       "cacert",
       "cert",
@@ -262,6 +263,9 @@ export const COMMANDS = {
     summary: "Compare the data of two Ringlet, Redis or Valkey servers.",
     flags: COMPARE_FLAGS,
     first: [
+      "match",
+      "one-way",
+      "show-values",
       "json",
       "expiry-tolerance",
       "max-listed",
@@ -279,6 +283,7 @@ export const COMMANDS = {
     examples: [
       "ringlet compare redis://10.0.0.9:6379 10.0.0.1:8102",
       "ringlet compare 10.0.0.1 https://my-redis.example.workers.dev --json",
+      "ringlet compare 10.0.0.9:6379 10.0.0.1 --match 'user:*' --one-way",
       "ringlet compare --a-instance 10.0.0.1 127.0.0.1:7011",
     ],
     notes: [

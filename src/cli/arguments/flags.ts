@@ -412,6 +412,16 @@ export const MIGRATE_FLAGS = [
     default: "off",
     flagOnly: true,
   },
+  {
+    name: "full-check",
+    value: "",
+    isSwitch: true,
+    description:
+      "For cutover: compare large keys completely even if clients are writing them, and copy them again if they differ. The source is paused for longer.",
+    default: "off",
+    flagOnly: true,
+    alsoCalled: ["full", "verify", "complete-check"],
+  },
   NODE_FLAG,
   ...ACCESS_FLAGS,
   ...SOURCE_TLS_FLAGS,

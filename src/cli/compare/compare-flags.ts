@@ -37,6 +37,33 @@ export const REPORT_FLAGS = [
     flagOnly: true,
     alsoCalled: ["skip-functions"],
   },
+  {
+    name: "match",
+    value: "pattern",
+    description:
+      "Compare only the keys that match this glob pattern, as in SCAN. Implies --keys-only.",
+    default: "all keys",
+    flagOnly: true,
+    alsoCalled: ["pattern", "prefix", "filter"],
+  },
+  {
+    name: "one-way",
+    value: "",
+    isSwitch: true,
+    description: "Check that B has everything that A has, and ignore what only B has.",
+    default: "off",
+    flagOnly: true,
+    alsoCalled: ["subset", "ignore-extra"],
+  },
+  {
+    name: "show-values",
+    value: "",
+    isSwitch: true,
+    description: "Print the differing parts of values, which may be confidential.",
+    default: "off",
+    flagOnly: true,
+    alsoCalled: ["values", "verbose"],
+  },
 ] as const satisfies readonly Flag[];
 
 /** The flags that say how the command connects to each side. */

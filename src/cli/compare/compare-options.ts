@@ -13,6 +13,9 @@ export interface CompareOptions {
   readonly toleranceMs: number;
   readonly maxListed: number;
   readonly isKeysOnly: boolean;
+  readonly pattern: string | undefined;
+  readonly isOneWay: boolean;
+  readonly showsValues: boolean;
 }
 
 const MAX_TOLERANCE_MS = 86_400_000;
@@ -20,7 +23,7 @@ const MAX_LISTED = 1_000_000;
 
 /** `operands` are the addresses of the sides that no flag names. Throws UsageError. */
 export function readCompare(operands: readonly string[], given: GivenFlags): CompareOptions {
-  const [json, tolerance, maxListed, keysOnly] = REPORT_FLAGS;
+  const [json, tolerance, maxListed, keysOnly, match, oneWay, showValues] = REPORT_FLAGS;
   const instances = Object.values(SIDE_FLAGS).filter(({ instance }) => given.last(instance));
   const count = operands.length + instances.length;
   if (count !== 2) {
@@ -30,13 +33,17 @@ export function readCompare(operands: readonly string[], given: GivenFlags): Com
     );
   }
   const addresses = [...operands];
+  const pattern = given.last(match)?.value;
   return {
     a: readSide("A", addresses, given),
     b: readSide("B", addresses, given),
     isJson: given.last(json) !== undefined,
     toleranceMs: readNumber(given.lastOrDefault(tolerance), 0, MAX_TOLERANCE_MS),
     maxListed: readNumber(given.lastOrDefault(maxListed), 0, MAX_LISTED),
-    isKeysOnly: given.last(keysOnly) !== undefined,
+    isKeysOnly: given.last(keysOnly) !== undefined || pattern !== undefined,
+    pattern,
+    isOneWay: given.last(oneWay) !== undefined,
+    showsValues: given.last(showValues) !== undefined,
   };
 }
 

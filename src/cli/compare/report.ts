@@ -1,6 +1,6 @@
 // Formats the findings of `ringlet compare` as text or as JSON.
 
-import { decoded, firstBytes, quoted } from "../../client/text/bytes.ts";
+import { bytesOf, decoded, firstBytes, quoted } from "../../client/text/bytes.ts";
 import {
   type DifferenceKind,
   type Finding,
@@ -19,6 +19,7 @@ const LABELS: Readonly<Record<DifferenceKind | UnverifiedKind, string>> = {
   expiry: "different expiry",
   changing: "kept changing",
   unreadable: "unreadable",
+  clock: "expired early",
 };
 const LABEL_COLUMNS = Math.max(...Object.values(LABELS).map(({ length }) => length));
 /** The text shows this much of a name. JSON has up to MAX_NAME_BYTES. */
@@ -30,18 +31,30 @@ export function reportText(findings: Findings, options: CompareOptions): string 
     for (const finding of listed) lines.push(findingText(finding));
     if (total > listed.length) lines.push(`… and ${total - listed.length} more (see --max-listed)`);
   }
-  for (const note of findings.notes) lines.push(`note: ${note}`);
+  for (const note of notesOf(findings, options)) lines.push(`note: ${note}`);
   for (const problem of findings.problems) lines.push(`not verified: ${problem}`);
   return `${lines.join("\n")}\n${summaryOf(findings)}\n`;
 }
 
-function findingText({ kind, subject, database, name, nameBytes, a, b, reason }: Finding): string {
+/** Adds the limits of the comparison, so that "equal" is not mistaken for a result about all data. */
+function* notesOf(findings: Findings, { pattern, isOneWay }: CompareOptions): Generator<string> {
+  yield* findings.notes;
+  if (isOneWay) yield "keys and definitions that only B has were ignored";
+  if (pattern === undefined) return;
+  const shown = quoted(bytesOf(pattern));
+  yield findings.databases.size === 0 && findings.isComplete
+    ? `no key matches ${shown}`
+    : `only the keys that match ${shown} were compared`;
+}
+
+function findingText(finding: Finding): string {
+  const { kind, subject, database, name, nameBytes, a, b, reason } = finding;
   const place = database === undefined ? "" : `db ${database} `;
   const isCut = nameBytes > SHOWN_NAME_BYTES;
   const shown = isCut
     ? `${quoted(firstBytes(name, SHOWN_NAME_BYTES))}… (${nameBytes} bytes)`
     : quoted(name);
-  const detail = reason ?? (a === undefined ? undefined : `${a} in A, ${b} in B`);
+  const detail = reason ?? finding.detail ?? (a === undefined ? undefined : `${a} in A, ${b} in B`);
   return `${LABELS[kind].padEnd(LABEL_COLUMNS)}  ${place}${subject} ${shown}${detail ? `: ${detail}` : ""}`;
 }
 
@@ -74,7 +87,7 @@ export function reportJson(findings: Findings, options: CompareOptions): string 
     differences: differences.listed.map(findingJson),
     unverified: unverified.listed.map(findingJson),
     problems: [...findings.problems],
-    notes: [...findings.notes],
+    notes: [...notesOf(findings, options)],
   };
   // JSON.stringify() leaves some characters that can control a terminal.
   return `${JSON.stringify(report).replace(/[^ -~]/g, escaped)}\n`;

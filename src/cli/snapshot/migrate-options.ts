@@ -4,18 +4,20 @@ import { MIGRATE_FLAGS, SOURCE_TLS_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess, readSourceAccess } from "../connect/node-access.ts";
 
+export type CutoverRequest = "cutover" | "full" | "force";
+
 export type MigrateOptions = { readonly target: NodeAccess } & (
   | { readonly action: "run"; readonly source: NodeAccess; readonly replaces: boolean }
   | { readonly action: "status" }
-  | { readonly action: "cutover"; readonly isForced: boolean }
+  | { readonly action: "cutover"; readonly request: CutoverRequest }
 );
 
 /** Throws UsageError. */
 export function readMigrate(action: string, given: GivenFlags): MigrateOptions {
-  const [from, replace, force] = MIGRATE_FLAGS;
+  const [from, replace, force, fullCheck] = MIGRATE_FLAGS;
   const others = [
     ...(action === "" ? [] : [from, replace, ...SOURCE_TLS_FLAGS]),
-    ...(action === "cutover" ? [] : [force]),
+    ...(action === "cutover" ? [] : [force, fullCheck]),
   ];
   const other = others.find((flag) => given.last(flag) !== undefined);
   if (other !== undefined) {
@@ -24,7 +26,13 @@ export function readMigrate(action: string, given: GivenFlags): MigrateOptions {
   }
   const target = readNodeAccess(given);
   if (action === "status") return { action, target };
-  if (action === "cutover") return { action, target, isForced: given.last(force) !== undefined };
+  if (action === "cutover") {
+    const [isForced, isFull] = [force, fullCheck].map((flag) => given.last(flag) !== undefined);
+    if (isForced && isFull) {
+      throw new UsageError("--force verifies nothing, so it excludes --full-check: leave one out");
+    }
+    return { action, target, request: isForced ? "force" : isFull ? "full" : "cutover" };
+  }
   const address = given.last(from);
   if (address === undefined) {
     throw new UsageError("ringlet migrate needs the source: add --from redis://host:6379");

@@ -25,7 +25,7 @@ import { openSide } from "../compare/open-side.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { dial, NodeSession, tlsFailure } from "../connect/node-session.ts";
 import { CannotAskError, CannotMigrateError } from "../refusals.ts";
-import type { MigrateOptions } from "./migrate-options.ts";
+import type { CutoverRequest, MigrateOptions } from "./migrate-options.ts";
 import { ProgressLines, type ProgressStream } from "./progress.ts";
 
 const POLL_MS = 50;
@@ -56,7 +56,7 @@ export async function migrate(
   try {
     node = await connect();
     if (options.action === "status") return await status(node);
-    if (options.action === "cutover") return await cutOver(node, options.isForced);
+    if (options.action === "cutover") return await cutOver(node, options.request);
     const source = sourceOf(options.source);
     const openSides: OpenSides = async (opened, primary) => {
       const parts = { codec, progress, opened };
@@ -114,7 +114,7 @@ async function status(node: NodeConnection): Promise<string> {
   return marker.detail ?? marker.state;
 }
 
-async function cutOver(node: NodeConnection, isForced: boolean): Promise<string> {
+async function cutOver(node: NodeConnection, request: CutoverRequest): Promise<string> {
   const none = () =>
     new CannotMigrateError(
       `there is no migration at ${node.at}, which has no key ${MARKER_KEY}. Start one with ringlet migrate --from`,
@@ -141,7 +141,7 @@ async function cutOver(node: NodeConnection, isForced: boolean): Promise<string>
     }
     // The migration removes each request, so none remains if this command is interrupted.
     if (marker.state === "following" && !marker.request) {
-      await writeMarker(node, { request: isForced ? "force" : "cutover" });
+      await writeMarker(node, { request });
     }
     node.progress.show(() => `waiting for the cut-over: ${marker.detail ?? "copying"}`);
     await setTimeout(POLL_MS);

@@ -2,25 +2,29 @@
 // and then the keys that only B lists.
 
 import { fnv1a } from "../../base/fnv1a.ts";
+import { clockDifference } from "../../digest/difference-rules.ts";
 import { performance } from "../../runtime/node/real-time.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import { DATABASES, MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { Progress } from "../progress.ts";
 import { compareIndexes, compareLibraries } from "./definitions.ts";
 import type { Findings } from "./findings.ts";
-import { KeyJudge, type ReadBoth } from "./key-judge.ts";
-import { isMarker, isMigrating, readUnshifted } from "./running-migration.ts";
+import { type JudgeOptions, KeyJudge, type ReadBoth } from "./key-judge.ts";
+import { clockErrorOf, clocksOf, readBoth, type Sides } from "./read-both.ts";
+import { isMarker, isMigrating } from "./running-migration.ts";
 import { CompareError } from "./server.ts";
 import type { Side } from "./side.ts";
+import { describeDifference } from "./value-difference.ts";
 
-export interface ComparisonOptions {
-  readonly toleranceMs: number;
+export interface ComparisonOptions extends JudgeOptions {
   readonly isKeysOnly: boolean;
   readonly progress: Progress;
+  /** Only the keys that match this pattern of SCAN are compared. */
+  readonly pattern?: string | undefined;
+  /** True if the description of a different value may quote parts of it. */
+  readonly showsValues?: boolean;
   /** A larger database is compared in several passes, because each key takes up to 32 bytes. */
   readonly keysPerPass?: number;
-  /** The most times that a key is read which does not match. */
-  readonly looks?: number;
   /** The side into which the caller is migrating. */
   readonly migrationTarget?: Side;
 }
@@ -45,7 +49,7 @@ export async function compareSides(
 }
 
 class Comparison {
-  readonly #sides: readonly [Side, Side];
+  readonly #sides: Sides;
   readonly #findings: Findings;
   readonly #options: ComparisonOptions;
   /** The sides into which `ringlet migrate` is copying. */
@@ -62,21 +66,28 @@ class Comparison {
   async run(): Promise<void> {
     const startedAt = performance.now();
     const findings = this.#findings;
-    const { isKeysOnly, migrationTarget } = this.#options;
+    const { isKeysOnly, isOneWay = false, migrationTarget } = this.#options;
     await this.#select(0);
     for (const side of this.#sides) {
       await side.requireWholeScans(() => 0);
       this.#describe(side);
       if (side === migrationTarget || (await isMigrating(side, findings))) this.#targets.add(side);
     }
-    if (!isKeysOnly) await compareLibraries(...this.#sides, findings);
+    const clocks = clockDifference(clocksOf(this.#sides), ["A", "B"], clockErrorOf(this.#sides));
+    if (clocks !== undefined) findings.notes.add(clocks);
+    if (!isKeysOnly) await compareLibraries(this.#sides, findings, isOneWay);
     for (const [database, keys] of await this.#countKeys()) {
       if (!(await this.#select(database))) continue;
-      if (!isKeysOnly) await compareIndexes(...this.#sides, database, findings);
+      if (!isKeysOnly) await compareIndexes(this.#sides, database, findings, isOneWay);
       await this.#compareKeys(database, keys);
     }
     for (const side of this.#sides)
       await side.requireWholeScans(() => performance.now() - startedAt);
+  }
+
+  /** The sides whose keys are compared. */
+  get #listedSides(): readonly Side[] {
+    return this.#options.isOneWay ? [this.#sides[0]] : this.#sides;
   }
 
   #describe({ name, servers }: Side): void {
@@ -96,13 +107,15 @@ class Comparison {
   async #countKeys(): Promise<Map<number, number>> {
     const infos = this.#sides.flatMap(({ servers }) => servers.map(({ info }) => info));
     // Redis can have more databases than Ringlet. Without INFO, only SELECT finds the last one.
-    const end = infos.some(({ size }) => size === 0) ? Number.POSITIVE_INFINITY : DATABASES;
+    const end = infos.some(({ size }) => size === 0) ? Number.POSITIVE_INFINITY : MAX_DATABASES;
     const sizes = new Map<number, number>();
     const count = async (database: number) => {
       const isSelected = await this.#select(database);
       if (isSelected && !this.#sides.some((side) => side.hasDatabase)) return false;
       if (!isSelected) return database < DATABASES;
-      const keys = Math.max(...(await Promise.all(this.#sides.map((side) => side.countKeys()))));
+      const keys = Math.max(
+        ...(await Promise.all(this.#listedSides.map((side) => side.countKeys()))),
+      );
       sizes.set(database, keys);
       this.#expectedKeys += keys;
       return true;
@@ -124,22 +137,27 @@ class Comparison {
   }
 
   async #compareKeys(database: number, size: number): Promise<void> {
-    const { toleranceMs, progress, looks, keysPerPass = KEYS_PER_PASS } = this.#options;
-    const judge = new KeyJudge(database, this.#readBoth, this.#findings, toleranceMs, looks);
+    const { progress, showsValues = false, keysPerPass = KEYS_PER_PASS } = this.#options;
+    const judge = new KeyJudge(database, this.#readBoth, this.#findings, this.#options);
     const passes = Math.max(1, Math.ceil(size / keysPerPass));
     for (let pass = 0; pass < passes; pass++) {
       let known: KnownKeys | undefined;
       const isNew = (key: Uint8Array) => {
         if (passes > 1 && hashOf(key) % passes !== pass) return false;
         if (this.#targets.size > 0 && isMarker(database, key)) return false;
+        this.#findings.databases.add(database);
         known ??= new KnownKeys(Math.floor(Math.random() * 2 ** 32));
         return known.add(database, key);
       };
-      for (const side of this.#sides) await this.#compareListed(side, isNew, judge);
+      for (const side of this.#listedSides) await this.#compareListed(side, isNew, judge);
     }
     while (judge.waitingKeys > 0) {
       progress.show(() => `looking again at ${judge.waitingKeys} keys of database ${database}`);
       await judge.lookAgain();
+    }
+    for (const [finding, key] of judge.differentValues) {
+      progress.show(() => `examining the different values of database ${database}`);
+      finding.detail = await describeDifference(this.#sides, key, showsValues);
     }
   }
 
@@ -150,7 +168,7 @@ class Comparison {
       this.#doneKeys += keys.length;
     };
     try {
-      for await (const listed of side.scan()) {
+      for await (const listed of side.scan(this.#options.pattern)) {
         const keys = listed.filter(isNew);
         if (keys.length > 0) {
           looks.push(look(keys));
@@ -166,13 +184,8 @@ class Comparison {
     }
   }
 
-  readonly #readBoth: ReadBoth = (keys, isRepeated) => {
-    const read = (side: Side) =>
-      this.#targets.has(side)
-        ? readUnshifted(side, keys, isRepeated)
-        : side.read(keys, { needsTypes: isRepeated });
-    return Promise.all([read(this.#sides[0]), read(this.#sides[1])]);
-  };
+  readonly #readBoth: ReadBoth = (keys, isRepeated) =>
+    readBoth(this.#sides, keys, { needsTypes: isRepeated, isRepeated });
 }
 
 const hashOf = (key: Uint8Array): number => fnv1a(key) >>> 8;

@@ -5,8 +5,8 @@ import type { Bytes } from "../../client/text/bytes.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { Finding, Findings } from "./findings.ts";
+import type { Sides } from "./read-both.ts";
 import type { Server } from "./server.ts";
-import type { Side } from "./side.ts";
 
 /** The variants of each definition, by subject and name. Only a cluster can have several. */
 type Definitions = Map<Finding["subject"], Map<Bytes, Set<string>>>;
@@ -20,22 +20,33 @@ const NO_FUNCTIONS = /^ERR (a ring runs no functions|this node runs no scripts)/
 const NO_SEARCH = /^ERR (unknown command|this node has no search|.*ft\._(dump|list))/i;
 const ADVICE = "Allow the command, or add --keys-only";
 
-export const compareLibraries = (a: Side, b: Side, findings: Findings): Promise<void> =>
-  compare([a, b], readLibraries, "function libraries", undefined, findings);
+/** `isOneWay` ignores the definitions that only B has. */
+export async function compareLibraries(sides: Sides, findings: Findings, isOneWay: boolean) {
+  const found = await readAll(sides, readLibraries, "function libraries", 0, findings);
+  if (found !== undefined) report(found, undefined, findings, isOneWay);
+}
 
 /** Both sides must have selected `database`. */
-export const compareIndexes = (a: Side, b: Side, database: number, findings: Findings) =>
-  compare([a, b], readIndexes, "search indexes", database, findings);
+export async function compareIndexes(
+  sides: Sides,
+  database: number,
+  findings: Findings,
+  isOneWay: boolean,
+) {
+  const found = await readAll(sides, readIndexes, "search indexes", database, findings);
+  if (found !== undefined) report(found, database, findings, isOneWay);
+}
 
 type Add = (subject: Finding["subject"], name: Bytes, definition: string) => void;
 
-async function compare(
-  sides: readonly Side[],
+/** Resolves to undefined if a side refuses to list its definitions. */
+async function readAll(
+  sides: Sides,
   read: (server: Server, add: Add, database: number) => Promise<void>,
   plural: string,
-  database: number | undefined,
+  database: number,
   findings: Findings,
-): Promise<void> {
+): Promise<[Definitions, Definitions] | undefined> {
   const found: Definitions[] = [];
   for (const side of sides) {
     const definitions: Definitions = new Map();
@@ -47,19 +58,23 @@ async function compare(
       );
     };
     try {
-      for (const server of side.hasDatabase ? side.servers : [])
-        await read(server, add, database ?? 0);
+      for (const server of side.hasDatabase ? side.servers : []) await read(server, add, database);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       findings.addProblem(`the ${plural} of ${side.name}: ${error.message}. ${ADVICE}`);
-      return;
+      return undefined;
     }
     found.push(definitions);
   }
-  report(found[0]!, found[1]!, database, findings);
+  return [found[0]!, found[1]!];
 }
 
-function report(a: Definitions, b: Definitions, database: number | undefined, findings: Findings) {
+function report(
+  [a, b]: readonly [Definitions, Definitions],
+  database: number | undefined,
+  findings: Findings,
+  isOneWay: boolean,
+) {
   const isByName = [a, b].some((side) =>
     [...(side.get("index")?.values() ?? [])].some((variants) => variants.has(UNKNOWN)),
   );
@@ -72,6 +87,7 @@ function report(a: Definitions, b: Definitions, database: number | undefined, fi
       const isEqual = one?.size === other?.size && [...(one ?? [])].every((it) => other!.has(it));
       const kind = one === undefined ? "missingInA" : other === undefined ? "missingInB" : "value";
       if (kind === "value" && (isEqual || isByName)) continue;
+      if (kind === "missingInA" && isOneWay) continue;
       findings.add(subject, database, fromLatin1(name), { kind });
     }
   }

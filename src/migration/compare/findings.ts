@@ -7,7 +7,7 @@ export type SideName = "A" | "B";
 export type Result = "equal" | "different" | "incomplete";
 
 const DIFFERENCES = ["missingInA", "missingInB", "type", "value", "expiry"] as const;
-const UNVERIFIED = ["changing", "unreadable"] as const;
+const UNVERIFIED = ["changing", "unreadable", "clock"] as const;
 export type DifferenceKind = (typeof DIFFERENCES)[number];
 export type UnverifiedKind = (typeof UNVERIFIED)[number];
 
@@ -31,6 +31,8 @@ export interface Finding extends Mismatch {
   readonly name: Bytes;
   /** The length of the whole name. */
   readonly nameBytes: number;
+  /** The difference between two values. */
+  detail?: string | undefined;
 }
 
 class Tally<Kind extends string> {
@@ -45,8 +47,10 @@ class Tally<Kind extends string> {
 
 export class Findings {
   equalKeys = 0;
-  /** The keys that a scan listed, and that neither side had when they were read. */
+  /** The keys that a scan listed, and that were deleted or had expired when they were read. */
   goneKeys = 0;
+  /** The databases in which a scan has listed a key. */
+  readonly databases = new Set<number>();
   readonly differences = new Tally(DIFFERENCES);
   readonly unverified = new Tally(UNVERIFIED);
   /** The reasons why the comparison may have missed keys or definitions. */
@@ -68,19 +72,21 @@ export class Findings {
     return this.isComplete ? "equal" : "incomplete";
   }
 
+  /** Returns the finding if it is listed. */
   add(
     subject: Finding["subject"],
     database: number | undefined,
     name: Uint8Array,
     { kind, ...details }: Mismatch,
-  ): void {
+  ): Finding | undefined {
     const tally: Tally<string> =
       kind in this.unverified.counts ? this.unverified : this.differences;
     tally.total++;
     tally.counts[kind]!++;
-    if (tally.listed.length >= this.#maxListed) return;
+    if (tally.listed.length >= this.#maxListed) return undefined;
     const start = firstBytes(latin1(name.subarray(0, MAX_NAME_BYTES + 1)), MAX_NAME_BYTES);
     tally.listed.push({ kind, subject, database, name: start, nameBytes: name.length, ...details });
+    return tally.listed.at(-1);
   }
 
   addProblem(problem: string): void {

@@ -1,5 +1,6 @@
-// What a comparison knows about a key on one side, and the rules for comparing two such states.
+// What a comparison knows about a key on one side, and how two such states differ.
 
+import { type Clocks, judge, type Verdict, type Writes } from "../../digest/difference-rules.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
 import type { Mismatch } from "./findings.ts";
 
@@ -10,6 +11,8 @@ export interface KeyState {
   readonly digest: bigint | undefined;
   /** In ms since the epoch, or 0 for no expiry. */
   readonly expiry: number;
+  /** The earliest expiry of the hash fields that the digest covers. */
+  readonly fieldExpiry?: number;
   /** Why there is no digest. */
   readonly reason?: string;
   /** True if the value changed while it was read in parts. */
@@ -39,6 +42,40 @@ export function mismatchOf(a: KeyState, b: KeyState, toleranceMs: number): Misma
   return { kind: "expiry", a: expiryText(a.expiry), b: expiryText(b.expiry) };
 }
 
+/** A key as it was read on both sides. */
+export interface Reading {
+  readonly key: Uint8Array;
+  readonly a: KeyState;
+  readonly b: KeyState;
+  readonly clocks: Clocks;
+}
+
+/** Judges a mismatch. A is the original. */
+export function verdictOf(
+  { a, b, clocks }: Reading,
+  { kind }: Mismatch,
+  writes: Writes,
+  hasEvicted = false,
+): Verdict {
+  // Both reads have left out the fields that were about to expire, so the others need no slack.
+  const latest = Math.max(clocks.original, clocks.copy);
+  const [original, copy] = [a, b].map((state) => {
+    const { expiry, fieldExpiry = 0 } = state;
+    return state === MISSING
+      ? undefined
+      : { expiry, fieldExpiry: fieldExpiry <= latest ? fieldExpiry : 0 };
+  });
+  const isUnreadable = kind === "unreadable";
+  return judge({
+    original,
+    copy,
+    clocks,
+    isUnreadable,
+    hasEvicted,
+    writes: kind === "changing" ? "possible" : writes,
+  });
+}
+
 /** Returns false also if it is unknown whether the key exists. */
 export const exists = (state: KeyState): boolean =>
   state !== MISSING && (state.digest !== undefined || state.type !== undefined);
@@ -61,7 +98,7 @@ function resolutionOf(time: number): number {
   return time < 2 ** 53 ? 2 ** 7 : 2 ** 18;
 }
 
-function expiryText(time: number): string {
+export function expiryText(time: number): string {
   if (time === 0) return "none";
   const date = new Date(time);
   return Number.isNaN(date.getTime()) ? `${time} ms` : date.toISOString();

@@ -1,5 +1,6 @@
 // Computes the digest of a value from the replies of ordinary commands, a page at a time.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { DigestBuilder, STRING_BLOCK_BYTES } from "../../digest/digest-builder.ts";
 import type { ContentDigest } from "../../digest/key-digest.ts";
@@ -9,7 +10,12 @@ import type { Request, Server } from "./server.ts";
 /** Converts the expiry time of a hash field, in ms since the epoch. */
 export type FieldTime = (time: number) => number;
 
+/** Takes the elements of a value. */
+export type ElementSink = Omit<DigestBuilder, "result" | "add" | "moduleElement">;
+
 export interface PartOptions {
+  /** Hash fields that expire up to this time are left out, in ms since the epoch. */
+  readonly horizon?: number;
   readonly fieldTime?: FieldTime | undefined;
   /**
    * Leaves out the idle consumers and the delivery counts of a stream, which Redis and Valkey do not
@@ -38,6 +44,8 @@ const SIZE_COMMANDS: ReadonlyMap<string, string> = new Map([
 const PAGE_BYTES = 16 * STRING_BLOCK_BYTES;
 const FIRST_ELEMENTS = 8;
 const MAX_ELEMENTS = 4096;
+/** The reply of HPEXPIRETIME for a field that does not exist. */
+const GONE = -2;
 
 export const canReadInParts = (type: string): boolean => SIZE_COMMANDS.has(type);
 
@@ -46,12 +54,15 @@ export class PartReader {
   readonly #key: Uint8Array;
   readonly #fieldTime: FieldTime;
   readonly #isOfReplica: boolean;
-  readonly #builder = new DigestBuilder();
+  readonly #horizon: number;
+  #sink!: ElementSink;
   /** The number of elements to ask for. It adapts to the size of the previous page. */
   #count = FIRST_ELEMENTS;
   #hasFieldExpiry = true;
 
-  constructor(server: Server, key: Uint8Array, { fieldTime, isOfReplica }: PartOptions = {}) {
+  constructor(server: Server, key: Uint8Array, options: PartOptions = {}) {
+    const { fieldTime, isOfReplica, horizon = 0 } = options;
+    this.#horizon = horizon;
     this.#server = server;
     this.#key = key;
     this.#fieldTime = fieldTime ?? ((time) => time);
@@ -63,32 +74,72 @@ export class PartReader {
    * element twice. Rejects with RefusedRead or CompareError.
    */
   async read(type: string): Promise<ContentDigest | undefined> {
-    const readSize = async () => numberOf(await this.#ask(SIZE_COMMANDS.get(type)!, this.#key));
-    try {
-      const size = await readSize();
+    const builder = new DigestBuilder();
+    return (await this.readInto(builder, type)) ? builder.result : undefined;
+  }
+
+  /** Like read(), and resolves to false if the value has changed. */
+  async readInto(sink: ElementSink, type: string): Promise<boolean> {
+    this.#sink = sink;
+    const isWhole = await unlessReplaced(async () => {
+      const size = await this.readSize(type);
       const found = await this.#readValue(type, size);
-      return found === size && (await readSize()) === size ? this.#builder.result : undefined;
-    } catch (error) {
-      if (!(error instanceof Replaced)) throw error;
-      return undefined;
-    }
+      // HLEN counts the expired fields that a server has not deleted yet.
+      if (type === "hash") return found <= size;
+      return found === size && (await this.readSize(type)) === size;
+    });
+    return isWhole === true;
+  }
+
+  /** Like read(), but the digest covers only the length, and the last ID of a stream. */
+  readOutline(type: string): Promise<ContentDigest | undefined> {
+    return unlessReplaced(async () => {
+      const builder = new DigestBuilder();
+      builder.string(fromLatin1(String(await this.readSize(type))));
+      if (type === "stream") builder.streamLastId(await this.#readLastId());
+      return builder.result;
+    });
+  }
+
+  /** Resolves to the number of elements, with the pending entries of a stream, or of a string's bytes. */
+  async countElements(type: string): Promise<number> {
+    const count = await unlessReplaced(async () => {
+      const groups = type === "stream" ? await this.#readGroups() : [];
+      const pending = groups.reduce((sum, group) => sum + numberOf(group.get("pending")), 0);
+      return pending + (await this.readSize(type));
+    });
+    return count ?? 0;
+  }
+
+  /** Resolves to the length of the value, or to 0 for the type of a module. */
+  async readSize(type: string): Promise<number> {
+    const command = SIZE_COMMANDS.get(type);
+    return command === undefined ? 0 : numberOf(await this.#ask(command, this.#key));
+  }
+
+  async #readLastId(): Promise<Uint8Array> {
+    return idOf(fieldsOf(await this.#ask("XINFO", "STREAM", this.#key)).get("last-generated-id"));
+  }
+
+  async #readGroups(): Promise<Map<string, RespValue>[]> {
+    return itemsOf(await this.#ask("XINFO", "GROUPS", this.#key)).map(fieldsOf);
   }
 
   /** Resolves to the number of elements or bytes that were found. */
   #readValue(type: string, size: number): Promise<number> {
-    const builder = this.#builder;
+    const sink = this.#sink;
     switch (type) {
       case "string":
         return this.#readString(size);
       case "list":
-        return this.#readRanks("LRANGE", [], size, (element) => builder.listElement(element));
+        return this.#readRanks("LRANGE", [], size, (element) => sink.listElement(element));
       case "zset":
         return this.#readRanks("ZRANGE", ["WITHSCORES"], size, (member, score) =>
-          builder.scoredMember(member, Number(stringOf(score).replace("inf", "Infinity"))),
+          sink.scoredMember(member, Number(stringOf(score).replace("inf", "Infinity"))),
         );
       case "set":
         return this.#scan("SSCAN", size, (members) => {
-          for (const member of members) builder.setMember(bytesOf(member));
+          for (const member of members) sink.setMember(bytesOf(member));
           return members.length;
         });
       case "hash":
@@ -105,7 +156,7 @@ export class PartReader {
         await this.#ask("GETRANGE", this.#key, offset, offset + PAGE_BYTES - 1),
       );
       if (piece.length !== Math.min(PAGE_BYTES, size - offset)) throw new Replaced();
-      this.#builder.string(piece, offset);
+      this.#sink.string(piece, offset);
       offset += piece.length;
     } while (offset < size);
     return offset;
@@ -150,8 +201,9 @@ export class PartReader {
     const times = await this.#readFieldTimes(names);
     for (const [at, name] of names.entries()) {
       const time = numberOf(times[at]);
-      if (time === -2) throw new Replaced();
-      this.#builder.field(name, bytesOf(items[2 * at + 1]), time > 0 ? this.#fieldTime(time) : 0);
+      const expiry = time > 0 ? this.#fieldTime(time) : 0;
+      if (time === GONE || (expiry !== 0 && expiry <= this.#horizon)) continue;
+      this.#sink.field(name, bytesOf(items[2 * at + 1]), expiry);
     }
     return names.length;
   }
@@ -166,26 +218,25 @@ export class PartReader {
   }
 
   async #readStream(size: number): Promise<number> {
-    const [builder, key] = [this.#builder, this.#key];
-    const stream = fieldsOf(await this.#ask("XINFO", "STREAM", key));
-    builder.streamLastId(idOf(stream.get("last-generated-id")));
+    const [sink, key] = [this.#sink, this.#key];
+    sink.streamLastId(await this.#readLastId());
     const found = await this.#readIds(
       size,
       (from) => ["XRANGE", key, from, "+", "COUNT", this.#count],
-      (id, [, fields]) => builder.streamEntry(id, itemsOf(fields).map(bytesOf)),
+      (id, [, fields]) => sink.streamEntry(id, itemsOf(fields).map(bytesOf)),
     );
-    for (const group of itemsOf(await this.#ask("XINFO", "GROUPS", key)).map(fieldsOf)) {
+    for (const group of await this.#readGroups()) {
       const name = bytesOf(group.get("name"));
-      builder.group(name, idOf(group.get("last-delivered-id")));
+      sink.group(name, idOf(group.get("last-delivered-id")));
       for (const consumer of itemsOf(await this.#ask("XINFO", "CONSUMERS", key, name))) {
-        if (!this.#isOfReplica) builder.consumer(name, bytesOf(fieldsOf(consumer).get("name")));
+        if (!this.#isOfReplica) sink.consumer(name, bytesOf(fieldsOf(consumer).get("name")));
       }
       const expected = numberOf(group.get("pending"));
       const pending = await this.#readIds(
         expected,
         (from) => ["XPENDING", key, name, from, "+", this.#count],
         (id, [, consumer, , count]) =>
-          builder.pending(name, id, bytesOf(consumer), this.#isOfReplica ? 1 : numberOf(count)),
+          sink.pending(name, id, bytesOf(consumer), this.#isOfReplica ? 1 : numberOf(count)),
       );
       if (pending !== expected) throw new Replaced();
     }
@@ -225,6 +276,15 @@ export class PartReader {
     if (error === undefined) return reply;
     if (/^(?:WRONGTYPE|NOGROUP|ERR no such key)/.test(error)) throw new Replaced();
     throw new RefusedRead(this.#server.refusal(String(command), error));
+  }
+}
+
+async function unlessReplaced<T>(read: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!(error instanceof Replaced)) throw error;
+    return undefined;
   }
 }
 

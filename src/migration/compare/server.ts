@@ -39,6 +39,8 @@ export class Server {
   levelRefusal: string | undefined;
   /** The store epochs of the cluster's members in this datacenter, or else the server's run ID. */
   identities: readonly string[] = [];
+  /** The time that it took to read the server's clock, in ms. `now` can be behind by this much. */
+  clockErrorMs = 0;
   readonly #client: Client;
   readonly #outages: Outages;
   readonly #watchdog: RealTimer;
@@ -58,7 +60,7 @@ export class Server {
     }, 1000);
   }
 
-  /** The server's time in ms since the epoch, or this machine's if INFO does not report it. */
+  /** The server's time in ms since the epoch, or this machine's if it does not report its time. */
   get now(): number {
     return Math.round(realNow() + this.#clockOffsetMs);
   }
@@ -71,14 +73,22 @@ export class Server {
       // Redis before 7.2 refuses this, and then counts the reads as accesses.
       ["CLIENT", "NO-TOUCH", "ON"],
     ]);
+    const askedAt = realNow();
     this.info = await this.readInfo();
     const { info } = this;
     this.isRinglet = info.size > 0 ? info.has("ringlet_version") : errorOf(forward) === undefined;
     if (this.isRinglet && info.get("ring_enabled") !== "0") this.levelRefusal = errorOf(level);
-    const time = Number(info.get("server_time_usec")) / 1000;
+    const time = Number(info.get("server_time_usec")) / 1000 || (await this.#askTime());
     if (time > 0) this.#clockOffsetMs = time - realNow();
+    this.clockErrorMs = realNow() - askedAt;
     const own = info.get("run_id");
     this.identities = [...(own === undefined ? [] : [own]), ...(await this.#memberEpochs())];
+  }
+
+  /** Resolves to NaN if the server refuses TIME. */
+  async #askTime(): Promise<number> {
+    const [seconds, microseconds] = itemsOf(await this.ask("TIME")).map(stringOf);
+    return Number(seconds) * 1000 + Number(microseconds) / 1000;
   }
 
   async #memberEpochs(): Promise<string[]> {
@@ -109,8 +119,9 @@ export class Server {
   }
 
   /** Yields the keys of the selected database, some of them twice. Rejects with CompareError. */
-  async *scan(count: number): AsyncGenerator<readonly RespValue[]> {
-    const ask = (cursor: string) => this.require("SCAN", cursor, "COUNT", count);
+  async *scan(count: number, pattern?: string): AsyncGenerator<readonly RespValue[]> {
+    const match = pattern === undefined ? [] : ["MATCH", pattern];
+    const ask = (cursor: string) => this.require("SCAN", cursor, "COUNT", count, ...match);
     for (let page: Promise<RespValue> | undefined = ask("0"); page !== undefined; ) {
       const [next, keys] = itemsOf(await page);
       if (keys?.type !== "array")

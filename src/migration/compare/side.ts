@@ -1,8 +1,10 @@
 // One side of a comparison: a server or cluster, with a connection to each part that has its own keys.
 
 import { bytesOf, errorOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { unshifted } from "../replication/deferred-expiry.ts";
 import type { SideName } from "./findings.ts";
 import { type KeyState, MISSING } from "./key-state.ts";
+import type { FieldTime } from "./part-reader.ts";
 import { CompareError, type Server } from "./server.ts";
 import { type ReadOptions, StateReader } from "./state-reader.ts";
 
@@ -27,6 +29,8 @@ export class Side {
   /** The address that the user gave, without credentials. */
   readonly at: string;
   readonly servers: readonly Server[];
+  /** True for the target of a migration that shifts expiry times. read() then returns the real times. */
+  isShifted = false;
   readonly #division: Division;
   readonly #readers: readonly StateReader[];
   #hasDatabase = true;
@@ -42,6 +46,16 @@ export class Side {
   /** False if the side lacks the selected database, which then counts as empty. */
   get hasDatabase(): boolean {
     return this.#hasDatabase;
+  }
+
+  /** The time of the server whose clock is furthest ahead, in ms since the epoch. */
+  get now(): number {
+    return Math.max(...this.servers.map(({ now }) => now));
+  }
+
+  /** Converts the stored expiry of a hash field to the real time, if they differ. */
+  get fieldTime(): FieldTime | undefined {
+    return this.isShifted ? (time) => unshifted(time, true) : undefined;
   }
 
   isSameAs(other: Side): boolean {
@@ -68,15 +82,28 @@ export class Side {
   }
 
   /** Yields the keys of the selected database, some of them twice. */
-  async *scan(): AsyncGenerator<Uint8Array[]> {
+  async *scan(pattern?: string): AsyncGenerator<Uint8Array[]> {
     if (!this.#hasDatabase) return;
     for (const server of this.servers) {
-      for await (const keys of server.scan(SCAN_COUNT)) yield keys.map(bytesOf);
+      for await (const keys of server.scan(SCAN_COUNT, pattern)) yield keys.map(bytesOf);
     }
     await Promise.all(this.servers.map(requireQuorums));
   }
 
+  /** Resolves to the server that owns each key. */
+  async serversOf(keys: readonly Uint8Array[]): Promise<Server[]> {
+    const owners = await this.#division.ownersOf?.(keys);
+    return keys.map((_, at) => this.servers[owners?.[at] ?? 0]!);
+  }
+
   async read(keys: readonly Uint8Array[], options: ReadOptions): Promise<KeyState[]> {
+    if (!this.isShifted) return this.#read(keys, options);
+    return (await this.#read(keys, { ...options, fieldTime: this.fieldTime })).map((state) =>
+      state.expiry === 0 ? state : { ...state, expiry: unshifted(state.expiry) },
+    );
+  }
+
+  async #read(keys: readonly Uint8Array[], options: ReadOptions): Promise<KeyState[]> {
     const { ownersOf, mayHaveStrays } = this.#division;
     if (!this.#hasDatabase) return keys.map(() => MISSING);
     if (ownersOf === undefined) return await this.#readers[0]!.read(keys, options);

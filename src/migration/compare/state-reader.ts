@@ -14,6 +14,8 @@ import type { Request, Server } from "./server.ts";
 
 export interface ReadOptions extends PartOptions {
   readonly needsTypes: boolean;
+  /** Reads only the type, the length, the last ID of a stream and the expiry, in constant time. */
+  readonly isOutline?: boolean;
 }
 
 /** A key whose state is not known yet. */
@@ -24,7 +26,7 @@ interface Wanted {
 }
 
 /** The result so far. Each step fills in some keys, and returns the others. */
-type States = (KeyState & { readonly fieldExpiry?: number })[];
+type States = KeyState[];
 
 /** A larger value is read in parts, so that it neither blocks the server nor fills the memory. */
 const MAX_DUMP_BYTES = 4 * 1024 * 1024;
@@ -53,13 +55,17 @@ export class StateReader {
     const states: States = new Array(keys.length);
     const all = keys.map((key, at) => ({ key, at }));
     let left = all;
-    if (!options.isOfReplica) {
+    const { horizon = 0, fieldTime } = options;
+    if (!options.isOfReplica && !options.isOutline) {
       left = await this.#readDigests(left, states);
-      left = await this.#readBatches(left, states);
-      left = await this.#readDumps(left, states);
+      left = await this.#readBatches(left, states, horizon);
+      left = await this.#readDumps(left, states, horizon);
     }
-    if (options.fieldTime !== undefined)
-      left.push(...all.filter(({ at }) => states[at]?.fieldExpiry));
+    const hasOtherFields = ({ at }: Wanted) => {
+      const time = states[at]?.fieldExpiry;
+      return time && (fieldTime !== undefined || time <= horizon);
+    };
+    left = [...left, ...all.filter(hasOtherFields)];
     for (let from = 0; from < left.length; from += PARALLEL_KEYS) {
       const read = async ({ key, at }: Wanted) => {
         states[at] = await this.#readByType(key, options);
@@ -75,7 +81,7 @@ export class StateReader {
     return (await this.#readExpiries(keys)).map((expiry) =>
       typeof expiry === "string" || expiry === GONE
         ? undefined
-        : withExpiry({ digest: 0n, fieldExpiry: 0 }, expiry),
+        : { digest: 0n, expiry: Math.max(0, expiry) },
     );
   }
 
@@ -110,7 +116,7 @@ export class StateReader {
     });
   }
 
-  async #readBatches(wanted: Wanted[], states: States): Promise<Wanted[]> {
+  async #readBatches(wanted: Wanted[], states: States, horizon: number): Promise<Wanted[]> {
     for (let left = wanted; left.length > 0; ) {
       const items = await this.#itemsOf("MDUMP", left);
       const omitted = left.filter(({ at }, index) => {
@@ -119,7 +125,7 @@ export class StateReader {
         else if (item?.type === "bulk") {
           const { buffer, byteOffset } = item.bytes;
           const expiry = new DataView(buffer, byteOffset, EXPIRY_BYTES).getBigUint64(0, true);
-          const content = this.#digestOf(item.bytes.subarray(EXPIRY_BYTES));
+          const content = this.#digestOf(item.bytes.subarray(EXPIRY_BYTES), horizon);
           if (content !== undefined) states[at] = stateOf(content, Number(expiry));
         }
         return item?.type === "integer" && numberOf(item) === OMITTED.replyIsFull;
@@ -129,7 +135,7 @@ export class StateReader {
     return wanted.filter(({ at }) => states[at] === undefined);
   }
 
-  async #readDumps(wanted: Wanted[], states: States): Promise<Wanted[]> {
+  async #readDumps(wanted: Wanted[], states: States, horizon: number): Promise<Wanted[]> {
     if (wanted.length === 0 || this.#refused.has("DUMP")) return wanted;
     const sizes = await this.#server.pipeline(wanted.map(({ key }) => ["MEMORY", "USAGE", key]));
     let [group, groupBytes] = [[] as Wanted[], 0];
@@ -140,14 +146,14 @@ export class StateReader {
       group.push(one);
       groupBytes += bytes;
       if (groupBytes < PIPELINE_BYTES) continue;
-      await this.#dump(group, states);
+      await this.#dump(group, states, horizon);
       [group, groupBytes] = [[], 0];
     }
-    await this.#dump(group, states);
+    await this.#dump(group, states, horizon);
     return wanted.filter(({ at }) => states[at] === undefined);
   }
 
-  async #dump(wanted: readonly Wanted[], states: States): Promise<void> {
+  async #dump(wanted: readonly Wanted[], states: States, horizon: number): Promise<void> {
     const keys = wanted.map(({ key }) => key);
     const [payloads, expiries] = await Promise.all([
       this.#server.pipeline(keys.map((key) => ["DUMP", key])),
@@ -157,7 +163,7 @@ export class StateReader {
       const [payload, expiry] = [payloads[index]!, expiries[index]!];
       if (payload.type === "null") states[at] = MISSING;
       else if (payload.type === "bulk") {
-        const content = this.#digestOf(payload.bytes);
+        const content = this.#digestOf(payload.bytes, horizon);
         if (content !== undefined) states[at] = withExpiry(content, expiry);
       } else if (/^ERR unknown command|^NOPERM .*'dump' command/.test(stringOf(payload))) {
         this.#refused.add("DUMP");
@@ -191,26 +197,24 @@ export class StateReader {
   }
 
   /** Returns undefined for a type or an encoding that Ringlet does not have. */
-  #digestOf(payload: Uint8Array): ContentDigest | undefined {
+  #digestOf(payload: Uint8Array, horizon = 0): ContentDigest | undefined {
     try {
       const opened = openPayload(payload);
-      return opened && digestOfBody(opened.body, opened.version, this.#server.now);
+      return opened && digestOfBody(opened.body, opened.version, horizon);
     } catch (error) {
       if (!(error instanceof RdbError)) throw error;
       return undefined;
     }
   }
 
-  async #readByType(key: Uint8Array, options: PartOptions): Promise<KeyState> {
+  async #readByType(key: Uint8Array, options: ReadOptions): Promise<KeyState> {
     const server = this.#server;
     const reply = await server.ask("TYPE", key);
     const type = stringOf(reply);
     if (reply.type === "error") return unreadable(server.refusal("TYPE", type));
     if (type === "none") return MISSING;
     try {
-      const content = canReadInParts(type)
-        ? await new PartReader(server, key, options).read(type)
-        : await this.#readModuleValue(key, type);
+      const content = await this.#readValue(key, type, options);
       if (content === undefined) return TORN;
       const [expiry] = await this.#readExpiries([key]);
       return withExpiry(content, expiry!);
@@ -218,6 +222,12 @@ export class StateReader {
       if (!(error instanceof RefusedRead)) throw error;
       return unreadable(error.message, shownType(type));
     }
+  }
+
+  #readValue(key: Uint8Array, type: string, options: ReadOptions) {
+    const reader = new PartReader(this.#server, key, options);
+    if (options.isOutline) return reader.readOutline(type);
+    return canReadInParts(type) ? reader.read(type) : this.#readModuleValue(key, type);
   }
 
   /** Resolves to undefined if the key is gone. Rejects with RefusedRead. */
@@ -245,11 +255,9 @@ export class StateReader {
   }
 }
 
-const stateOf = ({ digest, fieldExpiry }: ContentDigest, expiry: number): States[number] => ({
-  digest,
-  expiry,
-  fieldExpiry,
-});
+/** Only a hash whose fields have all expired has no elements. */
+const stateOf = ({ digest, fieldExpiry }: ContentDigest, expiry: number): KeyState =>
+  digest === 0n ? MISSING : { digest, expiry, fieldExpiry };
 
 function withExpiry(content: ContentDigest, expiry: number | string): KeyState {
   if (typeof expiry === "string") return unreadable(expiry);

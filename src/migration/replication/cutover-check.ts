@@ -2,25 +2,24 @@
 //
 // All keys are compared while the source still takes writes. The keys that did not match, and those
 // that have been written since the comparison began, are *open*. They are compared again, in the end
-// with a paused source, where every difference is real.
+// with a paused source (cutover/final-comparison.ts). The check does not depend on how the copy is made.
 
 import type { HostPort } from "../../base/host-port.ts";
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import { decodeDigest } from "../../digest/key-digest.ts";
+import { clockDifference, isDamage } from "../../digest/difference-rules.ts";
 import { Verification } from "../../digest/verification.ts";
-import { nodeCommands } from "../../runtime/node/all-commands.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
-import { keyIndexes } from "../../store/key-indexes.ts";
+import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { compareSides } from "../compare/comparison.ts";
-import { Findings, type Mismatch } from "../compare/findings.ts";
-import { type KeyState, mismatchOf } from "../compare/key-state.ts";
-import { isMarker, readUnshifted } from "../compare/running-migration.ts";
+import { CHANGING, mismatchOf, verdictOf } from "../compare/key-state.ts";
+import { clockErrorOf, clocksOf, readBoth, type Sides } from "../compare/read-both.ts";
+import { isMarker } from "../compare/running-migration.ts";
 import { CompareError, type Server } from "../compare/server.ts";
-import type { Side } from "../compare/side.ts";
 import type { Progress } from "../progress.ts";
-import { unshifted } from "./deferred-expiry.ts";
+import type { CommandShift } from "./cutover/copy-key.ts";
+import { FinalComparison, isUnreplicated, selectBoth } from "./cutover/final-comparison.ts";
+import { findLarge } from "./cutover/large-keys.ts";
+import { OpenKeys } from "./cutover/open-keys.ts";
+import { CutoverOutcome } from "./cutover/outcome.ts";
+import type { WriteListener } from "./cutover/written-keys.ts";
 import { UnsafeCutover } from "./errors.ts";
 
 /**
@@ -28,73 +27,39 @@ import { UnsafeCutover } from "./errors.ts";
  * `primary` has the addresses of a running primary, because the node given with --from may have
  * failed. Rejects with CompareError.
  */
-export type OpenSides = (
-  opened: Server[],
-  primary?: readonly HostPort[],
-) => Promise<readonly [source: Side, target: Side]>;
+export type OpenSides = (opened: Server[], primary?: readonly HostPort[]) => Promise<Sides>;
 
-/** If the open keys take more memory than this, all keys are compared again instead. */
-const MAX_OPEN_BYTES = 128 * 1024 * 1024;
-/** The approximate memory of an open key, without its name. */
-const KEY_BYTES = 80;
-/** More open keys than this are compared again before the pause, as long as their number falls. */
-const FEW_KEYS = 2000;
-const BATCH_KEYS = 1000;
-/** A key that expires within this time is no failure, because the two sides are read in turn. */
-const EXPIRY_SLACK_MS = 2000;
-/** The errors of a server on which the migration's user cannot read keys. */
-const FORBIDDEN = /: (NOPERM|ERR unknown command)/;
-const CHANGES_DATABASES = /^(flushall|flushdb|swapdb)$/;
-const WRITES_OTHER_DATABASE = /^(move|copy)$/;
-const ALL_DATABASES = Array.from({ length: DATABASES }, (_, database) => database);
-
-/** Collects the keys that a comparison has not found equal. */
-class OpenKeys extends Findings {
-  readonly byDatabase = ALL_DATABASES.map(() => new Set<string>());
-  size = 0;
-  /** False if keys are missing from the sets. */
-  isWhole = true;
-  #bytes = 0;
-
-  constructor() {
-    super(0);
-  }
-
-  override add(_subject: string, database: number | undefined, key: Uint8Array): void {
-    const keys = this.byDatabase[database!];
-    if (keys === undefined || this.#bytes > MAX_OPEN_BYTES) this.isWhole = false;
-    else if (!isMarker(database!, key) && keys.size < keys.add(latin1(key)).size) {
-      this.size++;
-      this.#bytes += KEY_BYTES + key.length;
-    }
-  }
-
-  *batches(): Generator<readonly [database: number, keys: Uint8Array[]]> {
-    for (const [database, names] of this.byDatabase.entries()) {
-      for (const left = [...names]; left.length > 0; ) {
-        yield [database, left.splice(-BATCH_KEYS).map(fromLatin1)];
-      }
-    }
-  }
+export interface CutoverParts {
+  readonly openSides: OpenSides;
+  readonly progress: Progress;
+  /** Set if the target's expiry times are shifted until the cut-over. */
+  readonly shift?: CommandShift;
 }
 
-export class CutoverCheck {
+/** More open keys than this are compared again before the pause, as long as their number falls. */
+const FEW_KEYS = 2000;
+/** The errors of a server on which the migration's user cannot read keys. */
+const FORBIDDEN = /: (NOPERM|ERR unknown command)/;
+
+/** The caller must report every key that it changes on the target from now on. */
+export class CutoverCheck implements WriteListener {
   /** True when finish() may be called. */
   isReady = false;
-  readonly #progress: Progress;
-  readonly #rows = new Map(nodeCommands.keyspace.map((row) => [row.name, row]));
+  readonly #parts: CutoverParts;
   readonly #opened: Server[] = [];
+  readonly #outcome = new CutoverOutcome();
   readonly #preparing: Promise<void>;
-  #sides!: Awaited<ReturnType<OpenSides>>;
+  /** The databases that may have keys. */
+  readonly #databases = new Set<number>();
+  #sides!: Sides;
   #open = new OpenKeys();
-  /** The reason why some keys cannot be compared. */
-  #obstacle: string | undefined;
+  #isAllStale = false;
   #isClosed = false;
 
   /** Starts to compare. No command may be in flight to the target. */
-  constructor(openSides: OpenSides, progress: Progress) {
-    this.#progress = progress;
-    this.#preparing = this.#reading(() => this.#prepare(openSides));
+  constructor(parts: CutoverParts) {
+    this.#parts = parts;
+    this.#preparing = this.#reading(() => this.#prepare());
     void this.#preparing
       .catch(() => {})
       .then(() => {
@@ -103,65 +68,71 @@ export class CutoverCheck {
       });
   }
 
-  /** A sentence for the summary of the cut-over. */
+  /** Sentences for the summary of the cut-over, without the last full stop. */
   get outcome(): string {
-    return this.#obstacle === undefined
-      ? "The keys were verified against the source"
-      : `Not all keys were verified (${this.#obstacle}): check the copy with ringlet compare`;
+    return this.#outcome.text;
   }
 
-  /** Notes a command of the source before it is applied. `name` is in lower case. */
-  noteWrite(database: number, name: string, command: Command): void {
-    const open = this.#open;
-    if (CHANGES_DATABASES.test(name)) open.isWhole = false;
-    const row = this.#rows.get(name);
-    // A command that only the source has is translated into commands on its first argument.
-    const positions =
-      row === undefined
-        ? [1]
-        : (row.subcommands ?? [row]).flatMap((one) => keyIndexes(one, command));
-    for (const key of positions.flatMap((at) => command[at] ?? [])) {
-      for (const each of WRITES_OTHER_DATABASE.test(name) ? ALL_DATABASES : [database]) {
-        open.add("key", each, key);
-      }
+  noteKey(database: number, key: Uint8Array): void {
+    this.#databases.add(database);
+    this.#open.open(database, key, "busy");
+  }
+
+  noteDatabase(database?: number): void {
+    if (database === undefined) this.#isAllStale = true;
+    else {
+      this.#databases.add(database);
+      this.#open.staleDatabases.add(database);
     }
   }
 
-  /** The target must have all writes of the paused source. Rejects with UnsafeCutover. */
-  async finish(): Promise<void> {
+  /**
+   * Compares the open keys, and repairs a few that differ. The target must have all writes of the
+   * paused source. `isFull` treats large keys like all others. Rejects with UnsafeCutover.
+   */
+  async finish(isFull = false): Promise<void> {
     await this.#preparing;
-    const verification = new Verification();
+    if (this.#sides === undefined) return;
+    const open = this.#open;
+    if (this.#isAllStale) for (const database of this.#databases) open.staleDatabases.add(database);
+    const comparison = new FinalComparison(this.#sides, this.#outcome, {
+      isFull,
+      shift: this.#parts.shift,
+      mayHaveEvicted: this.#sides[1].servers.some(mayHaveEvicted),
+      reasonOf: (database, key) => open.reasonOf(database, key),
+    });
     await this.#reading(async () => {
-      if (!this.#open.isWhole) await this.#compareAll();
-      if (!this.#open.isWhole) verification.differs(0, undefined, "different");
-      for (const [database, keys] of this.#open.batches()) {
-        const [ofSource, ofTarget] = await this.#read(database, keys);
-        for (const [at, key] of keys.entries()) {
-          const mismatch = await this.#lastingMismatch(key, ofSource[at]!, ofTarget[at]!);
-          if (mismatch?.kind === "unreadable") this.#obstacle ??= mismatch.reason;
-          else if (mismatch !== undefined) verification.differs(database, key, howOf(mismatch));
-        }
+      for await (const [database, keys] of this.#lastBatches()) {
+        await comparison.compare(database, keys);
+        if (comparison.hasTooMany) break;
       }
     });
-    if (!verification.hasFailed) return;
-    throw new UnsafeCutover(
-      `the target does not equal the source: ${verification.differences}. The source has all its data. To copy it again, restart the migration with --replace. To accept the difference, stop all writes yourself and add --force`,
-    );
+    await comparison
+      .repair()
+      .finally(() => this.#requireNoEvictions())
+      .catch((error: unknown) => {
+        throw error instanceof CompareError ? notCompared(error.message) : error;
+      });
   }
 
   /** Compares the expiry of a sample of keys, after the cut-over has restored it. */
   async checkRestoredExpiry(): Promise<void> {
-    if (this.#obstacle !== undefined) return;
+    if (this.#outcome.obstacle !== undefined) return;
     const verification = new Verification();
     await this.#reading(async () => {
       const sides = this.#sides;
-      for (const database of ALL_DATABASES) {
-        await this.#select(database);
+      for (const database of this.#databases) {
+        await selectBoth(sides, database);
         const { value: keys = [] } = await sides[0].scan().next();
-        const [a, b] = await Promise.all(sides.map((side) => side.readExpiries(keys)));
-        for (const [at, expiry] of a!.entries()) {
-          const mismatch = expiry && b![at] && mismatchOf(expiry, b![at], 0);
-          if (mismatch) verification.differs(database, keys[at], "different");
+        const [ofSource, ofTarget] = await Promise.all(
+          sides.map((side) => side.readExpiries(keys)),
+        );
+        for (const [at, a] of ofSource!.entries()) {
+          const [key, b] = [keys[at]!, ofTarget![at]];
+          const mismatch = a && b && mismatchOf(a, b, 0);
+          const verdict =
+            mismatch && verdictOf({ key, a, b, clocks: clocksOf(sides) }, mismatch, "none");
+          if (verdict && isDamage(verdict)) verification.differs(database, key, "different");
         }
       }
     });
@@ -187,75 +158,111 @@ export class CutoverCheck {
   }
 
   #noteProblem(problem: string): void {
-    if (!FORBIDDEN.test(problem)) throw new UnsafeCutover(`the keys were not compared: ${problem}`);
-    this.#obstacle ??= problem;
+    if (!FORBIDDEN.test(problem)) throw notCompared(problem);
+    this.#outcome.obstacle ??= problem;
   }
 
-  async #prepare(openSides: OpenSides): Promise<void> {
-    this.#sides = await openSides(this.#opened);
+  async #prepare(): Promise<void> {
+    this.#sides = await this.#parts.openSides(this.#opened);
     if (this.#isClosed) return;
+    this.#sides[1].isShifted = this.#parts.shift !== undefined;
+    this.#noteClocks();
     await this.#compareAll();
-    let before = Number.POSITIVE_INFINITY;
-    while (this.#open.isWhole && this.#open.size > FEW_KEYS && this.#open.size < 0.9 * before) {
-      const open = this.#open;
-      before = open.size;
-      // A write that is in flight now is applied before the keys are read, or causes a mismatch.
-      this.#open = new OpenKeys();
-      for (const [database, keys] of open.batches()) {
-        const [a, b] = await this.#read(database, keys);
-        for (const [at, key] of keys.entries()) {
-          if (mismatchOf(a[at]!, b[at]!, 0)) this.#open.add("key", database, key);
-        }
-      }
+    for (let before = Number.POSITIVE_INFINITY; ; ) {
+      const { size } = this.#open;
+      if (size <= FEW_KEYS || size >= 0.9 * before) break;
+      before = size;
+      await this.#compareOpen();
     }
+    await this.#examineLargeStreams();
+  }
+
+  #noteClocks(): void {
+    const clocks = clocksOf(this.#sides);
+    const names = ["the source", "the target"] as const;
+    const difference = clockDifference(clocks, names, clockErrorOf(this.#sides));
+    if (difference === undefined) return;
+    this.#parts.progress.note(`cut-over: ${difference}`);
+    this.#outcome.clocks = { difference, leadMs: clocks.copy - clocks.original };
   }
 
   async #compareAll(): Promise<void> {
     const [source, target] = this.#sides;
+    const { progress } = this.#parts;
+    const options = { toleranceMs: 0, isKeysOnly: true, progress, isWatched: true };
+    await compareSides(source, target, this.#open, { ...options, migrationTarget: target });
+    for (const database of this.#open.databases) this.#databases.add(database);
+    for (const problem of this.#open.problems) this.#noteProblem(problem);
+  }
+
+  async #compareOpen(): Promise<void> {
+    const earlier = this.#open;
+    // A write that is in flight now is applied before the keys are read, or causes a mismatch.
     const open = new OpenKeys();
     this.#open = open;
-    const options = { toleranceMs: 0, isKeysOnly: true, progress: this.#progress, looks: 1 };
-    await compareSides(source, target, open, { ...options, migrationTarget: target });
-    for (const problem of open.problems) this.#noteProblem(problem);
+    for (const database of earlier.staleDatabases) open.staleDatabases.add(database);
+    for (const [database, keys] of earlier.batches()) {
+      await selectBoth(this.#sides, database);
+      for (const { key, a, b } of await readBoth(this.#sides, keys, { needsTypes: false })) {
+        const mismatch = mismatchOf(a, b, 0);
+        if (mismatch === undefined) continue;
+        open.add(
+          "key",
+          database,
+          key,
+          earlier.reasonOf(database, key) === "busy" ? CHANGING : mismatch,
+        );
+      }
+    }
   }
 
-  async #select(database: number): Promise<void> {
-    const refusals = await Promise.all(this.#sides.map((side) => side.select(database)));
-    const refusal = refusals.find(Boolean);
-    if (refusal !== undefined) throw new CompareError(refusal);
+  /** Finds the large streams whose difference is harmless, because the pause has no time for that. */
+  async #examineLargeStreams(): Promise<void> {
+    const [source] = this.#sides;
+    for (const [database, keys] of this.#open.batches("differs")) {
+      await selectBoth(this.#sides, database);
+      const isLarge = await Promise.all(this.#sides.map((side) => findLarge(side, keys)));
+      for (const key of keys.filter((_, at) => isLarge.some((onSide) => onSide[at]))) {
+        const [state] = await source.read([key], { needsTypes: true, isOutline: true });
+        if (state!.type !== "stream" || !(await isUnreplicated(this.#sides, key))) continue;
+        this.#open.open(database, key, "unreplicated");
+      }
+    }
   }
 
-  async #read(database: number, keys: readonly Uint8Array[]) {
-    const [source, target] = this.#sides;
-    await this.#select(database);
-    return Promise.all([
-      source.read(keys, { needsTypes: true }),
-      readUnshifted(target, keys, true),
-    ]);
+  /** Yields the open keys and all keys of the stale databases, after it has selected their database. */
+  async *#lastBatches(): AsyncGenerator<readonly [database: number, keys: Uint8Array[]]> {
+    for (const [database, keys] of this.#open.batches()) {
+      await selectBoth(this.#sides, database);
+      yield [database, keys];
+    }
+    for (const database of this.#open.staleDatabases) {
+      await selectBoth(this.#sides, database);
+      const known = new KnownKeys(Math.floor(Math.random() * 2 ** 32));
+      const isNew = (key: Uint8Array) => !isMarker(database, key) && known.add(database, key);
+      for (const side of this.#sides) {
+        for await (const keys of side.scan()) yield [database, keys.filter(isNew)];
+      }
+    }
   }
 
-  /** Returns the mismatch of a key, unless the source has a reason not to replicate it. */
-  async #lastingMismatch(key: Uint8Array, a: KeyState, b: KeyState) {
-    const [source, target] = this.#sides;
-    const mismatch = mismatchOf(a, b, 0);
-    if (mismatch === undefined || mismatch.kind === "expiry") return mismatch;
-    // A paused source hides what has expired, and sends no deletion.
-    const times = [a.expiry, b.expiry, b.type === "hash" ? await this.#fieldExpiry(key) : 0];
-    const soon = source.servers[0]!.now + EXPIRY_SLACK_MS;
-    if (times.some((time) => time !== 0 && time <= soon)) return undefined;
-    if (mismatch.kind !== "value" || b.type !== "stream") return mismatch;
-    const [one, other] = await Promise.all(
-      [source, target].map((side) => side.read([key], { needsTypes: false, isOfReplica: true })),
-    );
-    return mismatchOf(one![0]!, { ...other![0]!, expiry: b.expiry }, 0);
-  }
-
-  /** Resolves to the earliest expiry of a field of the target's hash, or to 0. */
-  async #fieldExpiry(key: Uint8Array): Promise<number> {
-    const [item] = itemsOf(await this.#sides[1].servers[0]!.ask("MDIGEST", key));
-    return item?.type === "bulk" ? unshifted(decodeDigest(item.bytes).fieldExpiry, true) : 0;
+  /** An evicted key may have been verified already, and a repair can cause further evictions. */
+  async #requireNoEvictions(): Promise<void> {
+    for (const server of this.#sides[1].servers) {
+      const [before, now] = [server.info, await server.readInfo("stats")];
+      const evicted = Number(now.get("evicted_keys")) - Number(before.get("evicted_keys"));
+      if (!(evicted > 0)) continue;
+      throw new UnsafeCutover(
+        `the target at ${server.at} reached its memory limit and evicted ${evicted} keys. The source has all its data. Give the target a higher maxmemory, and restart the migration with --replace`,
+      );
+    }
   }
 }
 
-const howOf = ({ kind }: Mismatch) =>
-  kind === "missingInB" ? "missing" : kind === "missingInA" ? "extra" : "different";
+const notCompared = (problem: string) =>
+  new UnsafeCutover(`the keys were not compared: ${problem}`);
+
+/** A member of a cluster counts only its own evictions. */
+const mayHaveEvicted = ({ info }: Server): boolean =>
+  /^(allkeys|volatile)-/.test(info.get("maxmemory_policy") ?? "") &&
+  (info.get("ring_enabled") === "1" || info.get("evicted_keys") !== "0");

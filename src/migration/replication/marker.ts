@@ -21,12 +21,14 @@ export interface Marker {
   readonly id?: string;
   readonly source?: string;
   readonly state?: "copying" | "following" | "cutting over" | "complete" | "failed";
+  /** "no" if the target has the real expiry times. See deferred-expiry.ts. */
+  readonly shifted?: "no";
   /** The progress, or the reason for the failure. */
   readonly detail?: string;
   /** Changes for as long as the migration runs. */
   readonly heartbeat?: string;
   /** Set by `ringlet migrate cutover`, and removed by the migration when it has seen it. */
-  readonly request?: "" | "cutover" | "force";
+  readonly request?: "" | "cutover" | "full" | "force";
   /** The reason why the last cut-over was cancelled. */
   readonly refusal?: string;
 }

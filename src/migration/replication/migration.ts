@@ -16,6 +16,7 @@ import { countKeys, hasData } from "../rdb/node-data.ts";
 import { readOwners } from "../rdb/owners.ts";
 import { ClusterFollower } from "./cluster/cluster-follower.ts";
 import { LayoutWatch } from "./cluster/layout-watch.ts";
+import { noteWrite } from "./cutover/written-keys.ts";
 import { CutoverCheck, type OpenSides } from "./cutover-check.ts";
 import { DeferredExpiry } from "./deferred-expiry.ts";
 import { MigrationError, reasonOf, SourceError, UnknownOutcome, UnsafeCutover } from "./errors.ts";
@@ -51,6 +52,8 @@ interface Cutover {
   /** Undefined for a forced cut-over. */
   readonly pause: Pause | undefined;
   readonly check?: CutoverCheck;
+  /** True if large keys are compared completely too, however long that takes. */
+  readonly isFull?: boolean;
   readonly startedAt: number;
   /** The position that the target must reach, for each primary. Empty for a forced cut-over. */
   positions: readonly Position[];
@@ -279,7 +282,7 @@ export class Migration implements Target {
   }
 
   noteCommand(database: number, name: string, command: Command): void {
-    this.#check?.noteWrite(database, name, command);
+    if (this.#check !== undefined) noteWrite(this.#check, database, name, command);
   }
 
   replacing(work: () => Promise<void>, swapped?: number): Promise<void> {
@@ -317,7 +320,7 @@ export class Migration implements Target {
       // A request that crossed a refusal is void, because its sender has given up.
       if ((request && !refusal) || this.#cutover !== undefined) {
         const cutOver = async () => {
-          if (this.#cutover === undefined) await this.#startCutover(request === "force");
+          if (this.#cutover === undefined) await this.#startCutover(request);
           return this.#cutover !== undefined && this.#advanceCutover(this.#cutover, node);
         };
         if (await (this.#cluster?.whileHeld(cutOver) ?? cutOver())) return true;
@@ -389,7 +392,8 @@ export class Migration implements Target {
 
   // ---- Cut-over ---------------------------------------------------------------------------------
 
-  async #startCutover(isForced: boolean): Promise<void> {
+  async #startCutover(request: Marker["request"]): Promise<void> {
+    const isForced = request === "force";
     const { source, codec, progress, openSides } = this.#parts;
     if (!this.#isCopied || (isForced && this.#cluster?.isResharding)) return;
     if (this.#sum(({ copy }) => copy!.backlog.bytes) > (isForced ? 0 : CUTOVER_LAG_BYTES)) return;
@@ -412,10 +416,20 @@ export class Migration implements Target {
       pause.close();
       progress.note("cut-over: comparing the target with the source");
       const primary = this.#cluster?.firstPrimary?.addresses;
-      this.#check = new CutoverCheck((opened) => openSides(opened, primary), progress);
+      this.#check = new CutoverCheck({
+        openSides: (opened) => openSides(opened, primary),
+        progress,
+        shift: this.#expiry,
+      });
       return;
     }
-    this.#cutover = { pause, check: this.#check, startedAt, positions: [] };
+    this.#cutover = {
+      pause,
+      check: this.#check,
+      isFull: request === "full",
+      startedAt,
+      positions: [],
+    };
     this.#cutover.positions = await pause.hold();
     progress.note("cut-over: writes on the source are paused");
   }
@@ -438,8 +452,8 @@ export class Migration implements Target {
       return false;
     }
     if (cutover.writes === undefined) {
+      if (check !== undefined) await this.#whilePaused(pause!, check.finish(cutover.isFull));
       if (pause !== undefined) await this.#compareCounts(pause);
-      if (check !== undefined) await this.#whilePaused(pause!, check.finish());
       await this.#cluster?.copyFunctions(node, pause === undefined);
       cutover.writes = this.#sum(({ writes }) => writes);
       await this.#restoreExpiry(node, pause);

@@ -11,7 +11,7 @@ import type { Deployment, Mode } from "./deployment.ts";
 import { edited, replace, textOf } from "./faults.ts";
 import { Pool } from "./pool.ts";
 import { LATER } from "./samples.ts";
-import { verdictOf } from "./verdict.ts";
+import { expectedVerdict, verdictOf } from "./verdict.ts";
 
 const KEYS: readonly Command[] = [
   ["SET", "lease", "value-a", "PXAT", LATER],
@@ -48,6 +48,8 @@ const OF_SNAPSHOT: [fault: string, report: string, inject: () => void][] = [
 ];
 const FAULTS = OF_SNAPSHOT.slice(0, breadth(1, Number.POSITIVE_INFINITY));
 
+const REPAIRED = "copied again from the source, and then verified";
+
 const pool = new Pool();
 afterAll(() => pool.stop());
 
@@ -63,26 +65,66 @@ describe.for(breadth<Mode[]>(["standalone"], ["standalone", "strict", "ring"]))(
     async function following(context: TestContext) {
       const [source, target] = await filledPair(context, to);
       await startMigration(source, target, "--replace").shows(FOLLOWING);
-      return { source, cutOver: () => askMigration("cutover", target) };
+      const cutOver = (...flags: string[]) => askMigration("cutover", target, ...flags);
+      return { source, target, cutOver };
     }
 
-    it.for(FAULTS)("is refused if the copy %s", async ([, report, inject], context) => {
+    /** Writes to the source between the comparison of all keys and the pause. */
+    function beforePause(source: Deployment, ...commands: Command[]): void {
+      let writes: Promise<unknown> | undefined;
+      replace(SourcePause, "hold", async (hold, ms) => {
+        await (writes ??= connected(source, (one) => one.askAll(commands)));
+        return hold(ms);
+      });
+    }
+
+    it.for(FAULTS)("repairs the key if the copy %s", async ([, report, inject], context) => {
       inject();
+      const { source, target, cutOver } = await following(context);
+      expect(await cutOver()).toContain(`1 key was ${REPAIRED}: ${report}`);
+      expect(await verdictOf(source, target)).toEqual(expectedVerdict([]));
+    });
+
+    it("repairs the writes that are dropped between the comparison and the pause", async (context) => {
+      const { source, target, cutOver } = await following(context);
+      dropCommandsOn("team");
+
+      const moves: Command[] = [
+        ["COPY", "team", "other", "DB", 1],
+        ["MOVE", "team", 2],
+      ];
+      beforePause(source, ["SREM", "team", "member-a"], ...moves);
+      const names =
+        '"team" (extra), "other" in database 1 (missing), "team" in database 2 (missing)';
+      expect(await cutOver()).toContain(`${REPAIRED}: ${names}`);
+      expect(await verdictOf(source, target)).toEqual(expectedVerdict([]));
+    });
+
+    it("compares a whole database again after a flush", async (context) => {
       const { source, cutOver } = await following(context);
-      expect(await cutOver()).toMatch(/^failed: .* does not equal the source: 1 key differs/);
-      expect(await cutOver()).toContain(report);
+      dropCommandsOn("ASYNC");
+      beforePause(source, ["FLUSHDB", "ASYNC"]);
+      expect(await cutOver()).toContain(`3 keys were ${REPAIRED}`);
+    });
+
+    it("is refused if many keys differ, and leaves the source writable", async (context) => {
+      const { source, target, cutOver } = await following(context);
+      const pairs = Array.from({ length: 101 }, (_, at) => [`extra:${at}`, at]);
+      await connected(target, (one) => one.askAll(pairs.map((pair) => ["SET", ...pair])));
+      expect(await cutOver()).toMatch(/^failed: .* at least 101 keys differ: "extra:/);
       expect(await askOnce(source, "SET", "unpaused", 1)).toBe("OK");
     });
 
-    it("is refused if a write is dropped between the comparison and the pause", async (context) => {
-      const { source, cutOver } = await following(context);
-      dropCommandsOn("team");
-      let write: Promise<unknown> | undefined;
-      replace(SourcePause, "hold", async (hold, ms) => {
-        await (write ??= askOnce(source, "SREM", "team", "member-a"));
-        return hold(ms);
-      });
-      expect(await cutOver()).toContain('1 key differs: "team" (different)');
+    it("is refused if a key still differs after it was copied again", async (context) => {
+      editCommands("value-a", "value-b");
+      replace(DeferredExpiry, "defer", (defer, name, command: Uint8Array[]) =>
+        defer(
+          name,
+          command.map((word) => edited(word, "value-a", "value-b")),
+        ),
+      );
+      const { cutOver } = await following(context);
+      expect(await cutOver()).toMatch(/^failed: .*"lease" \(different\). It still differs/);
     });
 
     it("is refused if the expiry times are not restored", async (context) => {
@@ -92,7 +134,7 @@ describe.for(breadth<Mode[]>(["standalone"], ["standalone", "strict", "ring"]))(
     });
 
     it("accepts what a source does not replicate, and keys that have expired", async (context) => {
-      const { source, cutOver } = await following(context);
+      const { source, target, cutOver } = await following(context);
       const read = (consumer: string, id: string) =>
         ["XREADGROUP", "GROUP", "workers", consumer, "STREAMS", "events", id] as const;
       await connected(source, (one) =>
@@ -114,6 +156,7 @@ describe.for(breadth<Mode[]>(["standalone"], ["standalone", "strict", "ring"]))(
         return positions;
       });
       expect(await cutOver()).toContain("The keys were verified against the source");
+      expect(await verdictOf(source, target)).toEqual(expectedVerdict([]));
     });
   },
 );

@@ -50,9 +50,11 @@ it.concurrent.for<[string, KeyState[], KeyState[], string]>([
   ["a rounded expiry in the far future", [value(1, FAR + 127)], [value(1, FAR)], "equal"],
 ])("%s", async ([, a, b, expected], { expect }) => {
   const findings = new Findings(10);
-  const next = (states: KeyState[]) => [states.length > 1 ? states.shift()! : states[0]!];
-  const judge = new KeyJudge(0, async () => [next(a), next(b)], findings, 100);
-  await judge.firstLook([Uint8Array.of(1)]);
+  const next = (states: KeyState[]) => (states.length > 1 ? states.shift()! : states[0]!);
+  const [key, clocks] = [Uint8Array.of(1), { original: 0, copy: 0 }];
+  const read = async () => [{ key, a: next(a), b: next(b), clocks }];
+  const judge = new KeyJudge(0, read, findings, { toleranceMs: 100 });
+  await judge.firstLook([key]);
   while (judge.waitingKeys > 0) await judge.lookAgain();
   const { equalKeys: equal, goneKeys: gone, differences, unverified } = findings;
   const counts = Object.entries({ equal, gone, ...differences.counts, ...unverified.counts });

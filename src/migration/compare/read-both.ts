@@ -1,0 +1,34 @@
+// Reads keys on both sides of a comparison. Servers delete expired hash fields at different times, and
+// a paused server deletes none, so both reads leave out the fields that expire up to a common horizon.
+
+import { type Clocks, horizonOf } from "../../digest/difference-rules.ts";
+import type { Reading } from "./key-state.ts";
+import type { Side } from "./side.ts";
+import type { ReadOptions } from "./state-reader.ts";
+
+export type Sides = readonly [original: Side, copy: Side];
+
+/** The horizon of repeated reads advances in such steps, so that two of them cover the same fields. */
+const HORIZON_STEP_MS = 3000;
+
+export const clocksOf = ([original, copy]: Sides): Clocks => ({
+  original: original.now,
+  copy: copy.now,
+});
+
+/** Returns the uncertainty of clocksOf(), in ms. */
+export const clockErrorOf = (sides: Sides): number =>
+  Math.max(...sides.flatMap(({ servers }) => servers.map(({ clockErrorMs }) => clockErrorMs)));
+
+/** Rejects with CompareError. */
+export async function readBoth(
+  sides: Sides,
+  keys: readonly Uint8Array[],
+  options: ReadOptions & { readonly isRepeated?: boolean },
+): Promise<Reading[]> {
+  const step = options.isRepeated ? HORIZON_STEP_MS : 1;
+  const horizon = Math.ceil(horizonOf(clocksOf(sides)) / step) * step;
+  const [a, b] = await Promise.all(sides.map((side) => side.read(keys, { ...options, horizon })));
+  const clocks = clocksOf(sides);
+  return keys.map((key, at) => ({ key, a: a![at]!, b: b![at]!, clocks }));
+}

@@ -1,0 +1,76 @@
+// Copies one key from the paused source to the target, with ordinary commands. It uses the
+// connections of the comparison, so it works however the first copy was made.
+
+import { openValue } from "../../../rdb/digest-value.ts";
+import { openPayload } from "../../../rdb/payload.ts";
+import { RdbError } from "../../../rdb/rdb-error.ts";
+import { RdbInput } from "../../../rdb/rdb-input.ts";
+import { words } from "../../../snapshot/commands/command-words.ts";
+import { type Command, nameOf } from "../../../snapshot/commands/read-commands.ts";
+import { errorOf, integerOf } from "../../../snapshot/commands/reply-values.ts";
+import type { Sides } from "../../compare/read-both.ts";
+import { CompareError, type Server } from "../../compare/server.ts";
+import { weightOf } from "../../rdb/commands-of.ts";
+import { dividedCommandsOf } from "../../rdb/long-values.ts";
+import { MemoryFile } from "../../rdb/memory-file.ts";
+
+/** Shifts the expiry time in a command for the target. `name` is in lower case. */
+export interface CommandShift {
+  defer(name: string, command: Command): Command;
+}
+
+const PIPELINE_BYTES = 256 * 1024;
+/** No hash field counts as expired: the source decides that. */
+const NOW = 0;
+
+/** Both sides must have selected the key's database. Rejects with CompareError. */
+export async function copyKey(sides: Sides, key: Uint8Array, shift?: CommandShift): Promise<void> {
+  const [[source], [target]] = await Promise.all([
+    sides[0].serversOf([key]),
+    sides[1].serversOf([key]),
+  ]);
+  if (!sides[1].hasDatabase) throw new CompareError(`${target!.at} does not have its database`);
+  // The next read must see the writes. A node outside a ring has no levels.
+  if (target!.isRinglet) await target!.ask("RINGLET", "CONSISTENCY", "WRITE", "DC_QUORUM");
+  const commands = sides[0].hasDatabase ? await readKey(source!, key) : undefined;
+  let [batch, bytes] = [[] as Command[], 0];
+  for (const command of commands ?? [words(["DEL", key])]) {
+    batch.push(shift?.defer(nameOf(command), command) ?? command);
+    bytes += weightOf(command);
+    if (bytes < PIPELINE_BYTES) continue;
+    await write(target!, batch);
+    [batch, bytes] = [[], 0];
+  }
+  await write(target!, batch);
+}
+
+/** Resolves to the commands that replace the key, or to undefined if the source does not have it. */
+async function readKey(source: Server, key: Uint8Array): Promise<Iterable<Command> | undefined> {
+  const payload = await source.require("DUMP", key);
+  const time = integerOf(await source.require("PEXPIRETIME", key));
+  if (payload.type !== "bulk" || time < -1n) return undefined;
+  const { body, version = 0 } = openPayload(payload.bytes) ?? {};
+  const unreadable = () => new CompareError(`Ringlet cannot read its value from ${source.at}`);
+  if (body === undefined) throw unreadable();
+  const file = new MemoryFile("the value");
+  file.append(body);
+  const input = RdbInput.of(body);
+  const type = input.u8();
+  try {
+    const value = openValue(input, type, version);
+    if (value === undefined) throw unreadable();
+    const head = { is: "key", database: 0, key, expiry: time < 0n ? 0n : time, type } as const;
+    const part = { ...head, ...value, valueStart: 1 };
+    return dividedCommandsOf(file, input, part, NOW, false);
+  } catch (error) {
+    throw error instanceof RdbError ? unreadable() : error;
+  }
+}
+
+async function write(target: Server, commands: readonly Command[]): Promise<void> {
+  for (const [at, reply] of (await target.pipeline(commands)).entries()) {
+    const error = errorOf(reply);
+    if (error === undefined) continue;
+    throw new CompareError(target.refusal(nameOf(commands[at]!).toUpperCase(), error));
+  }
+}

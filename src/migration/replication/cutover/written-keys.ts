@@ -1,0 +1,39 @@
+// Finds the keys and databases that a command of the replication stream changes.
+
+import { nodeCommands } from "../../../runtime/node/all-commands.ts";
+import type { Command } from "../../../snapshot/commands/read-commands.ts";
+import { keyIndexes } from "../../../store/key-indexes.ts";
+import { keyword } from "../../aof/rewrite.ts";
+
+export interface WriteListener {
+  noteKey(database: number, key: Uint8Array): void;
+  /** Without a database, any key may have changed. */
+  noteDatabase(database?: number): void;
+}
+
+const ROWS: ReadonlyMap<string, (typeof nodeCommands.keyspace)[number]> = new Map(
+  nodeCommands.keyspace.map((row) => [row.name, row]),
+);
+
+/** `name` is in lower case. */
+export function noteWrite(
+  listener: WriteListener,
+  database: number,
+  name: string,
+  command: Command,
+): void {
+  const numberAt = (at: number) => Number(keyword(command, at));
+  if (name === "flushall") listener.noteDatabase();
+  else if (name === "flushdb") listener.noteDatabase(database);
+  else if (name === "swapdb") for (const at of [1, 2]) listener.noteDatabase(numberAt(at));
+  else if (name === "move") listener.noteKey(numberAt(2), command[1]!);
+  else if (name === "copy") {
+    const option = command.findLastIndex((_, at) => at > 2 && keyword(command, at) === "db");
+    if (option > 0) listener.noteKey(numberAt(option + 1), command[2]!);
+  }
+  const row = ROWS.get(name);
+  // A command that only the source has is translated into commands on its first argument.
+  const positions =
+    row === undefined ? [1] : (row.subcommands ?? [row]).flatMap((one) => keyIndexes(one, command));
+  for (const key of positions.flatMap((at) => command[at] ?? [])) listener.noteKey(database, key);
+}
