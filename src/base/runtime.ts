@@ -38,6 +38,11 @@ export interface Runtime {
    */
   watchClock?(task: () => void): Timer;
   /**
+   * Keeps the process alive until the result is cancelled. Only a runtime whose timers let the
+   * process exit has it. Take a hold for everything that the application waits for.
+   */
+  readonly holdProcess?: (() => Timer) | undefined;
+  /**
    * The time as the application sees it, which its tests may fake. If this is set, monotonic() and
    * the timers above are always real. See application-time.ts.
    */

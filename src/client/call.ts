@@ -40,6 +40,7 @@ export class Call implements Waiter, LongReplyTaker {
   #commandCount = 1;
   #isOver = false;
   #timer: Timer | undefined;
+  #hold: Timer | undefined;
   #removeListener: (() => void) | undefined;
   #abandon: (() => void) | undefined;
   #ended: ((isAnswered: boolean) => void) | undefined;
@@ -69,6 +70,11 @@ export class Call implements Waiter, LongReplyTaker {
       const text = `the command timed out after ${timeoutMs} ms; it may have been run`;
       this.failed(new RingletError("TIMEOUT", text));
     });
+  }
+
+  /** Keeps the process alive until the call has ended. See Runtime.holdProcess(). */
+  holdWith(hold: () => Timer): void {
+    if (!this.#isOver) this.#hold = hold();
   }
 
   /**
@@ -156,6 +162,7 @@ export class Call implements Waiter, LongReplyTaker {
     else this.#yielder.settle(settle, outcome);
     if (!isAnswered) this.#abandon?.();
     this.#timer?.cancel();
+    this.#hold?.cancel();
     this.#removeListener?.();
     this.#ended?.(isAnswered);
   }

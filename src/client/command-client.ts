@@ -56,7 +56,10 @@ export type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 
 /** The dependencies of a client. */
 export interface NodeClientParts extends ConnectionsParts {
-  readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn" | "randomBytes">;
+  readonly runtime: Pick<
+    Runtime,
+    "after" | "monotonic" | "nextTurn" | "randomBytes" | "holdProcess"
+  >;
   /** True if this process has heartbeats or a lease, which a loop of calls must not delay. */
   readonly yields?: boolean;
   /** Set if the node cannot run commands. Every call then fails with this error. */
@@ -434,11 +437,11 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
     ended?: (isAnswered: boolean) => void,
   ): Promise<unknown> {
     const { signal, timeoutMs, as = this.#format } = callOptions;
+    const { runtime } = this.parts;
     const call = new Call(result, as, this.#yielder);
-    if (signal !== undefined || timeoutMs !== undefined) {
-      call.limit(callOptions, this.parts.runtime);
-    }
+    if (signal !== undefined || timeoutMs !== undefined) call.limit(callOptions, runtime);
     call.send(connection, commands, ended);
+    if (runtime.holdProcess !== undefined) call.holdWith(runtime.holdProcess);
     return call.promise;
   }
 

@@ -1,4 +1,5 @@
 /** Adds change streams and Pub/Sub to CommandClient. Embedded nodes expose this client. */
+import type { Timer } from "../base/runtime.ts";
 import { ChangeSource } from "./change-source.ts";
 import { type Change, type ChangesOptions, readChangesOptions } from "./changes.ts";
 import { CommandClient } from "./command-client.ts";
@@ -7,9 +8,8 @@ import type { AnyFormat } from "./reply-format.ts";
 import { Subscription } from "./subscription.ts";
 
 export class FollowingClient<F extends AnyFormat = "bytes"> extends CommandClient<F> {
-  /** The open change streams. */
-  readonly #sources = new Set<ChangeSource>();
-  readonly #subscriptions = new Set<Subscription>();
+  /** The open change streams and subscriptions, each with its hold on the process. */
+  readonly #open = new Map<ChangeSource | Subscription, Timer | undefined>();
 
   /**
    * Streams changes to keys, in the order in which the node applied them. The latest state of each
@@ -42,11 +42,11 @@ export class FollowingClient<F extends AnyFormat = "bytes"> extends CommandClien
       {
         runtime: this.parts.runtime,
         connect: () => this.connections.open({ database }),
-        closed: (ended) => this.#sources.delete(ended),
+        closed: (ended) => this.#forget(ended),
       },
       followed,
     );
-    if (!source.isClosed) this.#sources.add(source);
+    if (!source.isClosed) this.#open.set(source, this.parts.runtime.holdProcess?.());
     return source;
   }
 
@@ -73,18 +73,25 @@ export class FollowingClient<F extends AnyFormat = "bytes"> extends CommandClien
       {
         runtime: this.parts.runtime,
         connect: () => this.connections.open({}),
-        closed: (ended) => this.#subscriptions.delete(ended),
+        closed: (ended) => this.#forget(ended),
       },
       wanted,
     );
-    if (!subscription.isClosed) this.#subscriptions.add(subscription);
+    if (!subscription.isClosed) this.#open.set(subscription, this.parts.runtime.holdProcess?.());
     return subscription;
   }
 
   override async close(): Promise<void> {
     this.isClosed = true;
-    for (const source of [...this.#sources]) source.return();
-    for (const subscription of [...this.#subscriptions]) subscription.close();
+    for (const open of [...this.#open.keys()]) {
+      if (open instanceof ChangeSource) open.return();
+      else open.close();
+    }
     await super.close();
+  }
+
+  #forget(ended: ChangeSource | Subscription): void {
+    this.#open.get(ended)?.cancel();
+    this.#open.delete(ended);
   }
 }

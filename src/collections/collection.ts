@@ -103,7 +103,7 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
   readonly when: When<V>;
   readonly #opened: Opened<M>;
   readonly #order = new CallOrder();
-  readonly #waits = new Waits();
+  readonly #waits: Waits;
   readonly #unwatch: () => void;
   #isClosed = false;
   /** The machine's `changedAt` at the time of the last `change` event. */
@@ -115,6 +115,7 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     this.groupId = opened.groupId;
     this.#opened = opened;
     this.#notifiedAt = this.machine.changedAt;
+    this.#waits = new Waits(opened.hosted);
     this.when = new When(this.#waits, this, () => this.watched());
     this.#unwatch = opened.hosted.watch((event) => this.#onEvent(event));
   }
@@ -257,11 +258,15 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
     optionsOf(SUBSCRIBE, options);
     if (options.signal?.aborted) return () => {};
     const call = () => listener();
+    const hold = this.#isClosed ? undefined : this.#opened.hosted.holdProcess?.();
     const stop = () => {
+      hold?.cancel();
       this.removeEventListener("change", call);
+      this.removeEventListener("closed", stop);
       offAbort(options.signal, stop);
     };
     this.addEventListener("change", call);
+    if (hold !== undefined) this.addEventListener("closed", stop);
     onAbort(options.signal, stop);
     if (options.immediate === true) listener();
     return stop;

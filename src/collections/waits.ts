@@ -1,19 +1,26 @@
 /** Tracks the callers that wait for a condition on a collection. */
 
+import { holding } from "../base/holding.ts";
 import { offAbort, onAbort } from "../base/on-abort.ts";
-import type { WaitOptions } from "../group/state/hosted.ts";
+import type { Hosted, WaitOptions } from "../group/state/hosted.ts";
+import type { Machine } from "../group/state/machine.ts";
 import { AbortError } from "./collection-error.ts";
 
 export class Waits {
   readonly #waiting = new Set<() => void>();
+  readonly #hosted: Pick<Hosted<Machine>, "holdProcess">;
   #isClosed = false;
+
+  constructor(hosted: Pick<Hosted<Machine>, "holdProcess">) {
+    this.#hosted = hosted;
+  }
 
   /**
    * Resolves with "met" as soon as `isMet` returns true, or with "closed" if the collection closes
    * first. Rejects with AbortError.
    */
   until(isMet: () => boolean, { signal }: WaitOptions = {}): Promise<"met" | "closed"> {
-    return new Promise((resolve, reject) => {
+    const wait = new Promise<"met" | "closed">((resolve, reject) => {
       const end = () => {
         this.#waiting.delete(check);
         offAbort(signal, abort);
@@ -38,6 +45,7 @@ export class Waits {
       this.#waiting.add(check);
       check();
     });
+    return holding(this.#hosted, wait);
   }
 
   /** Evaluates all conditions again. Call it whenever something may have changed. */

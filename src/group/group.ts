@@ -161,6 +161,11 @@ export class Group {
     return this.#parts.name;
   }
 
+  /** See Runtime.holdProcess(). */
+  get holdProcess(): Runtime["holdProcess"] {
+    return this.#parts.runtime.holdProcess;
+  }
+
   get settings(): GroupSettings {
     return this.#parts.settings;
   }

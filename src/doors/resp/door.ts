@@ -4,6 +4,7 @@
 import type { Advice } from "../../base/advice.ts";
 import { CONNECTION_WORD } from "../../base/layouts/calls.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { Timer } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
@@ -85,6 +86,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly #byAddress = new Map<number, RespConnection>();
   /** Clients that are currently throttled. */
   readonly #slowed = new Set<RespConnection>();
+  /** The holds of the application's adapters on the process of a shared node. */
+  readonly #holds = new Map<RespConnection, Timer>();
   readonly #late: RespWriter;
   #nextId = 1;
   #embeddedCount = 0;
@@ -182,6 +185,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     if (!isHidden(role)) this.#open.add(connection);
     this.memory.add(connection);
     if (role === "embedded") this.#embeddedCount++;
+    const hold = role === undefined ? this.#node.runtime.holdProcess?.() : undefined;
+    if (hold !== undefined) this.#holds.set(connection, hold);
     this.#node.wake();
     this.#byAddress.set(kernelConnection, connection);
     clients.add(connection);
@@ -335,6 +340,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   closed(connection: RespConnection): void {
     this.#byAddress.delete(connection.kernelConnection);
     this.#slowed.delete(connection);
+    this.#holds.get(connection)?.cancel();
+    this.#holds.delete(connection);
     this.dispatcher.clients.remove(connection);
     this.#node.store.kernel.connectionClose(connection.kernelConnection);
     this.#node.ring?.replies.forget(connection.kernelConnection);

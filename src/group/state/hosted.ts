@@ -1,4 +1,5 @@
 /** The interfaces through which applications use the state machines of a Raft group. */
+import type { Runtime } from "../../base/runtime.ts";
 import type { LogIndex } from "../../raft/position.ts";
 import type { Machine, MachineIdentity, MachineKind } from "./machine.ts";
 import type { Version } from "./version.ts";
@@ -42,6 +43,8 @@ export interface Hosted<M extends Machine> {
   catchUp(options?: WaitOptions): Promise<void>;
   /** Calls `listener` for each event. Returns a function that unsubscribes. */
   watch(listener: (event: HostedEvent) => void): () => void;
+  /** Keeps the process of a shared node alive while a caller waits for events. */
+  readonly holdProcess?: Runtime["holdProcess"];
 }
 
 export interface Done {

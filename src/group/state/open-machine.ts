@@ -1,4 +1,5 @@
 /** Opens the state machines of a group for applications that run on a member. */
+import { holding } from "../../base/holding.ts";
 import type { LogIndex } from "../../raft/position.ts";
 import { GroupError } from "../error.ts";
 import type { Group } from "../group.ts";
@@ -51,7 +52,8 @@ export class GroupMachines implements MachineHost {
         `${name} was not created: the group has ${state.machines.length} collections, and this node's limit is ${maxMachines} (groupMaxCollections)`,
       );
     }
-    const { answer } = await this.#proposeWithRetries(encodeOpen(wanted), options);
+    const proposed = this.#proposeWithRetries(encodeOpen(wanted), options);
+    const { answer } = await holding(this.#group, proposed);
     return numberIn(decodeOpened(answer), wanted);
   }
 
@@ -97,12 +99,16 @@ class HostedMachine<M extends Machine> implements Hosted<M> {
     return this.#group.isOnline;
   }
 
+  get holdProcess(): Group["holdProcess"] {
+    return this.#group.holdProcess;
+  }
+
   propose(command: Uint8Array, options?: WaitOptions): Promise<Done> {
-    return this.#group.propose({ machine: this.#number, command }, options);
+    return holding(this, this.#group.propose({ machine: this.#number, command }, options));
   }
 
   catchUp(options?: WaitOptions): Promise<void> {
-    return this.#group.catchUp(options);
+    return holding(this, this.#group.catchUp(options));
   }
 
   watch(listener: (event: HostedEvent) => void): () => void {

@@ -2,6 +2,7 @@
 // connection, and is read-only for all other clients.
 
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
+import type { Timer } from "../../base/runtime.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
@@ -28,6 +29,8 @@ export class ReplicaSwitch {
   readonly #served: ServedNode;
   readonly #codec: Codec;
   #replica: Replica | undefined;
+  /** Keeps the process alive while the node is a replica, also between its connections. */
+  #hold: Timer | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
@@ -46,6 +49,7 @@ export class ReplicaSwitch {
   /** Stops following. The node stays read-only, because it is about to close. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#hold?.cancel();
     await this.#replica?.close();
   }
 
@@ -60,6 +64,8 @@ export class ReplicaSwitch {
     await previous?.finish();
     if (this.#isClosed || (address === undefined && previous === undefined)) return;
     this.#replica = address && new Replica(this.#served, this.#codec, address);
+    this.#hold?.cancel();
+    this.#hold = address && node.runtime.holdProcess?.();
     state.setPrimary(this.#replica);
     // The primary decides when a key expires, and then sends a DEL.
     node.store.setLoading(address !== undefined);

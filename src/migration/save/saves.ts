@@ -181,6 +181,8 @@ export class Saves {
     if (!this.#isOpen || intervalMs === 0 || this.#running !== undefined) return;
     const dueMs = this.status.hasFailed ? RETRY_MS : Math.max(0, from + intervalMs - Date.now());
     this.#timer = setTimeout(() => void this.request("start"), Math.min(dueMs, intervalMs));
+    // The timers of jsdom are numbers.
+    this.#timer.unref?.();
   }
 }
 

@@ -70,17 +70,32 @@ export async function createNode(
   supervised?: Supervised,
   isCommand = false,
 ): Promise<Node> {
+  const given = await readCreateOptions(options, confFile, isCommand);
+  return startWithOptions(given, supervised);
+}
+
+/** Validates the options of createNode(), and reads its configuration file. */
+export async function readCreateOptions(
+  options: CreateNodeOptions,
+  confFile?: UsedConfFile,
+  isCommand = false,
+): Promise<NodeOptions> {
   const given =
     options?.confFile === undefined && !hasRedisOptions(options)
       ? { ...readNodeOptions(options), confFile, isCommand }
       : (await import("./files/conf-file-options.ts")).readWithConfFile(options);
+  warnOfEmptyBucket(options, given);
+  return given;
+}
+
+/** Starts a node with the result of readCreateOptions(). */
+export async function startWithOptions(given: NodeOptions, supervised?: Supervised): Promise<Node> {
   if (supervised === undefined && (given.settings.members || given.settings.memberPort)) {
     throw new SettingError(
       given.settings.members ? "members" : "memberPort",
       "only `ringlet serve --members` can run several members, because each is a process",
     );
   }
-  warnOfEmptyBucket(options, given);
   if (!usesBucket(given.settings)) return startInCluster(given, supervised);
   return (await import("./bucket/start-with-bucket.ts")).startWithBucket(given, startInCluster);
 }
@@ -172,7 +187,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   const proxy = backend && (await import("./proxy-mode.ts")).proxyParts(backend, await loadCodec());
   const groups = async () => (await import("./cluster/groups.ts")).groupsWith(memberTickets, log);
   const parts: NodeParts = {
-    runtime: { ...nodeRuntime, endOfTurn: endOfTurn() },
+    runtime: { ...(given.runtime ?? nodeRuntime), endOfTurn: endOfTurn() },
     kernel:
       member === undefined && proxy === undefined
         ? loadTypes()
@@ -347,7 +362,9 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       log.error(`DATA_OLD: ${oldData.message}.`, { code: oldData.code });
   };
   const close = () => {
-    closing ??= traps
+    if (closing !== undefined) return closing;
+    const hold = node.runtime.holdProcess?.();
+    closing = traps
       .despiteTraps([
         () => replicas?.close(),
         () => client?.close(),
@@ -362,7 +379,10 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         () => oldData && handleOldData(),
         () => data?.close(),
       ])
-      .finally(() => hasClosed(traps.failure ?? oldData));
+      .finally(() => {
+        hold?.cancel();
+        hasClosed(traps.failure ?? oldData);
+      });
     return closing;
   };
   let leaving: Promise<void> | undefined;

@@ -20,6 +20,7 @@ import {
   group,
   text,
 } from "../../base/options/readers.ts";
+import type { Runtime } from "../../base/runtime.ts";
 import { type OptionNameOf, optionOf } from "../../base/settings/flag.ts";
 import { LISTEN_FLAGS } from "../../base/settings/listen-flags.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
@@ -165,6 +166,8 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   /** Connects the node to the bucket that its settings name. */
   readonly bucket?: BucketHooks | undefined;
   readonly confFile?: UsedConfFile | undefined;
+  /** Replaces nodeRuntime, for a node that lets its process exit. */
+  readonly runtime?: Runtime | undefined;
   /** True for `ringlet serve`. */
   readonly isCommand?: boolean;
   /** True if a listener that outlives the node serves its HTTP endpoints. */

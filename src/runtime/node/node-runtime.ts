@@ -15,7 +15,7 @@ import { loadClientCodec } from "./wasm/client-codec.ts";
 const MAX_YOUNG_BYTES = 192 * 1024 * 1024;
 const MAX_YOUNG_SHARE = 0.25;
 
-const WATCH_CLOCK_MS = 1000;
+export const WATCH_CLOCK_MS = 1000;
 
 export const nodeRuntime: Runtime = {
   now: () => Date.now(),

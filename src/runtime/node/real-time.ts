@@ -15,6 +15,8 @@ export { performance };
 export interface RealTimer {
   /** Lets the process exit before the timer has fired. Call it right after starting the timer. */
   unref(): RealTimer;
+  /** Reverses unref(), and may start the timer again. */
+  ref(): RealTimer;
 }
 
 interface RealTimers {
@@ -62,8 +64,16 @@ class SleepTimer implements RealTimer {
   }
 
   unref(): this {
+    return this.#restart(false);
+  }
+
+  ref(): this {
+    return this.#restart(true);
+  }
+
+  #restart(ref: boolean): this {
     this.cancel();
-    this.#timer = this.#start(false);
+    this.#timer = this.#start(ref);
     return this;
   }
 

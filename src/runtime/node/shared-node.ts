@@ -2,7 +2,8 @@
 import { wrongOption } from "../../base/options/options.ts";
 import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
 import type { AnyFormat } from "../../client/reply-format.ts";
-import { createNode, type Node } from "./create-node.ts";
+import type { SharedNode } from "./background-node.ts";
+import { type Node, readCreateOptions, startWithOptions } from "./create-node.ts";
 import { isNextHelper, standInOptions } from "./next-process.ts";
 import type { CreateNodeOptions } from "./node-options.ts";
 import { startOnce } from "./start-once.ts";
@@ -16,6 +17,11 @@ export function sharedNode<F extends AnyFormat = "bytes">(
  * Returns this process's shared node, and starts it with createNode() on the first call. Later
  * calls return the same node, also after Next.js or Vite has reloaded the calling module. After the
  * node has closed or failed to start, the next call starts a new node.
+ *
+ * A standalone node without listeners keeps the process alive only while the application waits for
+ * it: during a call, and while a subscription, a change stream or an adapter's connection is open,
+ * or `closed` is awaited. Before the process exits, it stores its data as close() does, and sets the
+ * exit code to 1 if that fails.
  *
  * Next.js also evaluates modules in helper processes, such as those of `next build`. There, this
  * function returns an empty standalone node that leaves the data directory and the ports free.
@@ -39,22 +45,31 @@ export async function sharedNode(
   if (typeof options !== "object" || options === null) {
     throw wrongOption("options", "an object, as in { listen: false }", options);
   }
-  return startOnce({
+  const shared = await startOnce({
     kind: "sharedNodes",
     name,
     options,
     whenChanged: `the shared node "${name}" is already running with a different value: restart the process to apply the change, or pass another name as the second argument of sharedNode()`,
     start: () => start(options),
   });
+  return shared.node;
 }
 
-async function start(options: CreateNodeOptions): Promise<Node> {
-  if (isNextHelper()) return createNode(standInOptions(options, options.listen !== false));
+async function start(options: CreateNodeOptions): Promise<SharedNode> {
+  if (isNextHelper()) return create(standInOptions(options, options.listen !== false));
   if ((await import("node:cluster")).default.isWorker) {
     process.emitWarning(
       "sharedNode() was called in a node:cluster worker, so this worker has its own node and data. To share the data, start the node in the primary process and connect to its URL: see docs/library/bundlers.md.",
       { code: "RINGLET_CLUSTER_WORKER" },
     );
   }
-  return createNode(options);
+  return create(options);
+}
+
+async function create(options: CreateNodeOptions): Promise<SharedNode> {
+  const given = await readCreateOptions(options);
+  const { isPrivate, startInBackground } = await import("./background-node.ts");
+  if (isPrivate(given)) return startInBackground(given, startWithOptions);
+  const node = await startWithOptions(given);
+  return { node, closed: node.closed };
 }

@@ -21,15 +21,20 @@ export interface BucketLink extends Omit<BucketSettings, "key"> {
 }
 
 /** Logs the bucket's role, and sends no request. Rejects like openBucket(). */
-export async function linkBucket(settings: BucketSettings, given: Logger): Promise<BucketLink> {
+export async function linkBucket(
+  settings: BucketSettings,
+  given: Logger,
+  runtime = nodeRuntime,
+): Promise<BucketLink> {
   const { key, ...use } = settings;
   const { store, sealer, address, warnings, close } = await openBucket({
     url: use.url,
     key,
     environment: process.env,
+    letsProcessExit: runtime.holdProcess !== undefined,
   });
   const log = given === SILENT ? STANDARD_ERROR : given;
-  const bucket = new Bucket({ store, sealer, runtime: nodeRuntime, log });
+  const bucket = new Bucket({ store, sealer, runtime, log });
   log.info(roleText(use), { encrypted: key !== undefined });
   for (const warning of warnings) log.warn(warning);
   return {

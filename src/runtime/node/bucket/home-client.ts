@@ -23,10 +23,10 @@ export class HomeClient extends FollowingClient {
   /** Set if the node's kernel has trapped. */
   failure: RingletError | undefined;
 
-  constructor(keeper: Keeper, as?: AnyFormat) {
+  constructor(keeper: Keeper, as?: AnyFormat, runtime = nodeRuntime) {
     const codec = loadClientCodec();
     super({
-      runtime: nodeRuntime,
+      runtime,
       as,
       yields: true,
       name: "embedded",

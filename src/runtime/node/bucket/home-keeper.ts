@@ -139,7 +139,8 @@ export class HomeKeeper<Started extends KeptNode> {
         this.#idle = { state: "refused", detail: reason };
         if (reason !== logged) this.#parts.link.log.error(CANNOT_RETURN, { reason });
         logged = reason;
-        await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+        const ref = this.#parts.link.bucket.runtime.holdProcess === undefined;
+        await sleep(RETRY_MS, undefined, { signal, ref }).catch(() => {});
       }
     }
     return undefined;

@@ -5,6 +5,7 @@
  */
 
 import { RingletError } from "../../../base/errors.ts";
+import { holding } from "../../../base/holding.ts";
 import { offAbort, onAbort } from "../../../base/on-abort.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
@@ -75,7 +76,7 @@ export async function startHome(
     keeper = kept;
     await Promise.race([started, kept.closed]);
     if (signal?.aborted || kept.node === undefined) throw (await kept.closed) ?? signal?.reason;
-    const client = new HomeClient(kept, given.as);
+    const client = new HomeClient(kept, given.as, given.runtime);
     changed = () => client.forgetNode();
     return lastingNode({ link, keeper: kept, client, stats, tls, isCommand: !!given.isCommand });
   } catch (error) {
@@ -136,7 +137,7 @@ function lastingNode({ link, keeper, client, stats, tls, isCommand }: LastingPar
   const close = async () => {
     await client.close();
     void keeper.close();
-    const failure = await closed;
+    const failure = await holding(link.bucket.runtime, closed);
     if (failure?.code === "BUCKET_UNSAVED") throw failure;
   };
   const serving = () => client.serving() as Node;

@@ -31,8 +31,10 @@ export interface HttpReply {
 
 export class HttpClient {
   readonly #route: HttpRoute;
+  readonly #letsProcessExit: boolean;
 
-  constructor(server: URL, proxy: URL | undefined) {
+  constructor(server: URL, proxy: URL | undefined, letsProcessExit = false) {
+    this.#letsProcessExit = letsProcessExit;
     this.#route = new HttpRoute(server, proxy);
   }
 
@@ -74,7 +76,9 @@ export class HttpClient {
       const allow = (ms: number): void => {
         clearTimeout(timer);
         steppedAt = performance.now();
-        if (!isSettled) timer = setTimeout(() => fail(withCode("ETIMEDOUT")), ms);
+        if (isSettled) return;
+        timer = setTimeout(() => fail(withCode("ETIMEDOUT")), ms);
+        if (this.#letsProcessExit) timer.unref();
       };
       const sendFrom = (at: number): void => {
         if (isSettled) return;
@@ -130,6 +134,7 @@ export class HttpClient {
       onAbort(signal, abort);
       request.on("error", fail).on("response", receive);
       request.on("socket", (socket) => {
+        if (this.#letsProcessExit) socket.unref();
         allow(socket.connecting ? CONNECT_MS : stepMs);
         if (socket.connecting) socket.once("connect", () => allow(stepMs));
       });

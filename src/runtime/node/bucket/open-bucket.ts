@@ -21,6 +21,8 @@ export interface BucketOptions {
    * first request creates it. An S3 bucket must always exist.
    */
   readonly mustExist?: boolean | undefined;
+  /** True if a request that waits for its reply must not keep the process alive. */
+  readonly letsProcessExit?: boolean | undefined;
 }
 
 export interface OpenedBucket {
@@ -55,6 +57,6 @@ export async function openBucket(options: BucketOptions): Promise<OpenedBucket> 
   const isLocal = /^(localhost|127\.[\d.]+|\[::1\])$/.test(base.hostname);
   if (proxy.advice !== undefined && !isLocal) warnings.push(proxy.advice);
   const { S3Store } = await import("./s3-store.ts");
-  const store = new S3Store(location, address, credentials, proxy);
+  const store = new S3Store(location, address, credentials, proxy, options.letsProcessExit);
   return { store, sealer, address: base, warnings, close: () => store.close() };
 }

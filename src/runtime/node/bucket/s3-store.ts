@@ -44,13 +44,14 @@ export class S3Store implements ObjectStore {
     address: S3Address,
     source: CredentialSource,
     proxy: ProxyChoice = {},
+    letsProcessExit = false,
   ) {
     this.url = location.url;
     this.#location = location;
     this.#address = address;
     this.#source = source;
     this.#proxy = proxy;
-    this.#client = new HttpClient(new URL(address.base), proxy.url);
+    this.#client = new HttpClient(new URL(address.base), proxy.url, letsProcessExit);
   }
 
   async create(name: string, body: Uint8Array, options?: RequestOptions): Promise<boolean> {

@@ -17,10 +17,11 @@ export function startWithBucket(given: NodeOptions, startNode: StartNode): Promi
 }
 
 function startInNext(given: NodeOptions, startNode: StartNode): Promise<Node> {
-  const { settings, listeners, cluster, as } = given;
+  const { settings, listeners, cluster, as, runtime } = given;
   const options = { ...settings, as };
+  const hasPort = listeners.ports.length > 0;
   const startStandIn = () =>
-    startNode(readNodeOptions(standInOptions(options, listeners.ports.length > 0)));
+    startNode({ ...readNodeOptions(standInOptions(options, hasPort)), runtime });
   // `next build` may run with the production bucket's URL, so it must not open the bucket.
   if (isNextHelper()) return startStandIn();
   const isLocal = process.env.NODE_ENV === "development";
@@ -50,7 +51,7 @@ async function start(given: NodeOptions, startNode: StartNode): Promise<Node> {
     hasBackend: given.backend !== undefined,
   });
   given.signal?.throwIfAborted();
-  const link = await linkBucket(bucket, given.log);
+  const link = await linkBucket(bucket, given.log, given.runtime);
   try {
     let startInRole = bucket.role === "home" ? startHome : startWithBackup;
     if (settings.strictDatabases !== undefined) {
