@@ -20,6 +20,8 @@ export interface HostLookup {
    * if the lookup times out or fails.
    */
   addressesOf(host: string): Promise<readonly string[]>;
+  /** Returns the IP addresses that this machine's own files give a name, which DNS would hide. */
+  configuredAddressesOf(host: string): readonly string[];
   /** Returns the IP addresses of this machine's interfaces. */
   localAddresses(): readonly string[];
 }
@@ -64,6 +66,10 @@ export async function findOwnPeer(
   const advertised = own.advertise && findAt(peers, own.advertise);
   if (advertised !== undefined && own.listenSource === "dyn-listen") {
     return { listen: own.listen, advertise: advertised.address };
+  }
+  const known = await configuredPeer(peers, own, lookup);
+  if (known !== undefined) {
+    return { listen: listenAddressOf(known, [], own, lookup), advertise: known.address };
   }
   const deadline = runtime.monotonic() + RESOLVE_TIMEOUT_MS;
   for (let isFirst = true; ; isFirst = false) {
@@ -136,6 +142,25 @@ export async function findOwnPeer(
     }
     await sleep(runtime, RETRY_MS);
   }
+}
+
+/**
+ * Finds this node without DNS, as a replaced pod can. The name must have an address of this machine,
+ * so that a copy of a machine, with the same host name and files, does not take the member's place.
+ */
+async function configuredPeer(
+  peers: readonly ListedPeer[],
+  own: OwnAddresses,
+  lookup: HostLookup,
+): Promise<ResolvedPeer | undefined> {
+  const local = peers.flatMap((peer) => {
+    const all = lookup.configuredAddressesOf(peer.address.host);
+    const ips = all.filter((ip) => !isLoopback(ip) && isLocal(ip, lookup));
+    return ips.length === 0 ? [] : [{ ...peer, ips }];
+  });
+  if (local.length === 0) return undefined;
+  const addressesOf = (host: string) => lookup.addressesOf(host).catch(() => []);
+  return await matchOf(local, own, { ...lookup, addressesOf });
 }
 
 /** Returns false for an IP address and for localhost, whose addresses cannot change. */

@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../base/errors.ts";
 import { formatHostPort } from "../base/host-port.ts";
-import type { Runtime } from "../base/runtime.ts";
+import type { Runtime, Timer } from "../base/runtime.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { LinkCounters } from "./counters.ts";
@@ -12,6 +12,7 @@ import type { FailureWords } from "./failure.ts";
 import { isFormer } from "./former-address.ts";
 import type { KnownPeer, KnownPeers, PendingConnection } from "./known-peers.ts";
 import type { LinkLimits } from "./limits.ts";
+import { type PeerIps, reportedIp } from "./peer-ips.ts";
 import { afterTurns } from "./timeout-factor.ts";
 
 export interface DiallerParts {
@@ -34,11 +35,15 @@ export interface DiallerParts {
 const MAX_DIALS = 16;
 /** Delay before a peer checks again for a free dial slot, in ms. */
 const BUSY_MS = 50;
+/** Time that a dial by name has to succeed before a reported IP address is tried, in ms. */
+const NAME_FIRST_MS = 300;
 
 export class Dialler {
   readonly #parts: DiallerParts;
   #attempts = 0;
   #isDialling = false;
+  /** The IP addresses that will be tried when the timer fires. */
+  #reported: { ips: PeerIps; readonly timer: Timer } | undefined;
 
   constructor(parts: DiallerParts) {
     this.#parts = parts;
@@ -54,6 +59,46 @@ export class Dialler {
   stop(): void {
     this.#isDialling = false;
     for (const peer of this.#parts.peers.all()) peer.wait?.cancel();
+    this.#reported?.timer.cancel();
+    this.#reported = undefined;
+  }
+
+  /** Dials each peer that stays disconnected once at the IP address that a member has reported. */
+  tryIps(ips: PeerIps): void {
+    const { runtime, peers } = this.#parts;
+    this.#reported ??= {
+      ips,
+      timer: runtime.after(NAME_FIRST_MS, () => {
+        const all = this.#reported!.ips;
+        this.#reported = undefined;
+        for (const peer of peers.all()) void this.#dialIp(peer, reportedIp(all, peer));
+      }),
+    };
+    this.#reported.ips = { ...this.#reported.ips, ...ips };
+  }
+
+  /**
+   * Runs beside the dial by name, which may wait for its timeout at an outdated address. A failure
+   * is not reported, because behind NAT the address is that of a gateway.
+   */
+  async #dialIp(peer: KnownPeer, host: string | undefined): Promise<void> {
+    const { transport, limits } = this.#parts;
+    if (host === undefined || peer.dnode !== undefined || !this.#needsConnection(peer)) return;
+    const dial = transport.dial({ host, port: peer.address!.port }, limits.dialTimeoutMs);
+    const stream = await dial.catch(() => undefined);
+    if (stream === undefined) return;
+    if (this.#needsConnection(peer)) this.#connect(stream, peer, ++this.#attempts);
+    else stream.destroy();
+  }
+
+  /** Returns false if the peer has a session, or another dial has reached its handshake. */
+  #needsConnection(peer: KnownPeer): boolean {
+    if (!this.#isDialling || peer.session !== undefined || peer.isHeld) return false;
+    return ![...this.#parts.peers.pending.values()].some(({ dialled }) => dialled === peer);
+  }
+
+  #connect(stream: ByteStream, dialled: KnownPeer, attempt: number): void {
+    this.#parts.connect(stream, { dialled, attempt, helloOffsetMs: 0, provenTo: undefined });
   }
 
   /** Schedules a dial if the peer has an address and no connection. */
@@ -107,11 +152,11 @@ export class Dialler {
     }
     // Drop the new connection if it is no longer needed, for example because a session opened
     // meanwhile.
-    if (!this.#isDialling || peer.session !== undefined || peer.isHeld) {
+    if (!this.#needsConnection(peer)) {
       peer.isDialling = false;
       stream.destroy();
       return;
     }
-    this.#parts.connect(stream, { dialled: peer, attempt, helloOffsetMs: 0, provenTo: undefined });
+    this.#connect(stream, peer, attempt);
   }
 }

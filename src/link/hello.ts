@@ -9,6 +9,7 @@
  *   attempt        the sequence number of the dial, or 0 for the acceptor
  *   facts          HelloFacts
  *   capabilities   optional: an advertisement of further built-in capabilities, in hex digits
+ *   peerIps        optional: the IP addresses of connected members, by their "name:port"
  */
 import { toHex } from "../base/hex.ts";
 import { parseObject } from "./host-frame.ts";
@@ -32,6 +33,8 @@ export interface Hello {
   readonly facts: HelloFacts;
   /** The encoded built-in capabilities that are not in the opening. */
   readonly capabilities?: Uint8Array | undefined;
+  /** See peer-ips.ts. The values have not been checked. */
+  readonly peerIps?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** Length of the nonce in a hello. */
@@ -62,7 +65,8 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   if (nonce === undefined || boot === undefined || facts === undefined) return undefined;
   if (typeof secured !== "boolean" || !isCount(attempt)) return undefined;
   const twoProofs = wire.twoProofs === true && ({ twoProofs: true } as const);
-  const hello: Hello = { who, nonce, secured, ...twoProofs, boot, attempt, facts };
+  const peerIps = typeof wire.peerIps === "object" && { peerIps: { ...wire.peerIps } };
+  const hello: Hello = { who, nonce, secured, ...twoProofs, boot, attempt, facts, ...peerIps };
   if (wire.capabilities === undefined) return hello;
   const capabilities = fromHex(wire.capabilities);
   return capabilities && { ...hello, capabilities };

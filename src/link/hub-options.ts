@@ -36,6 +36,8 @@ export interface LinkHubOptions {
    * with a warning.
    */
   readonly requireEncryption?: boolean;
+  /** If true, the node reports the IP addresses of its peers, and dials those that peers report. */
+  readonly sharesIps?: boolean;
   /** If true, only dnode is used with every peer. Requires both `dnodePeers` and `dnode`. */
   readonly onlyDnode?: boolean;
   /**

@@ -28,6 +28,7 @@ import {
 import { LINK_LIMITS, type LinkLimits } from "./limits.ts";
 import type { KeepAlive, LinkPeer, LinkSession } from "./link.ts";
 import { advertisementOf } from "./opening.ts";
+import { connectedIps } from "./peer-ips.ts";
 import { RecordOpener, RecordSealer } from "./records.ts";
 import { RepeatedLog } from "./repeated-log.ts";
 import { ringletCapabilities } from "./ringlet-capabilities.ts";
@@ -279,6 +280,7 @@ export class LinkHub {
         boot: this.#boot,
         attempt,
         facts: this.#options.events.facts(),
+        peerIps: this.#options.sharesIps ? connectedIps(this.#peers) : undefined,
       }),
       admit: (hello, agreed) =>
         this.#admission.admit(hello, agreed, pending, runtime.monotonic() - startedAt),
@@ -370,6 +372,7 @@ export class LinkHub {
         `The link with ${this.#nameOf(session)} is not encrypted, because one of the two nodes does not support encryption.`,
       );
     }
+    if (this.#options.sharesIps && hello.peerIps) this.#dialler.tryIps(hello.peerIps);
     events.opened(session);
     session.ping();
     return session;

@@ -4,6 +4,7 @@ import { formatHostPort, parseHostPort } from "../../../src/base/host-port.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import { findOwnPeer, type ListenSource } from "../../../src/conf/own-peer.ts";
 import { readPeerList } from "../../../src/ring/placement/peer-list.ts";
+import { addressesInHostsFile } from "../../../src/runtime/node/net/hosts-file.ts";
 
 const NAMES: Record<string, string[]> = {
   one: ["10.0.0.1"],
@@ -12,6 +13,21 @@ const NAMES: Record<string, string[]> = {
   service: ["10.0.0.1", "10.0.0.2", "10.0.0.3"],
   dual: ["10.0.0.1", "fd00::1", "127.0.1.1"],
   debian: ["127.0.1.1"],
+  // DNS has outdated addresses, of which the second now belongs to this machine.
+  "pod-0.peers": ["10.0.0.7"],
+  "pod-1.peers": ["10.0.0.1"],
+  copied: ["10.0.0.2"],
+  cloned: ["10.0.0.2"],
+  foreign: ["10.0.0.2"],
+};
+
+const FILES: Record<string, string> = {
+  "/etc/resolv.conf": "search shop.svc.cluster.local svc.cluster.local.\r\noptions ndots:5\n",
+  "/etc/hosts": `# Kubernetes-managed hosts file.
+    10.0.0.1\tpod-0.peers.shop.svc.cluster.local\tpod-0 # two.svc.cluster.local
+    10.0.0.2 copied.svc.cluster.local
+    127.0.1.1 cloned.svc.cluster.local
+    10.0.0.1 foreign.example.com`,
 };
 
 /**
@@ -36,6 +52,7 @@ function find(list: string, listenSource: ListenSource, listen: string, advertis
           if (host === "moved") return now >= 40_000 ? ["10.0.0.1"] : ["10.0.0.2"];
           return /^\d/.test(host) ? [host] : (NAMES[host] ?? []);
         },
+        configuredAddressesOf: (host) => addressesInHostsFile(host, (path) => FILES[path]!),
         localAddresses: () => ["127.0.0.1", "10.0.0.1"],
       },
       runtime: {
@@ -62,6 +79,20 @@ it.each<[string, ListenSource, string, string | undefined, string]>([
   ["one,two", "bind", "0.0.0.0:8101", undefined, "0.0.0.0:8101 as one:8101"],
   ["debian,two", "bind", "0.0.0.0:8101", undefined, "0.0.0.0:8101 as debian:8101"],
   ["one,two", "default", DEFAULT, undefined, "10.0.0.1:8101 as one:8101"],
+  [
+    "pod-0.peers,pod-1.peers",
+    "bind",
+    "0.0.0.0:8101",
+    undefined,
+    "0.0.0.0:8101 as pod-0.peers:8101",
+  ],
+  [
+    "pod-0.peers.shop,dead",
+    "default",
+    DEFAULT,
+    undefined,
+    "10.0.0.1:8101 as pod-0.peers.shop:8101",
+  ],
   ["one:1,one:2", "dyn-listen", "0.0.0.0:2", undefined, "0.0.0.0:2 as one:2"],
   ["two:9,10.0.0.3", "dyn-listen", "10.0.0.1:8101", "two:9", "10.0.0.1:8101 as two:9"],
 ])(
@@ -133,5 +164,13 @@ it.each([
     const { found, warnings } = find(list, "bind", listen);
     expect(await found).toBe(expected);
     expect(warnings).toEqual([expect.stringMatching(/timed out.*Check the name servers/)]);
+  },
+);
+
+it.each(["copied", "cloned", "foreign"])(
+  "the hosts file does not make this machine the member %s, whose address is elsewhere",
+  async (name) => {
+    const { found } = find(`${name},10.0.0.3`, "bind", "0.0.0.0:8101");
+    await expect(found).rejects.toMatchObject({ code: "NOT_IN_PEERS" });
   },
 );

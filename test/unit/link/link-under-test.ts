@@ -29,6 +29,8 @@ export interface TestNodeOptions {
   readonly skewMs?: number;
   /** If true, the node accepts and uses version 1 peers. */
   readonly dnode?: boolean;
+  /** The address of the node's interface. With it, the node shares the IP addresses of its peers. */
+  readonly ip?: string;
 }
 
 const SERVED: LinkHubOptions["dnode"] = {
@@ -78,7 +80,8 @@ export class TestNode implements LinkEvents {
     const log: Logger = { debug() {}, info() {}, warn, error: warn };
     this.hub = new LinkHub({
       runtime: this.#runtime,
-      transport: network.transport(this.address.host),
+      transport: network.transport(options.ip ?? this.address.host),
+      sharesIps: options.ip !== undefined,
       codec,
       crypto,
       log,

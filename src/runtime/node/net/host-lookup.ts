@@ -6,6 +6,7 @@ import { networkInterfaces } from "node:os";
 import type { HostLookup } from "../../../conf/own-peer.ts";
 import { hasFreeDescriptors } from "../descriptors/probe.ts";
 import { clearTimeout, setTimeout } from "../real-time.ts";
+import { addressesInHostsFile } from "./hosts-file.ts";
 import { lookUp, lookupTimeout, NameLookups } from "./name-lookups.ts";
 
 /** How long one attempt waits for a lookup, in ms. The next attempt gets a later answer. */
@@ -23,6 +24,7 @@ export function nodeHostLookup(): HostLookup {
     });
   return {
     addressesOf: (host) => addressesOf(host, lookUpInTime),
+    configuredAddressesOf: (host) => addressesInHostsFile(host),
     localAddresses: () =>
       Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
   };

@@ -17,6 +17,7 @@ export function tcpTransport(from?: HostPort): Transport {
   const lookups = new NameLookups();
   const local = from === undefined ? {} : { localAddress: from.host, localPort: from.port };
   return {
+    usesDns: true,
     dial: (address, timeoutMs) => dial({ ...address, ...local }, timeoutMs, buffers, lookups),
     listen: ({ host, port }, accept) => listenTcp(host, port, accept),
   };

@@ -64,6 +64,7 @@ export function tlsTransport(tls: TlsOptions): Transport {
   const buffers = new SharedBuffers();
   const lookups = new NameLookups();
   return {
+    usesDns: true,
     dial: (address, timeoutMs) => dial(address, timeoutMs, tls, buffers, lookups),
     listen: (address, accept, refused = () => {}) =>
       listenSecured(address, tls, {
