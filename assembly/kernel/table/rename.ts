@@ -1,7 +1,10 @@
 // Moves an entry to another key.
 
+import { FILTER } from "../../generated/filters";
 import { countsFrequency } from "../clock";
-import { isLargeAt } from "../collections/shape";
+import { copyTree } from "../collections/copy-tree";
+import { forgetReaders, hasReader } from "../collections/readers";
+import { FILTER_TOKEN_AT, freeTree, isLargeAt, kindOf, MARK_AT, TREE_AT } from "../collections/shape";
 import { counterTag } from "../counters/record";
 import { noteWhole } from "../disk/changes";
 import { RING } from "../features";
@@ -52,6 +55,7 @@ export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32
   if (RING) {
     if (tag != 0) store<u32>(recordValue(to) + valueLength, tag);
     if (isCollection) {
+      if (isLargeAt(to)) separateFromReaders(to);
       stateAdopt(toDatabase, to, recordExpiry(from));
       freeTombstonesOf(from);
       recountFields(database, from, 0);
@@ -65,4 +69,22 @@ export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32
   recordSetFlags(from, recordFlags(from) & ~FLAG_OBJECT);
   entryRemove(database, tableFind(database, recordHash(from), recordKey(from), recordKeyLength(from)));
   return true;
+}
+
+/**
+ * Gives a large collection its own copy of the elements that a reader may hold, because stateAdopt()
+ * changes their stamps in place. Without memory for the copy, the readers start again.
+ */
+function separateFromReaders(record: u32): void {
+  const root = recordValue(record);
+  const mark = load<u32>(root, MARK_AT);
+  if (!hasReader(mark)) return;
+  const copy = copyTree(root + TREE_AT);
+  if (copy == 0) {
+    forgetReaders();
+    return;
+  }
+  freeTree(root + TREE_AT, mark);
+  store<u32>(root, copy, TREE_AT);
+  if (kindOf(record) == FILTER.kind) store<u32>(root, 0, FILTER_TOKEN_AT);
 }
