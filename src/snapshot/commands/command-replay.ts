@@ -19,6 +19,7 @@ import { type AskServer, KnownCommands, keysOf } from "./command-facts.ts";
 import { type CommandConnection, CommandRunner } from "./command-runner.ts";
 import { KnownKeys } from "./known-keys.ts";
 import { type Command, nameOf, readMarkedCommands, selected } from "./read-commands.ts";
+import { type Releaser, releaser } from "./released-entries.ts";
 import { errorOf } from "./reply-values.ts";
 
 export interface CommandReplayParts {
@@ -66,7 +67,8 @@ export class CommandReplay implements StreamSink {
       await checkDatabases(runner, check.databases);
       const writes = hasDigests ? await this.#checkedWrites(runner) : undefined;
       const items = readMarkedCommands(codec, stream);
-      const batches = sendBatches(items, writes ?? runner, known, runtime);
+      const release = await releaser(known, unsupported);
+      const batches = sendBatches(items, writes ?? runner, known, release, runtime);
       const taken = await runAll(runner, batches, check.count, this.#parts);
       return { ...taken, wasMiswritten: writes?.wasMiswritten };
     } finally {
@@ -142,6 +144,7 @@ async function* sendBatches(
   batches: AsyncIterable<readonly (Command | Mark)[]>,
   to: CommandRunner | CheckedWrites,
   known: KnownCommands,
+  release: Releaser,
   runtime: Pick<Runtime, "randomBytes">,
 ): AsyncGenerator<number> {
   const seed = new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0);
@@ -166,7 +169,7 @@ async function* sendBatches(
       const keepsNothing = isOverwriting(name, command);
       const keys = keysOf(command, known.of(name, command)!);
       for (const key of keys) if (seen.add(database, key) && !keepsNothing) run([DEL, key], key);
-      run(command, keys.length === 1 ? keys[0] : undefined);
+      run(release(command, database), keys.length === 1 ? keys[0] : undefined);
       records++;
     }
     yield records;

@@ -5,10 +5,12 @@
 import type { StreamBytes, StreamSink, TakenStream } from "../snapshot.ts";
 import { checkRecord, readFrames } from "../snapshot-body.ts";
 import { nextTurn } from "../turns.ts";
+import { KnownCommands } from "./command-facts.ts";
 import { type CommandReplayParts, checkDatabases, runAll } from "./command-replay.ts";
 import { CommandRunner } from "./command-runner.ts";
 import { selecting } from "./command-words.ts";
 import { RecordTranslator } from "./record-commands.ts";
+import { type Releaser, releaser } from "./released-entries.ts";
 
 export interface RecordReplayParts extends CommandReplayParts {
   /** Returns the time in ms since the epoch. */
@@ -23,7 +25,7 @@ export class RecordReplay implements StreamSink {
   }
 
   async take(stream: StreamBytes): Promise<TakenStream> {
-    const { connect, runtime, now } = this.#parts;
+    const { connect, runtime, now, ask, unsupported } = this.#parts;
     const databases = new Set<number>();
     let records = 0;
     const translator = new RecordTranslator(now);
@@ -41,7 +43,9 @@ export class RecordReplay implements StreamSink {
     const runner = new CommandRunner(connect());
     try {
       await checkDatabases(runner, databases);
-      return await runAll(runner, sendTranslated(stream, runner, now), records, this.#parts);
+      const known = new KnownCommands(ask ?? ((command) => runner.ask(command)));
+      const batches = sendTranslated(stream, runner, await releaser(known, unsupported), now);
+      return await runAll(runner, batches, records, this.#parts);
     } finally {
       runner.close();
     }
@@ -52,6 +56,7 @@ export class RecordReplay implements StreamSink {
 async function* sendTranslated(
   stream: StreamBytes,
   runner: CommandRunner,
+  release: Releaser,
   now: () => number,
 ): AsyncGenerator<number> {
   const translator = new RecordTranslator(now);
@@ -63,7 +68,7 @@ async function* sendTranslated(
       for (const { database, commands, continues } of translator.translate(frame)) {
         if (database !== selected) runner.run(selecting(database));
         selected = database;
-        for (const command of commands) runner.run(command);
+        for (const command of commands) runner.run(release(command, database));
         if (!continues) records++;
         if (!isFirst) yield 0;
         isFirst = false;

@@ -120,9 +120,17 @@ function groupOf({ name, value }: Element, owned: ReadonlyMap<string, readonly E
       lastId: formatId(lastId),
       entriesRead: entriesRead < 0 ? undefined : entriesRead,
       consumers: ofType(CONSUMERS).map((element) => fromLatin1(element.name.slice(PREFIX_BYTES))),
-      pending: [...late, ...ofType(PENDING).map(pendingOf)],
+      pending: [...late, ...inReleaseOrder(ofType(PENDING)).map(pendingOf)],
     }),
   };
+}
+
+/** Puts the released entries last, in the order in which consumers claim them. */
+function inReleaseOrder(pending: readonly Element[]): Element[] {
+  const timeOf = ({ value }: Element) => view(value).getFloat64(0, true);
+  const released = pending.filter((element) => isReleasedTime(timeOf(element)));
+  const owned = pending.filter((element) => !isReleasedTime(timeOf(element)));
+  return [...owned, ...released.sort((one, other) => timeOf(one) - timeOf(other))];
 }
 
 function pendingOf({ name, value }: Element): PendingOfGroup {
