@@ -13,8 +13,11 @@ import { laterTurn } from "../../runtime/web/turns.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import { type Census, censusBefore } from "./census.ts";
+import { type CensusOptions, checkCensus } from "./census-check.ts";
 import type { ReadableFile, WritableFile } from "./files.ts";
 import { type ExportTarget, forServer, moduleOf } from "./for-server.ts";
+import { KeyTally } from "./key-tally.ts";
 import type { NodeConnection, Shards } from "./node-connection.ts";
 import { readOwners } from "./owners.ts";
 import type { PartOfKey } from "./part-reader.ts";
@@ -23,7 +26,7 @@ import { RdbWriter, WRITE_BYTES } from "./rdb-writer.ts";
 import { readIndexes } from "./search-indexes.ts";
 import { StrayKeys } from "./stray-keys.ts";
 import { unknownFormat } from "./streamed-dump.ts";
-import { type DumpedKey, partsOf, ValueReader } from "./value-reader.ts";
+import { type DumpedKey, hasExpiry, partsOf, ValueReader } from "./value-reader.ts";
 import { WrittenCheck } from "./written-check.ts";
 
 /** Number of databases of a node. A backend may have more, which INFO reports. */
@@ -56,7 +59,11 @@ export interface ExportOptions {
   readonly fields?: Readonly<Record<string, string>>;
   /** The databases that are not read over the connection. `write` resolves to their key count. */
   readonly direct?:
-    | { readonly databases: readonly number[]; write(writer: RdbWriter): Promise<number> }
+    | {
+        readonly databases: readonly number[];
+        write(writer: RdbWriter, tally: KeyTally): Promise<number>;
+        readonly expiryOf: CensusOptions["expiryOf"];
+      }
     | undefined;
 }
 
@@ -76,7 +83,8 @@ export async function exportRdb(
   const saved = await saveKeys(nodes, file, target, "exporting", options).finally(() => {
     for (const end of watches) end();
   });
-  return summaryOf(saved, (node.shards ?? node).at, file.path, target) + saved.verification.note;
+  const summary = summaryOf(saved, (node.shards ?? node).at, file.path, target);
+  return summary + saved.verification.note + saved.countNote;
 }
 
 function summaryOf(
@@ -121,6 +129,8 @@ export async function saveKeys(
   /** True if any Bloom filter was read over a connection. */
   readonly hasFilters: boolean;
   readonly verification: Verification;
+  /** The part of a summary that says why the number of keys is not verified. */
+  readonly countNote: string;
 }> {
   try {
     const writer = new RdbWriter(file, options.module);
@@ -140,12 +150,15 @@ export async function saveKeys(
     if (shards > 0) await countShards(first, shards);
     await requireCompleteReplicas(first, startedAt);
     await running.check(first);
+    const isCounted = writer.hasDigests || (keys === 0 && !(await first.hasBackend()));
+    const countNote = isCounted ? await running.checkCounts() : "";
     writer.endDigests(keys);
     const verification = await writer.finishChecked((written) =>
       writer.hasDigests ? requireIntact(written, first, check) : unverified(first, keys),
     );
     return {
       verification,
+      countNote,
       keys,
       size: writer.size,
       version: writer.version,
@@ -202,6 +215,13 @@ async function countShards(node: NodeConnection, expected?: number): Promise<num
   );
 }
 
+/** A node, with its counts before the export and those of its keys in the file. */
+interface Source {
+  readonly node: NodeConnection;
+  readonly census: Census;
+  readonly tally: KeyTally;
+}
+
 class Export {
   hasFilters = false;
   readonly #writer: RdbWriter;
@@ -215,6 +235,7 @@ class Export {
   #keys = 0;
   /** The number of keys when the export began. */
   #expectedKeys = 0;
+  #sources: readonly Source[] = [];
 
   constructor(
     writer: RdbWriter,
@@ -279,29 +300,44 @@ class Export {
   }
 
   async run(nodes: readonly NodeConnection[], step: string, check: WrittenCheck): Promise<number> {
-    const batches = this.#batches(nodes);
+    this.#sources = await Promise.all(nodes.map((node) => this.#count(node)));
+    const batches = this.#batches();
     for (let batch = await batches.next(); !batch.done; ) {
       // The next request is sent first, so that the node works while this batch is saved.
       const next = batches.next();
       next.catch(() => {});
       await laterTurn();
-      const { database, values } = batch.value;
+      const { database, values, tally } = batch.value;
       for (const value of values) {
-        const saving = this.#save(database, value);
+        const saving = this.#save(database, value, tally);
         if (saving !== undefined) await saving;
       }
       nodes[0]!.progress.count(step, this.#keys, this.#expectedKeys, "keys");
       await check.during(next);
       batch = await next;
     }
-    return this.#keys + ((await this.#options.direct?.write(this.#writer)) ?? 0);
+    const direct = await this.#options.direct?.write(this.#writer, this.#sources[0]!.tally);
+    return this.#keys + (direct ?? 0);
   }
 
-  async *#batches(nodes: readonly NodeConnection[]) {
-    const databases = await Promise.all(nodes.map((node) => this.#databases(node)));
-    for (const [index, node] of nodes.entries()) {
+  /** Must follow run(). Resolves and rejects like checkCensus(). */
+  async checkCounts(): Promise<string> {
+    if (this.#strays?.note) return "; the number of keys is not verified";
+    const { expiryOf } = this.#options.direct ?? {};
+    const notes = await Promise.all(
+      this.#sources.map(({ node, census, tally }) =>
+        checkCensus(node, census, tally, { expiryOf }),
+      ),
+    );
+    const at = notes.findIndex((note) => note !== "");
+    return at < 0 ? "" : notes[at] + (notes.length > 1 ? ` (shard ${at})` : "");
+  }
+
+  async *#batches() {
+    for (const [index, { node, census, tally }] of this.#sources.entries()) {
       const reader = new ValueReader(node, this.#target);
-      for (const database of databases[index]!) {
+      for (const database of census.databases.keys()) {
+        if (this.#options.direct?.databases.includes(database)) continue;
         await node.require("SELECT", database);
         const scan = (cursor: string) => node.require("SCAN", cursor, "COUNT", SCAN_COUNT);
         for (let page: ReturnType<typeof scan> | undefined = scan("0"); page !== undefined; ) {
@@ -311,38 +347,33 @@ class Export {
           const listed = itemsOf(found).map(bytesOf);
           const wanted = (await this.#strays?.filter(index, database, listed)) ?? listed;
           const keys = wanted.filter((key) => this.#known.add(database, key));
-          for await (const values of reader.read(keys)) yield { database, values };
+          for await (const values of reader.read(keys)) yield { database, values, tally };
         }
       }
     }
   }
 
-  async #databases(node: NodeConnection): Promise<number[]> {
-    const found = new Set<number>();
-    const info = await node.probe("INFO", "keyspace");
-    for (const [, number] of stringOf(info).matchAll(/^db(\d+):/gm)) found.add(Number(number));
-    // If INFO is disabled or forbidden, only SELECT can find the last database.
-    const end = errorOf(info) === undefined ? DATABASES : Number.POSITIVE_INFINITY;
-    for (let database = 0; database < end && (await node.trySelect(database)); database++) {
-      // In a ring, other members may have keys in a database that is empty on this member.
-      const size = numberOf(await node.require("DBSIZE"));
-      if (size > 0) found.add(database);
-      this.#expectedKeys += size;
-    }
-    for (const database of this.#options.direct?.databases ?? []) found.delete(database);
-    return [...found].sort((one, other) => one - other);
+  async #count(node: NodeConnection): Promise<Source> {
+    const census = await censusBefore(node);
+    for (const { size } of census.databases.values()) this.#expectedKeys += size;
+    return { node, census, tally: new KeyTally(census) };
   }
 
   /** Returns a promise if the value is written in several steps. */
-  #save(database: number, value: DumpedKey | PartOfKey): Promise<void> | undefined {
+  #save(
+    database: number,
+    value: DumpedKey | PartOfKey,
+    tally: KeyTally,
+  ): Promise<void> | undefined {
     if ("part" in value) {
-      if (this.#parts.add(database, value)) this.#keys++;
+      if (this.#parts.add(database, value, tally)) this.#keys++;
       this.hasFilters ||= this.#parts.hasFilters;
       return undefined;
     }
     const { key } = value;
     const target = this.#target;
     this.#keys++;
+    if (tally.add(database, key.length, hasExpiry(value))) tally.sample(key, partsOf(value).expiry);
     if ("item" in value && this.#writer.dumped(database, key, value.item, !target, value.hasDigest))
       return undefined;
     const { expiry, payload, digest } = partsOf(value);

@@ -29,6 +29,7 @@ export class Outages {
 
   /** Pauses before the next attempt. Resolves to false if the outage has lasted too long. */
   async pause(reason: string): Promise<boolean> {
+    if (this.maxMs === 0) return false;
     if (this.#since === undefined) {
       this.#since = performance.now();
       this.#progress.note(

@@ -2,6 +2,7 @@
 
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { type ExportTarget, moduleOf, requireLoadable } from "./for-server.ts";
+import type { KeyTally } from "./key-tally.ts";
 import type { PartOfKey } from "./part-reader.ts";
 import type { RdbWriter } from "./rdb-writer.ts";
 
@@ -20,8 +21,8 @@ export class PartWriter {
     this.#target = target;
   }
 
-  /** Returns true if the key is complete. Throws like requireLoadable(). */
-  add(database: number, { key, part }: PartOfKey): boolean {
+  /** Returns true if the key is complete, and counts it then. Throws like requireLoadable(). */
+  add(database: number, { key, part }: PartOfKey, tally: KeyTally): boolean {
     const writer = this.#writer;
     if (part === "cancelled") {
       this.#rewind!();
@@ -38,6 +39,7 @@ export class PartWriter {
     }
     if (last === undefined) return false;
     writer.digest(database, key, this.#expiry, last.digest);
+    tally.addKey(database, key, this.#expiry);
     if (last.isMisread) writer.misread.add(database, key);
     this.hasFilters ||= this.#isFilter;
     return true;

@@ -1,6 +1,7 @@
 // Reads the values and expiry times of keys for an export: many at a time with MEXPORT, and large ones
 // in parts. Backends and older releases have no digests, and need MDUMP, or DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
 
+import { u32At } from "../../base/little-endian.ts";
 import { shownKey } from "../../base/shown-key.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
@@ -41,6 +42,12 @@ export function partsOf(value: DumpedKey): DumpedParts {
     payload: item.subarray(EXPIRY_BYTES, end),
     digest: hasDigest ? view.getBigUint64(end, true) : undefined,
   };
+}
+
+/** Like `partsOf(value).expiry !== 0n`, but creates no object. */
+export function hasExpiry(value: DumpedKey): boolean {
+  if (!("item" in value)) return value.expiry !== 0n;
+  return (u32At(value.item, 0) | u32At(value.item, 4)) !== 0;
 }
 
 /** The target size of the replies to one pipeline of DUMP commands, in bytes. */

@@ -2,8 +2,9 @@
 // clients. It runs a TableCopy in time slices, and then writes the newest copy of each key.
 
 import type { FileHandle } from "node:fs/promises";
-import { ENCODED_AT } from "../../base/layouts/rdb.ts";
+import { ENCODED_AT, RDB_PART } from "../../base/layouts/rdb.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { view } from "../../link/frame.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { type EncodedValues, ValueBatch } from "../../rdb/value-batch.ts";
 import { OLDEST_VERSION } from "../../rdb/value-types.ts";
@@ -13,6 +14,7 @@ import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { type ExportTarget, forServer } from "../rdb/for-server.ts";
+import type { KeyTally } from "../rdb/key-tally.ts";
 import { PartWriter } from "../rdb/part-writer.ts";
 import type { RdbWriter } from "../rdb/rdb-writer.ts";
 import type { FreeSpace } from "./free-space.ts";
@@ -28,6 +30,8 @@ export interface TableSource {
   readonly folder: string;
   readonly space: FreeSpace;
   readonly target: ExportTarget;
+  /** Counts the keys that are written. */
+  readonly tally: KeyTally;
   /** Throws if the save must not continue. */
   check(): void;
   /** Reports how many keys have been written. */
@@ -86,7 +90,7 @@ async function copyTable(source: TableSource, spools: Spools): Promise<TableCopy
 }
 
 async function writeNewest(
-  { check, count, target }: TableSource,
+  { check, count, target, tally, databases }: TableSource,
   copy: TableCopy,
   { changed, scanned, parts }: Spools,
   writer: RdbWriter,
@@ -106,7 +110,7 @@ async function writeNewest(
         if (copy.isFlushed(record)) continue;
         const run = runIn(record);
         if (run !== undefined) {
-          keys += writeUnchanged(database, run, hasChanges ? known : undefined, writer);
+          keys += writeUnchanged(database, run, hasChanges ? known : undefined, writer, tally);
           continue;
         }
         hasChanges ||= spool === changed;
@@ -116,11 +120,12 @@ async function writeNewest(
         if (!isInParts(record)) {
           writer.key(database, key, expiryTime(expiry), forServer(target, key, record));
           writer.digest(database, key, expiryTime(expiry), record.digest);
+          tally.addKey(database, key, expiryTime(expiry));
           continue;
         }
         for await (const part of parts.partsOf(record, expiryTime(expiry))) {
           check();
-          partWriter.add(database, { key, part });
+          partWriter.add(database, { key, part }, tally);
         }
       }
     }
@@ -128,8 +133,14 @@ async function writeNewest(
   if (recordsRead !== copy.records) {
     throw incomplete(`the temporary files have ${recordsRead} of ${copy.records} records`);
   }
-  if (keys < copy.lastingKeys) {
-    throw incomplete(`the copy has ${keys} keys, but the node had at least ${copy.lastingKeys}`);
+  const lasting = databases.reduce((sum, database) => {
+    const { keys = 0, expires = 0 } = tally.databases.get(database) ?? {};
+    return sum + keys - expires;
+  }, 0);
+  if (lasting < copy.lastingKeys) {
+    throw incomplete(
+      `the copy has ${lasting} keys without an expiry, but the node had at least ${copy.lastingKeys}`,
+    );
   }
   return keys;
 }
@@ -146,6 +157,7 @@ function writeUnchanged(
   { bytes, index }: EncodedValues,
   changed: KnownKeys | undefined,
   writer: RdbWriter,
+  tally: KeyTally,
 ): number {
   writer.select(database);
   const written: number[] = [];
@@ -158,7 +170,14 @@ function writeUnchanged(
     if (changed?.has(database, bytes, keyStart, keyEnd)) {
       writer.parts(bytes.subarray(start, end), OLDEST_VERSION);
       start = next;
-    } else written.push(at);
+    } else {
+      written.push(at);
+      const hasExpiry = bytes[end] === RDB_PART.expiryMs;
+      if (tally.add(database, keyEnd - keyStart, hasExpiry)) {
+        const expiry = hasExpiry ? view(bytes).getBigUint64(end + 1, true) : 0n;
+        tally.sample(bytes.subarray(keyStart, keyEnd), expiry);
+      }
+    }
     end = next;
   }
   writer.parts(bytes.subarray(start, end), OLDEST_VERSION);

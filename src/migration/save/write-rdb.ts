@@ -8,8 +8,11 @@ import type { ServedNode } from "../../doors/served-node.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
+import { expiryTime } from "../../store/far-expiry.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
+import { peekRecord } from "../../store/records.ts";
 import { progressIn } from "../progress.ts";
+import { NO_EXPIRY, NO_KEY } from "../rdb/census-check.ts";
 import { writeAt } from "../rdb/export-file.ts";
 import { type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
 import type { WritableFile } from "../rdb/files.ts";
@@ -104,7 +107,7 @@ function wholeDatabases(
   return {
     databases: sources.flatMap(({ databases }) => databases),
     // The export has run DBSIZE, so a strict member has applied all earlier writes.
-    async write(writer) {
+    async write(writer, tally) {
       const target = settings.get("rdbTarget");
       const { progress } = node;
       const before = progress.done;
@@ -118,11 +121,19 @@ function wholeDatabases(
       count(0);
       for (const source of sources) {
         keys += await writePointInTime(
-          { ...source, runtime, folder, space, target, check, count },
+          { ...source, runtime, folder, space, target, tally, check, count },
           writer,
         );
       }
       return keys;
+    },
+    // A command would count as a hit in the statistics of the node.
+    expiryOf(database, key) {
+      const store = sources.find(({ databases }) => databases.includes(database))?.keyspace.store;
+      if (store === undefined) return undefined;
+      const entry = peekRecord(store, database, store.place(key));
+      if (entry === 0) return NO_KEY;
+      return expiryTime(store.databases[database]!.expiry(entry)) || NO_EXPIRY;
     },
   };
 }

@@ -1,4 +1,4 @@
-// RINGLET ACTIVITY: lets an import find out if other clients have written, through any member.
+// RINGLET ACTIVITY: lets an import or an export find out if keys have changed, through any member.
 
 import { RingletError } from "../../../base/errors.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
@@ -12,6 +12,10 @@ export interface Writers {
   readonly writes: number;
   /** The number of clients in a blocking command. */
   readonly blocked: number;
+  /** Differs after a write from any source, an expiry or an eviction. Release 0.8.0 has none. */
+  readonly changes?: string;
+  /** The numbers of keys in a member's ring databases, and of those with an expiry. */
+  readonly stored?: { readonly rack: string; readonly keys: number; readonly expires: number };
 }
 
 /** The members that are up, by index. A member that has not reported its writers has null. */
@@ -24,14 +28,24 @@ const WRAPPERS: ReadonlySet<string> = new Set(["exec", "ringlet|once", "ringlet|
 const mayWrite = ({ write, reads, facts, fullName }: CommandRow): boolean =>
   write || (facts.group === "scripting" && !reads) || WRAPPERS.has(fullName);
 
-export function writersOf({
-  table,
-  statistics,
-  clients,
-}: Pick<CommandHost, "table" | "statistics" | "clients">): Writers {
+const CHANGE_COUNTERS = ["changes", "expired", "expiredFields", "evicted"] as const;
+
+export function writersOf(
+  host: Pick<CommandHost, "table" | "statistics" | "clients" | "store" | "ring">,
+): Writers {
+  const { table, statistics, clients, store } = host;
   let writes = statistics.memcachedWrites();
   for (const row of table.allRows()) if (mayWrite(row)) writes += statistics.callsOf(row);
-  return { writes, blocked: clients.blocked };
+  const counters = CHANGE_COUNTERS.map((name) => statistics.counter(name));
+  // The records of another node arrive with their stamps, and are not counted as changes.
+  const changes = [...counters, store.kernel.lastStampSeen()].join();
+  const writers = { writes, blocked: clients.blocked, changes };
+  const self = host.ring?.ring.topology.self;
+  if (self === undefined) return writers;
+  const total = (name: "size" | "volatileSize") =>
+    store.databases.reduce((sum, database) => sum + database[name], 0);
+  const rack = `${self.datacenter}/${self.rack}`;
+  return { ...writers, stored: { rack, keys: total("size"), expires: total("volatileSize") } };
 }
 
 export const activity: SessionCommand = subcommand(
@@ -41,7 +55,7 @@ export const activity: SessionCommand = subcommand(
     arity: 2,
     since: "1.0.0",
     summary:
-      "Returns the numbers of write commands and of blocked clients of each member, as JSON.",
+      "Returns the numbers of write commands, blocked clients, changes and keys of each member, as JSON.",
   },
   ({ host, inTransaction, reply }) => {
     const ring = host.ring?.ring;
