@@ -22,6 +22,11 @@ const REASONS = {
 export type Unverified = keyof typeof REASONS;
 export type Difference = "missing" | "different" | "extra";
 
+const AGAINST_FILE = [
+  " against the file",
+  "; the file has no digests, so this does not show that it equals its source",
+] as const;
+
 /** The maximum number of keys that a message names. */
 const MAX_NAMES = 20;
 
@@ -29,6 +34,8 @@ const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "k
 
 export class Verification {
   verified = 0;
+  /** True if the digests were computed from the file, which has none of its source. */
+  isAgainstFile = false;
   readonly #skipped = new Map<Unverified, number>();
   readonly #names: string[] = [];
   #differing = 0;
@@ -63,11 +70,12 @@ export class Verification {
     if (this.verified === 0 && skipped.length === 1) {
       return `; not verified: ${REASONS[skipped[0]![0]][1]}`;
     }
-    const note = `; verified ${keysText(this.verified)}`;
-    if (skipped.length === 0) return note;
+    const [against, limit] = this.isAgainstFile ? AGAINST_FILE : ["", ""];
+    const note = `; verified ${keysText(this.verified)}${against}`;
+    if (skipped.length === 0) return note + limit;
     const total = skipped.reduce((sum, [, count]) => sum + count, 0);
     const reasons = skipped.map(([reason, count]) => `${count} ${REASONS[reason][0]}`);
-    return `${note}, ${total} not verified (${reasons.join(", ")})`;
+    return `${note}, ${total} not verified (${reasons.join(", ")})${limit}`;
   }
 
   /** The number of keys that differ, without their names, for a node's log. */

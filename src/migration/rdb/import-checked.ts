@@ -27,6 +27,8 @@ export interface CheckedOptions {
   readonly needsDefinitions?: boolean;
   /** If true, keys of types that Ringlet does not have are left out instead of refusing the file. */
   readonly skipsUnsupported?: boolean | undefined;
+  /** The number of keys that were removed from the file, although it may have their digests. */
+  readonly removedKeys?: number | undefined;
   readonly loadKernel: LoadKernel;
   /** Called if the summary reports skipped keys. */
   readonly onSkipped?: (() => void) | undefined;
@@ -90,7 +92,7 @@ export async function importChecked(
   if (functions !== "skipped") await loadInEach(nodes, contents.functions, functions);
   const verification = new Verification();
   const sealSum = await writeVerified(checked, node, placement, verification);
-  const fileDifferences = await differencesOfFile(checked, sealSum);
+  const fileDifferences = await differencesOfFile(checked, sealSum, options.removedKeys);
   for (const difference of fileDifferences) verification.differs(...difference);
   onWritten?.(contents);
   const counts = await Promise.all(watches.map((count) => count())).catch(uncheckedImport);
@@ -119,18 +121,15 @@ export async function importChecked(
   return summary + indexes + unsupported.note + verification.note + clocks.note;
 }
 
-/** Writes the keys, and reads them back if the file has digests. Resolves like writeKeys(). */
+/** Writes the keys, and reads them back. Resolves like writeKeys(). */
 async function writeVerified(
   checked: CheckedFile,
   first: NodeConnection,
   placement: Placement,
   verification: Verification,
 ): Promise<bigint> {
-  const { contents, digests } = checked;
-  if (digests.unsealed === digests.listed) {
-    verification.skip("no digest", contents.keys);
-    return writeKeys(checked, first, placement);
-  }
+  const { digests } = checked;
+  verification.isAgainstFile = digests.unsealed === digests.listed && checked.contents.keys > 0;
   const checks = await Promise.all(
     placement.nodes.map((node) =>
       ImportCheck.begin(checked, node, verification, (trial) => writeKeys(trial, node)),
@@ -140,6 +139,7 @@ async function writeVerified(
     if (hasCode(cause, "RDB_BROKE_OFF")) throw cause;
     throw brokeOff("the import was aborted while it examined keys that differ", cause);
   });
+  if (verification.isAgainstFile) return sealSum;
   // These keys equal the file, but nothing says that the file equals its source.
   const unsealed = Math.min(digests.unsealed, verification.verified);
   verification.verified -= unsealed;
@@ -151,19 +151,22 @@ async function writeVerified(
 async function differencesOfFile(
   { file, module, contents, digests }: CheckedFile,
   sealSum: bigint,
+  removedKeys = 0,
 ): Promise<FileDigests["differences"]> {
   const keys = contents.keys + contents.expired + contents.unsupported.total;
   if (!digests.isPresent || digests.describe(keys, sealSum)) return [];
   const check = new SealCheck(file, module);
   while ((await check.step()) === undefined);
-  return (await check.finish())!.differences;
+  const { differences } = (await check.finish())!;
+  const others = differences.filter(([, , how]) => how !== "missing");
+  return differences.length - others.length <= removedKeys ? others : differences;
 }
 
 function notVerified(verification: Verification, isFileDamaged: boolean): ImportError {
   const advice = isFileDamaged
     ? "The file does not match its own digests, so it was changed or written wrongly. All of its keys were imported as they are in the file: export again, or restore these keys from another backup"
     : "The other keys were imported. It is safe to import the file again. If the same keys differ again, report the fault";
-  const what = "the imported data does not equal its source";
+  const what = `the imported data does not equal ${verification.isAgainstFile ? "the file" : "its source"}`;
   const { code, message } = verification.error(what, advice);
   return new ImportError(code, message, `${what}: ${verification.differenceCount}`);
 }

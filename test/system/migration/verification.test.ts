@@ -267,7 +267,7 @@ it("says why an import or an export is not verified", async () => {
   );
   expect(await exportFrom(node, plain)).toMatch(/; not verified: the file has no digests$/);
   expect(await importInto(await startStandalone(), plain)).toMatch(
-    /^imported 4 keys .*; not verified: the file has no digests$/,
+    /^imported 4 keys .*; verified 4 keys against the file; the file has no digests, so this does not show that it equals its source$/,
   );
 });
 
@@ -552,7 +552,9 @@ describe("SAVE", () => {
     const earlier = readFileSync(join(dir, "dump.rdb"));
     onTestFinished(() => void vi.restoreAllMocks());
     vi.spyOn(ValueBatch.prototype, "add").mockReturnValueOnce(0);
-    await expect(node.client.save()).rejects.toThrow("has 3 keys, but the node had at least 4");
+    await expect(node.client.save()).rejects.toThrow(
+      "has 3 keys without an expiry, but the node had at least 4",
+    );
     expect(readFileSync(join(dir, "dump.rdb"))).toEqual(earlier);
   });
 });
