@@ -154,6 +154,8 @@ export { linkAddress, linkFlushed, linkSetFlags, linkSettle } from "./kernel/rin
 export { linkSeal } from "./kernel/ring/links/outbox";
 export { peerFeed, peerResume } from "./kernel/ring/replica/peer-feed";
 export { hostApply, hostMint, lastStampSeen, linkRequest, peerAnswer } from "./kernel/ring/port";
+export { isValidState } from "./kernel/merge/state-format";
+export { isStreamElement } from "./kernel/types/stream-elements";
 export { dnodeAnswer, dnodeAnswers } from "./kernel/ring/dynomite/dnode-answers";
 export { dnodeClose, dnodeNextId, dnodeOpen } from "./kernel/ring/dynomite/dnode-links";
 export { dnodeRequests } from "./kernel/ring/dynomite/dnode-requests";

@@ -93,6 +93,12 @@ export interface ReadOptions<Run> {
   readonly onField?: ((name: string, value: Uint8Array, database: number) => void) | undefined;
 }
 
+export class UnreadableValueError extends RdbError {
+  constructor(key: Uint8Array, cause: RdbError) {
+    super(cause.code, `the key ${shownKey(key)} cannot be read: ${cause.message}`);
+  }
+}
+
 /** The parts that belong to the key that follows them. */
 const BEFORE_KEY: ReadonlySet<number> = new Set([
   PART.expiryMs,
@@ -217,7 +223,17 @@ function readKey(input: RdbInput, head: KeyHead, version: number): FilePart {
     return { ...head, kind: "module", contents, valueStart };
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
-    throw new RdbError(error.code, `the key ${shownKey(key)} cannot be read: ${error.message}`);
+    throw new UnreadableValueError(key, error);
+  }
+}
+
+/** Skips the parts that belong to the next key, and returns the type of its value. */
+export function passBeforeKey(input: RdbInput): number {
+  for (;;) {
+    const part = input.u8();
+    if (!BEFORE_KEY.has(part)) return part;
+    if (part === PART.idle) input.length();
+    else input.take(part === PART.expiryMs ? 8 : part === PART.expirySeconds ? 4 : 1);
   }
 }
 

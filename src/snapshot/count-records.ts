@@ -14,6 +14,7 @@ import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
 export async function countRecords(
   codec: Pick<RespRequestFace, "parseRequests">,
   stream: StreamBytes,
+  check: (frame: Uint8Array, anyState: boolean) => void = checkRecord,
 ): Promise<number> {
   let count = 0;
   if (kindOf(await beginningOf(stream)) === "commands") {
@@ -23,7 +24,7 @@ export async function countRecords(
   const anyState = await hasMergeStates(stream);
   for await (const frames of readFrames(stream)) {
     for (const frame of frames) {
-      checkRecord(frame, anyState);
+      check(frame, anyState);
       if (!continuesValue(frame)) count++;
     }
   }

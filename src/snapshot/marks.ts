@@ -18,9 +18,9 @@ import { RingletError } from "../base/errors.ts";
 import { AUX, FRAME_AT } from "../base/layouts/frames.ts";
 import { STATE_AT } from "../base/layouts/merge-states.ts";
 import { u32At } from "../base/little-endian.ts";
-import { shownKey } from "../base/shown-key.ts";
 import { decodeWrite, FRAME, FRAME_BYTES, frameHead, newFrame, view } from "../link/frame.ts";
 import type { SnapshotRequest } from "./snapshot.ts";
+import { UnreadableKey } from "./unreadable-key.ts";
 
 interface OfKey {
   readonly database: number;
@@ -259,10 +259,10 @@ export class PartCount {
   }
 }
 
-export const missingPart = ({ database, key }: OfKey, reason: string): RingletError =>
-  new RingletError(
-    "BAD_FRAME",
-    `the key ${shownKey(key)} of database ${database} is incomplete: ${reason}`,
-  );
+/** The methods with which the reader of a stream checks its parts. */
+export type PartCheck = Pick<PartCount, "count" | "countFrame" | "take" | "end">;
+
+export const missingPart = (place: OfKey, reason: string): UnreadableKey =>
+  new UnreadableKey(place, `is incomplete: ${reason}`);
 
 const badMark = (): RingletError => new RingletError("BAD_FRAME", "a mark is invalid");

@@ -99,12 +99,20 @@ export class PlainRecords {
   #emptyStore(): EmbeddedStore {
     const { runtime, loadRingKernel } = this.#parts;
     this.#kernel ??= loadRingKernel();
-    const options = { tombstones: true, maxBulkBytes: MAX_VALUE_BYTES };
-    const store = new EmbeddedStore(this.#kernel, runtime.randomBytes(16), options);
-    store.useRingFormat();
-    store.setNow(runtime.now());
-    return store;
+    return privateTable(this.#kernel, runtime);
   }
+}
+
+/** Creates an empty table for merge states in an instance of kernel.wasm. */
+export function privateTable(
+  kernel: KernelExports,
+  runtime: Pick<Runtime, "now" | "randomBytes">,
+): EmbeddedStore {
+  const options = { tombstones: true, maxBulkBytes: MAX_VALUE_BYTES };
+  const store = new EmbeddedStore(kernel, runtime.randomBytes(16), options);
+  store.useRingFormat();
+  store.setNow(runtime.now());
+  return store;
 }
 
 /**

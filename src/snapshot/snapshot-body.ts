@@ -10,7 +10,14 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { sameBytes } from "../base/same-bytes.ts";
-import { decodeFloor, decodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
+import {
+  decodeFloor,
+  decodeWrite,
+  FRAME,
+  FRAME_FLAG,
+  frameHead,
+  type WriteFrame,
+} from "../link/frame.ts";
 import { FrameSplitter } from "../link/frame-splitter.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
@@ -18,10 +25,11 @@ import { decodeHashState } from "../store/replication/hash-state.ts";
 import { stampFrom } from "../store/replication/stamp.ts";
 import { readElements } from "./collection-elements.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { decodeMark, isMark, PartCount } from "./marks.ts";
+import { decodeMark, isMark, type PartCheck, PartCount } from "./marks.ts";
 import { checkState } from "./merge-states.ts";
 import { beginningOf, type StreamBytes } from "./snapshot.ts";
 import { TURN_BYTES } from "./turns.ts";
+import { readingKey } from "./unreadable-key.ts";
 
 /** The magic bytes at the start of a record stream. */
 export const BODY_HEAD: Uint8Array = Uint8Array.of(...new TextEncoder().encode("RINGLET"), 1);
@@ -50,15 +58,18 @@ export async function hasMergeStates(stream: StreamBytes): Promise<boolean> {
  * or a part of a value is missing.
  */
 export const readFrames = (stream: StreamBytes): AsyncGenerator<readonly Uint8Array[]> =>
-  framesOf(stream, false);
+  framesOf(stream, false, new PartCount());
 
 /** Like readFrames(), but also yields the marks, which are valid. */
-export const readMarkedFrames = (stream: StreamBytes): AsyncGenerator<readonly Uint8Array[]> =>
-  framesOf(stream, true);
+export const readMarkedFrames = (
+  stream: StreamBytes,
+  parts: PartCheck = new PartCount(),
+): AsyncGenerator<readonly Uint8Array[]> => framesOf(stream, true, parts);
 
 async function* framesOf(
   stream: StreamBytes,
   withMarks: boolean,
+  parts: PartCheck,
 ): AsyncGenerator<readonly Uint8Array[]> {
   if (stream.size === 0) return;
   const head = new Uint8Array(BODY_HEAD.length);
@@ -69,7 +80,6 @@ async function* framesOf(
   // Limit frames to the stream's size, so that a false length cannot allocate more memory than
   // that.
   const splitter = new FrameSplitter(stream.size);
-  const parts = new PartCount();
   let isMarked = false;
   const take = (frame: Uint8Array) => {
     const isRecord = !isMarked || !isMark(frame);
@@ -136,25 +146,30 @@ export function checkRecord(frame: Uint8Array, anyState = false): void {
   }
 }
 
-function readRecord(frame: Uint8Array, anyState: boolean): void {
+/** Like checkRecord(), but throws UnreadableKey if the key is known, and otherwise RingletError. */
+export function readRecord(frame: Uint8Array, anyState: boolean): void {
   switch (frameHead(frame).type) {
     case FRAME.floor:
       decodeFloor(frame);
       return;
     case FRAME.write: {
       const write = decodeWrite(frame);
-      const { flags, stamp, node, expiry, value } = write;
-      // The contents of a Redis stream are validated by the kernel when it applies the record.
-      if (hasElements(frame)) {
-        if (value[0] !== KIND.stream) readElements(frame, write);
-      } else if ((flags & FRAME_FLAG.object) !== 0) {
-        if (anyState) checkState(value);
-        else decodeHashState(value, stampFrom(stamp, node), Number(expiry));
-      }
+      readingKey(write, () => checkValue(frame, write, anyState));
       return;
     }
     default:
       throw new RingletError("BAD_FRAME", "it is neither a record nor a floor");
+  }
+}
+
+function checkValue(frame: Uint8Array, write: WriteFrame, anyState: boolean): void {
+  const { flags, stamp, node, expiry, value } = write;
+  // The contents of a Redis stream are validated by the kernel when it applies the record.
+  if (hasElements(frame)) {
+    if (value[0] !== KIND.stream) readElements(frame, write);
+  } else if ((flags & FRAME_FLAG.object) !== 0) {
+    if (anyState) checkState(value);
+    else decodeHashState(value, stampFrom(stamp, node), Number(expiry));
   }
 }
 

@@ -1,15 +1,18 @@
-// Writes a snapshot file, and reads each stream back to check it against its digests before the file
+// Writes a snapshot file, and reads each stream back to validate it and to check its digests before the file
 // replaces an earlier one. A stream is checked while the node prepares the next.
 
 import { setImmediate } from "node:timers/promises";
+import { hasCode, RingletError } from "../../base/errors.ts";
 import { Verification } from "../../digest/verification.ts";
 import { checkDigests } from "../../snapshot/check/check-digests.ts";
 import { NOTHING_TAKEN, type StreamBytes, type StreamSink } from "../../snapshot/snapshot.ts";
 import type { Parts } from "./channel-parts.ts";
+import { ExportedContents } from "./exported-contents.ts";
 import { SnapshotReader, SnapshotWriter, type StreamPlace } from "./file.ts";
 
 export class CheckedWriter {
   readonly verification = new Verification();
+  readonly contents = new ExportedContents();
   /** The number of records or commands in the streams that have been checked. */
   records = 0;
   readonly #parts: Parts;
@@ -62,10 +65,11 @@ export class CheckedWriter {
     await this.#checks;
     if (this.#failure !== undefined) throw this.#failure;
     if (!this.verification.hasFailed) return;
-    throw this.verification.error(
-      "the snapshot does not match the node's data",
-      `${this.#path} was not written, and an earlier file is unchanged. Export again, or export an RDB file`,
-    );
+    throw this.verification.error("the snapshot does not match the node's data", this.#outcome);
+  }
+
+  get #outcome(): string {
+    return `${this.#path} was not written, and an earlier file is unchanged. Export again, or export an RDB file`;
   }
 
   /** Gives the file its final name. checked() must have resolved. */
@@ -90,8 +94,14 @@ export class CheckedWriter {
     const opening = cipher === undefined ? { allowPlain: true } : { cipher };
     const reader = new SnapshotReader(this.#writer.temporaryPath, codec, opening);
     try {
-      const count = await checkDigests(codec, reader.streamAt(place), this.verification, pause);
+      const stream = reader.streamAt(place);
+      const count = await checkDigests(codec, stream, this.verification, pause, this.contents);
       this.records += count;
+    } catch (error) {
+      if (!hasCode(error, "ENTROPY_BAD_RECORD")) throw error;
+      const [finding] = error.message.split("; nothing of the stream");
+      const message = `the file could not be imported, because ${finding}. ${this.#outcome}`;
+      throw new RingletError("VERIFICATION_FAILED", message, { cause: error });
     } finally {
       reader.close();
     }

@@ -2,7 +2,7 @@
 
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Codec } from "../../codec/codec.ts";
-import { decodeFloor, type FloorFrame, FRAME } from "../../link/frame.ts";
+import { decodeFloor, decodeWrite, type FloorFrame, FRAME } from "../../link/frame.ts";
 import { kindOf } from "../../snapshot/any-snapshot.ts";
 import {
   type Command,
@@ -13,12 +13,14 @@ import {
 import { decodeMark, digestsIn, isMark, type Mark } from "../../snapshot/marks.ts";
 import { beginningOf, type StreamBytes } from "../../snapshot/snapshot.ts";
 import {
-  checkRecord,
+  checkingRecords,
   hasMarks,
   hasMergeStates,
   readMarkedFrames,
 } from "../../snapshot/snapshot-body.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
+import type { FaultyKeys } from "./faulty-keys.ts";
+import { RecordValidator } from "./record-validator.ts";
 
 /** The commands that delete or displace keys without naming them. */
 export const FLUSH_COMMANDS: ReadonlySet<string> = new Set(["flushall", "flushdb", "swapdb"]);
@@ -26,18 +28,23 @@ export const FLUSH_COMMANDS: ReadonlySet<string> = new Set(["flushall", "flushdb
 const ANY_STAMP = 2n ** 64n - 1n;
 
 export class FileSurvey {
+  readonly faults: FaultyKeys;
   readonly #codec: Codec;
+  readonly #validator = new RecordValidator();
   /** The newest flush of each database. */
   readonly floors = new Map<number, FloorFrame>();
   hasFlushCommands = false;
   hasRecords = false;
   hasMarks = false;
+  /** False also for the commands of a backend, which have marks. */
+  hasDigests = false;
   /** The number of keys with a digest. */
   digests = 0;
   /** The reason, if the file was salvaged from a member that may have lacked data. */
   incomplete: string | undefined;
 
-  constructor(codec: Codec) {
+  constructor(codec: Codec, faults: FaultyKeys) {
+    this.faults = faults;
     this.#codec = codec;
   }
 
@@ -48,18 +55,26 @@ export class FileSurvey {
     const [isMarked, anyState] = [hasMarks(head), await hasMergeStates(stream)];
     this.hasRecords = true;
     this.hasMarks ||= isMarked;
-    for await (const frames of readMarkedFrames(stream)) {
+    for await (const frames of readMarkedFrames(stream, this.faults.partCheck())) {
       for (const frame of frames) {
         if (isMarked && isMark(frame)) this.#noteMark(decodeMark(frame));
-        else checkRecord(frame, anyState);
+        else checkingRecords(() => this.#checkRecord(frame, anyState));
         if (frame[FRAME_AT.type] === FRAME.floor) this.#noteFloor(decodeFloor(frame));
       }
     }
   }
 
+  #checkRecord(frame: Uint8Array, anyState: boolean): void {
+    try {
+      if (this.#validator.check(frame, anyState)) this.faults.addRepaired(decodeWrite(frame));
+    } catch (error) {
+      this.faults.skip(error);
+    }
+  }
+
   async #readCommands(stream: StreamBytes): Promise<void> {
     let database = 0;
-    for await (const items of readMarkedCommands(this.#codec, stream)) {
+    for await (const items of readMarkedCommands(this.#codec, stream, this.faults.partCheck())) {
       for (const item of items) {
         if ("type" in item) this.#noteMark(item);
         // The names of interest have 6 to 8 letters.
@@ -91,6 +106,10 @@ export class FileSurvey {
   #noteMark(mark: Mark): void {
     this.hasMarks = true;
     if (mark.type === "incomplete") this.incomplete ??= mark.reason;
-    if (mark.type === "digests") for (const _ of digestsIn(mark)) this.digests++;
+    if (mark.type !== "digests") return;
+    this.hasDigests = true;
+    const { database } = mark;
+    for (const { key } of digestsIn(mark))
+      if (!this.faults.isSkipped({ database, key })) this.digests++;
   }
 }

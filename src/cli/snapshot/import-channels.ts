@@ -16,7 +16,7 @@ import type { Parts } from "./channel-parts.ts";
  */
 export async function askChannels(
   channels: readonly HostPort[],
-  question: AsyncIterable<Uint8Array>,
+  question: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   parts: Parts,
 ): Promise<(ImportCounts | undefined)[]> {
   const file = await temporaryFile((path) => writeFile(path, question, { mode: 0o600 }));

@@ -43,7 +43,6 @@ export async function planFlushes(
   parts: Parts,
 ): Promise<FlushPlan> {
   const plan = { skips: false, deleted: 0, note: "", older: new Set<HostPort>() };
-  if (survey.floors.size === 0 && !survey.hasMarks) return plan;
   const floors = choice === "skip" ? [] : [...survey.floors.values()].map(encodeFloor);
   const item = (frame: Uint8Array) =>
     parts.codec.writeRequest([concat([Uint8Array.of(FRAME_PREFIX), frame])]);

@@ -3,26 +3,46 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { Verification } from "../../digest/verification.ts";
+import type { AddedDigests } from "../../snapshot/check/added-digests.ts";
 import { checkDigests } from "../../snapshot/check/check-digests.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
 import type { FileSurvey } from "./file-survey.ts";
+import { withDigests } from "./import-digests.ts";
 
 /** The number of streams whose differences are named. */
 const MAX_REPORTS = 3;
 const MISMATCH = /^the receiver says VERIFICATION_FAILED: (.*?)\.?$/s;
 
+type Survey = Pick<FileSurvey, "digests" | "hasDigests">;
+
 export class ImportVerification {
-  readonly #survey: FileSurvey;
+  readonly #survey: Survey;
   readonly #codec: Codec;
   /** The result of comparing the file with its own digests, and the indexes of the streams in it. */
   readonly #ofFile = new Verification();
   readonly #checked = new Set<number>();
   readonly #reports: string[] = [];
+  /** The digests that were computed for the streams of a file without any, by index. */
+  readonly #added = new Map<number, AddedDigests | undefined>();
 
-  constructor(survey: FileSurvey, codec: Codec) {
+  constructor(survey: Survey, codec: Codec) {
     this.#survey = survey;
     this.#codec = codec;
+  }
+
+  /** Calls `send` with the stream of an index, and adds digests if it needs them and the receiver reads them. */
+  send(
+    index: number,
+    stream: StreamBytes,
+    readsMarks: boolean,
+    send: (stream: StreamBytes) => Promise<TakenStream>,
+  ): Promise<TakenStream> {
+    if (this.#survey.hasDigests || !readsMarks || stream.size === 0) return send(stream);
+    return withDigests(stream, this.#codec, (marked, added) => {
+      this.#added.set(index, added);
+      return send(marked);
+    });
   }
 
   /**
@@ -72,10 +92,13 @@ export class ImportVerification {
    * `hasOlder` if a receiver cannot verify. Throws RingletError if keys are not accounted for.
    */
   note(counts: ImportCounts = {}, { isShare = false, hasOlder = false }): string {
-    const { digests, hasMarks, hasRecords } = this.#survey;
     const result = new Verification();
-    // The commands of a backend have marks, but no digests.
-    if (digests === 0 && !(hasMarks && hasRecords)) result.skip("no digest");
+    const added = [...this.#added.values()].filter((counts) => counts !== undefined);
+    const digests = added.reduce((sum, { listed }) => sum + listed, this.#survey.digests);
+    result.isAgainstFile = !this.#survey.hasDigests;
+    if (result.isAgainstFile && added.length === 0) result.skip("no digest");
+    for (const { unlisted } of added) result.skip("no digest", unlisted);
+    const hasUnread = added.length > 0 && added.length < this.#added.size;
     const unanswered = isShare ? 0 : digests - keysIn(counts);
     if (unanswered > 0 && !hasOlder) {
       throw new RingletError(
@@ -91,7 +114,7 @@ export class ImportVerification {
     result.skip("unsupported", (counts.unsupported ?? 0) + Math.max(0, unanswered));
     // Members whose ranges overlap have read some keys twice.
     result.verified = Math.max(0, (counts.verified ?? 0) + Math.min(0, unanswered));
-    return result.note;
+    return result.note + (hasUnread ? "; some streams were not read back" : "");
   }
 }
 

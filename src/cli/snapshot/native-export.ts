@@ -1,6 +1,8 @@
-import { RingletError } from "../../base/errors.ts";
+import { hasCode, RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
+import { type Census, censusBefore } from "../../migration/rdb/census.ts";
+import { checkCensus, UNCOUNTED_NOTE } from "../../migration/rdb/census-check.ts";
 import { scratchFiles } from "../../runtime/node/disk/scratch-file.ts";
 import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
@@ -52,6 +54,8 @@ export async function exportTo(
   try {
     const cluster = options.salvages ? undefined : await findMembers(options, { codec, progress });
     await withConnection(options, { codec, progress }, migration.run);
+    const census = options.salvages ? undefined : await takeCensus(options, parts);
+    if (cluster !== undefined && cluster.members.length > 1) writer.contents.expectRepeats();
     const listener = await tcpTransport().listen(options.receiveAt, (stream) =>
       receiver.accept(stream),
     );
@@ -80,10 +84,18 @@ export async function exportTo(
         );
       }
       await writer.checked();
+      const { tally, hasDigests } = writer.contents;
+      const isCounted = census !== undefined && (hasDigests || writer.records === 0);
+      const countNote = isCounted
+        ? await withConnection(options, parts, (node) =>
+            checkCensus(node, census, tally, { isOfMember: cluster === undefined }),
+          )
+        : "";
       writer.finish();
       const from = cluster === undefined ? "" : ` from ${membersText(cluster)}`;
       const notes = [
         writer.verification.note,
+        census || options.salvages || !hasDigests ? countNote : UNCOUNTED_NOTE,
         options.salvages ? INCOMPLETE_NOTE : "",
         ...(await Promise.all(DEFINITIONS.map((kind) => omissionNote(options, kind)))),
         cluster ? "" : await shareNote(options),
@@ -98,6 +110,18 @@ export async function exportTo(
     await writer.abandon();
     throw error;
   }
+}
+
+/** Resolves to undefined for a backend, and for a user that may not count the keys. */
+function takeCensus(options: SnapshotOptions, parts: Parts): Promise<Census | undefined> {
+  return withConnection(options, parts, async (node) => {
+    // The snapshot itself reports a cluster that is unavailable, and does not wait for it.
+    node.outages.maxMs = 0;
+    return (await node.hasBackend()) ? undefined : await censusBefore(node);
+  }).catch((error: unknown) => {
+    if (hasCode(error, "RDB_REFUSED")) return undefined;
+    throw error;
+  });
 }
 
 /** Matches the failures of an export that come from missing members. */

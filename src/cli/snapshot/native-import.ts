@@ -2,12 +2,12 @@
 
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
-import { Verification } from "../../digest/verification.ts";
 import type { Progress } from "../../migration/progress.ts";
 import type { ImportSource } from "../../migration/rdb/import-source.ts";
 import type { RdbFile } from "../../migration/rdb/rdb-file.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
+import { FLUSH_QUESTION_HEAD } from "../../snapshot/flush-question.ts";
 import { withoutMarks } from "../../snapshot/old-senders/unmarked-stream.ts";
 import {
   addTaken,
@@ -16,8 +16,10 @@ import {
   type StreamSource,
   type TakenStream,
 } from "../../snapshot/snapshot.ts";
+import { UnreadableKey } from "../../snapshot/unreadable-key.ts";
 import { CannotAskError } from "../refusals.ts";
 import { membersText, type Parts, streamsText } from "./channel-parts.ts";
+import { FaultyKeys } from "./faulty-keys.ts";
 import { SnapshotReader } from "./file.ts";
 import { FileSurvey } from "./file-survey.ts";
 import { askChannels, importStream, streamOfFile } from "./import-channels.ts";
@@ -54,15 +56,24 @@ export async function importSnapshot(options: SnapshotOptions, parts: Parts): Pr
   });
   try {
     // Validate the whole file before sending any of it.
-    const survey = new FileSurvey(codec);
+    const survey = new FileSurvey(codec, new FaultyKeys(options.skipsUnreadable));
     const bytes = await source.check(
       (done, total) => parts.progress.count("checking the file", done, total, "bytes"),
-      (stream) => survey.read(stream),
+      (stream) => survey.read(stream).catch(withSkipAdvice),
     );
-    return await importChecked({ source, bytes, survey }, options, parts);
+    const mended = survey.faults.mended(source, codec);
+    return await importChecked({ source: mended, bytes, survey }, options, parts);
   } finally {
     source.close();
   }
+}
+
+function withSkipAdvice(error: unknown): never {
+  if (!(error instanceof EntropyError && error.cause instanceof UnreadableKey)) throw error;
+  const advice = "nothing was imported. To import the other keys, add --skip-unreadable";
+  throw new EntropyError("ENTROPY_BAD_RECORD", `${error.cause.message}; ${advice}`, {
+    cause: error,
+  });
 }
 
 async function importChecked(
@@ -84,8 +95,10 @@ async function importChecked(
     const count = progressOf(parts.progress, step, bytes);
     let sent: Sent = { streams: 0, taken: NOTHING_TAKEN };
     for await (const stream of source.streams(ENTROPY.maxSnapshotBytes)) {
-      const adapted = count(await adaptedFor(to, stream, flushes, parts));
-      const taken = await verification.take(sent.streams, stream, importStream(to, adapted, parts));
+      const adapted = await adaptedFor(to, stream, flushes, parts);
+      const send = (marked: StreamBytes) => importStream(to, count(marked, stream.size), parts);
+      const verdict = verification.send(sent.streams, adapted, !flushes.older.has(to), send);
+      const taken = await verification.take(sent.streams, stream, verdict);
       sent = { streams: sent.streams + 1, taken: addTaken(sent.taken, taken ?? NOTHING_TAKEN) };
     }
     results.push(requireAccepted(sent, to));
@@ -105,6 +118,7 @@ async function importChecked(
     line +
     storageNotes(all, flushes) +
     verified +
+    survey.faults.note +
     (incomplete ?? "") +
     olderTargetNote(all, flushes)
   );
@@ -165,12 +179,12 @@ export async function importAof(
     const { requireSafeUnchanged } = await import("../../migration/aof/unchanged-file.ts");
     const { file } = source.parts[0]!;
     requireSafeUnchanged(file, Date.now());
-    return sendCommands(file, options, parts);
+    return sendCommands(file, false, options, parts);
   };
   if (replayed === undefined) return sendUnchanged();
   try {
     await requireFit([streamOfFile(replayed.file)], replayed.file.size, [options.to], parts);
-    return (await sendCommands(replayed.file, options, parts)) + replayNotes(replayed);
+    return (await sendCommands(replayed.file, true, options, parts)) + replayNotes(replayed);
   } catch (error) {
     if (isPlain && error instanceof Error && LACKS_CHUNKS.test(error.message))
       return sendUnchanged();
@@ -180,30 +194,43 @@ export async function importAof(
   }
 }
 
-async function sendCommands(file: RdbFile, { to }: SnapshotOptions, parts: Parts): Promise<string> {
-  const counted = progressOf(parts.progress, "importing", file.size)(streamOfFile(file));
-  const sent = requireAccepted({ streams: 1, taken: await importStream(to, counted, parts) }, to);
-  const verification = new Verification();
-  verification.skip("no digest");
-  return lineOfOne(sent, to) + verification.note;
+/** The keys are read back if the file is the result of a replay, and not a history of commands. */
+async function sendCommands(
+  file: RdbFile,
+  isResult: boolean,
+  { to }: SnapshotOptions,
+  parts: Parts,
+): Promise<string> {
+  const stream = streamOfFile(file);
+  const count = progressOf(parts.progress, "importing", file.size);
+  const verification = new ImportVerification(NO_DIGESTS, parts.codec);
+  const [answer] = isResult ? await askChannels([to], [FLUSH_QUESTION_HEAD], parts) : [];
+  const send = (marked: StreamBytes) => importStream(to, count(marked, file.size), parts);
+  const verdict = verification.send(0, stream, answer !== undefined, send);
+  const taken = (await verification.take(0, stream, verdict)) ?? NOTHING_TAKEN;
+  verification.requireEqual();
+  const sent = requireAccepted({ streams: 1, taken }, to);
+  return lineOfOne(sent, to) + verification.note(taken.counts, {});
 }
+
+const NO_DIGESTS = { digests: 0, hasDigests: false };
 
 /**
  * Returns a function that makes each of consecutive streams report how much has been read. `total` is
- * the sum of their sizes.
+ * the sum of their sizes in the file, which differ from those that are sent.
  */
 function progressOf(progress: Progress, step: string, total: number) {
   let earlier = 0;
-  return (stream: StreamBytes): StreamBytes => {
+  return (stream: StreamBytes, fileBytes = stream.size): StreamBytes => {
     const start = earlier;
-    earlier += stream.size;
+    earlier += fileBytes;
     return {
       size: stream.size,
       async *pieces() {
         let done = start;
         for await (const piece of stream.pieces()) {
           done += piece.length;
-          progress.count(step, done, total, "bytes");
+          progress.count(step, Math.min(done, start + fileBytes), total, "bytes");
           yield piece;
         }
       },

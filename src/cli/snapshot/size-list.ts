@@ -11,7 +11,7 @@ import { Scale } from "../../migration/scale.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { loadKernel, loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
 import { kindOf } from "../../snapshot/any-snapshot.ts";
-import { nameOf, readCommands, selected } from "../../snapshot/commands/read-commands.ts";
+import { keyOf, nameOf, readCommands, selected } from "../../snapshot/commands/read-commands.ts";
 import { formatOfRecord } from "../../snapshot/needed-formats.ts";
 import { PlainRecords } from "../../snapshot/plain-records.ts";
 import { MEASURES, SIZE_LIST_HEAD } from "../../snapshot/size-list-head.ts";
@@ -86,8 +86,7 @@ async function* writesOf(stream: StreamBytes, codec: Codec): AsyncGenerator<Writ
     const writes: Write[] = [];
     for (const command of commands) {
       const name = nameOf(command);
-      // Of the commands in a snapshot, only XGROUP has its key after a subcommand.
-      const key = command[name === "xgroup" ? 2 : 1];
+      const key = keyOf(name, command);
       if (name === "select") database = selected(command);
       else if (key !== undefined && name !== "function") {
         const index = database;

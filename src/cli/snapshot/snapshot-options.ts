@@ -38,6 +38,7 @@ export interface SnapshotOptions extends NodeAccess {
   readonly target: ExportTarget | undefined;
   readonly skipsFunctions: boolean;
   readonly skipsUnsupported: boolean;
+  readonly skipsUnreadable: boolean;
   /** For import: what happens to the flushes in a native or command snapshot. */
   readonly flush: FlushChoice | undefined;
   /** For export: whether to write the data of one member that may be behind. */
@@ -111,6 +112,7 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
     target: target && readChoice(target, EXPORT_TARGETS),
     skipsFunctions,
     skipsUnsupported,
+    skipsUnreadable: false,
     flush: flush && readChoice(flush, FLUSH_CHOICES),
     salvages,
     settings,

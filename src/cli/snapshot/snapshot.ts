@@ -7,7 +7,9 @@ import { Progress } from "../../migration/progress.ts";
 import { openSource } from "../../migration/rdb/import-source.ts";
 import { NoAnswerError, type NodeConnection } from "../../migration/rdb/node-connection.ts";
 import { clocksFrom } from "../../migration/rdb/target-clock.ts";
+import type { ReadableCopy } from "../../migration/rdb/unreadable-keys.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
+import { UnreadableValueError } from "../../rdb/read-file.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { looksLikeTicket } from "../../server/tickets/tickets.ts";
@@ -121,30 +123,47 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
     return summary + (await clockNote(options));
   }
   const { checkRdb, importRdb, withAdvice } = await import("../../migration/rdb/import-rdb.ts");
+  let copy: ReadableCopy | undefined;
   try {
     if (options.flush !== undefined) {
       throw new UsageError(
         `--flush is for native and command snapshots. ${options.file} is a file of Redis, whose import never flushes the target`,
       );
     }
-    const checked = await checkRdb(source, progress);
+    const checked = await checkRdb(source, progress).catch(async (error: unknown) => {
+      if (!(error instanceof UnreadableValueError) || source.hasManifest) throw error;
+      if (!options.skipsUnreadable) throw new RdbError(error.code, error.message + SKIP_ADVICE);
+      const { withoutUnreadable } = await import("../../migration/rdb/unreadable-keys.ts");
+      copy = await withoutUnreadable(source.parts[0]!.file);
+      const parts = [{ ...source.parts[0]!, file: copy.file }];
+      const rest = await checkRdb({ ...source, parts }, progress);
+      if (rest !== undefined) return rest;
+      throw new RdbError(
+        error.code,
+        `${error.message}. The keys of an append-only file cannot be skipped`,
+      );
+    });
     const isRdb = checked !== undefined && !source.hasManifest;
     if (options.prefersChannel && !isRdb)
       return await importAof(source, options, channelOf(options, progress));
     return await withConnection(options, { codec, progress }, async (node) => {
       await enableFailover(node, options, codec);
       const functions = options.skipsFunctions ? "skipped" : "optional";
-      const how = { codec, functions, skipsUnsupported: options.skipsUnsupported } as const;
-      if (options.web === undefined) return importRdb(source, checked, node, how);
-      await requireMemoryReport(node);
-      return (await importRdb(source, checked, node, how)) + LEFT_OUT;
+      const { skipsUnsupported, web } = options;
+      const how = { codec, functions, skipsUnsupported, removedKeys: copy?.skipped } as const;
+      if (web !== undefined) await requireMemoryReport(node);
+      const summary = await importRdb(source, checked, node, how);
+      return summary + (copy?.note ?? "") + (web === undefined ? "" : LEFT_OUT);
     });
   } catch (error) {
     throw withAdvice(error, source.path, options.prefersChannel ? undefined : "--skip-unsupported");
   } finally {
     for (const { file } of source.parts) file.close();
+    copy?.file.close();
   }
 }
+
+const SKIP_ADVICE = ". To import the other keys, add --skip-unreadable";
 
 /** Without these fields of INFO, an import could not tell whether the data fits. */
 async function requireMemoryReport(first: NodeConnection): Promise<void> {

@@ -2,7 +2,9 @@
 
 import { CHUNK_BYTES } from "../../rdb/bloom/commands.ts";
 import { filterBytesOf } from "../../rdb/module-values.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
+import { UnreadableValueError } from "../../rdb/read-file.ts";
 import { readStream } from "../../rdb/read-stream.ts";
 import { readElements } from "../../rdb/read-value.ts";
 import type { SearchCommand } from "../../rdb/search-commands.ts";
@@ -94,9 +96,12 @@ export async function lookThrough(
     if (slice.isOver) await slice.next();
     progress.count("checking the file", input.position, input.position + input.left, "bytes");
     if (part.is === "keys") addRun(contents, part);
-    else if (part.is === "key")
-      addKey(contents, part, await sizeOfValue(file, input, part, now, slice), now);
-    else if (part.is === "functions") contents.functions.push(part.code.slice());
+    else if (part.is === "key") {
+      const size = await sizeOfValue(file, input, part, now, slice).catch((error: unknown) => {
+        throw error instanceof RdbError ? new UnreadableValueError(part.key, error) : error;
+      });
+      addKey(contents, part, size, now);
+    } else if (part.is === "functions") contents.functions.push(part.code.slice());
     else if (part.is === "search") contents.searchCommands.push(part.command);
     else if (part.is === "facts of a module") contents.modules.add(part.module);
     else if (hasPassed(part.expiry, now)) contents.expired++;

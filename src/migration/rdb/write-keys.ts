@@ -6,6 +6,7 @@
 // after its repetition.
 
 import { latin1 } from "../../base/latin1.ts";
+import { shownKey } from "../../base/shown-key.ts";
 import { digestOfEncoded } from "../../rdb/digest-value.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import type { CommandFailure } from "../../snapshot/commands/command-runner.ts";
@@ -228,7 +229,7 @@ class KeyWriter {
     return true;
   }
 
-  #brokeOff(node: NodeConnection, { name, reason }: CommandFailure): ImportError {
+  #brokeOff(node: NodeConnection, { name, key, reason }: KeyFailure): ImportError {
     const { nodes } = this.#placement;
     const { keys } = this.#checked.contents;
     const complete = this.#batches
@@ -237,11 +238,17 @@ class KeyWriter {
     const where = nodes.length === 1 ? "" : `shard ${nodes.indexOf(node)} failed at `;
     return new ImportError(
       "RDB_BROKE_OFF",
-      `the import was aborted: ${where}${name}: ${reason.replace(/\.$/, "")}. At most ${Math.min(this.#mostKeys + 1, keys)} of ${keys} keys were imported, at least ${Math.min(complete, keys)} of them completely. It is safe to import the file again when the cause is fixed`,
+      `the import was aborted: ${where}${name}${key ? ` of the key ${shownKey(key)}` : ""}: ${reason.replace(/\.$/, "")}. At most ${Math.min(this.#mostKeys + 1, keys)} of ${keys} keys were imported, at least ${Math.min(complete, keys)} of them completely. It is safe to import the file again when the cause is fixed`,
       `${name} has failed (${replyCode(reason)})`,
     );
   }
 }
+
+/** `key` is set if the node has refused the value of that key. */
+type KeyFailure = CommandFailure & { readonly key: Uint8Array | undefined };
+
+/** Matches the errors that are about a command's own arguments, and not about the node. */
+const REFUSED_VALUE = /^(ERR|WRONGTYPE) /;
 
 /** The commands in flight to one node. */
 class Batch {
@@ -252,7 +259,7 @@ class Batch {
   /** The number of keys that were sent completely since the last confirmation. */
   keys = 0;
   /** The first failure. */
-  failure: CommandFailure | undefined;
+  failure: KeyFailure | undefined;
   #waiting = 0;
   #waitingBytes = 0;
   #unconfirmedBytes = 0;
@@ -333,7 +340,11 @@ class Batch {
   }
 
   #over(bytes: number, command: Command | undefined, reason: string | undefined): void {
-    if (reason !== undefined) this.failure ??= { name: latin1(command![0]!), reason };
+    if (reason !== undefined) {
+      const name = latin1(command![0]!);
+      const key = name !== "SELECT" && REFUSED_VALUE.test(reason) ? command![1] : undefined;
+      this.failure ??= { name, key, reason };
+    }
     this.#waiting--;
     this.#waitingBytes -= bytes;
     this.#onReply?.();

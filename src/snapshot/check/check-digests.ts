@@ -12,14 +12,22 @@ import { isHeader, isStoredElement } from "../../store/bloom/elements.ts";
 import { kindOf } from "../any-snapshot.ts";
 import type { PlainElement } from "../collection-elements.ts";
 import { isSameKey, writeOf } from "../collection-slices.ts";
-import { nameOf, readMarkedCommands } from "../commands/read-commands.ts";
+import { type Command, keyOf, nameOf, readMarkedCommands } from "../commands/read-commands.ts";
 import { countRecords } from "../count-records.ts";
-import { continuesValue, type DigestsMark, decodeMark, digestsIn, isMark } from "../marks.ts";
+import {
+  continuesValue,
+  type DigestsMark,
+  decodeMark,
+  digestsIn,
+  isMark,
+  type Mark,
+} from "../marks.ts";
 import { beginningOf, type StreamBytes } from "../snapshot.ts";
 import {
   checkingRecords,
   checkRecord,
   hasMarks,
+  hasMergeStates,
   readFrames,
   readMarkedFrames,
 } from "../snapshot-body.ts";
@@ -28,6 +36,14 @@ import { GroupSum } from "./group-sum.ts";
 import { elementsOf, RecordDigest } from "./record-digest.ts";
 
 type Pause = () => Promise<void>;
+
+/** Sees the contents of a stream as they are checked. Its methods may throw EntropyError. */
+export interface StreamObserver {
+  /** `anyState` is hasMergeStates() of the stream. */
+  record(frame: Uint8Array, anyState: boolean): void;
+  command(name: string, command: Command): void;
+  digests(mark: DigestsMark): void;
+}
 
 /**
  * Adds the outcome of each key to `verification`, and resolves to the number of records or commands.
@@ -38,12 +54,13 @@ export async function checkDigests(
   stream: StreamBytes,
   verification: Verification,
   pause?: Pause,
+  observer?: StreamObserver,
 ): Promise<number> {
   const head = await beginningOf(stream);
   const keys = new DecodedKeys(verification);
-  if (kindOf(head) === "commands") return checkCommands(codec, stream, keys, pause);
-  if (hasMarks(head)) return new RecordCheck(stream, keys).run(pause);
-  const count = await countRecords(codec, stream);
+  if (kindOf(head) === "commands") return checkCommands(codec, stream, keys, pause, observer);
+  if (hasMarks(head)) return new RecordCheck(stream, keys).run(pause, observer);
+  const count = await countRecords(codec, stream, observer?.record);
   verification.skip("no digest", count);
   return count;
 }
@@ -97,6 +114,7 @@ async function checkCommands(
   stream: StreamBytes,
   keys: DecodedKeys,
   pause?: Pause,
+  observer?: StreamObserver,
 ): Promise<number> {
   let [count, database] = [0, 0];
   let open: { readonly key: Uint8Array; readonly digest: CommandDigest } | undefined;
@@ -108,13 +126,15 @@ async function checkCommands(
     for (const item of items) {
       if ("type" in item) {
         close();
-        if (item.type === "digests") keys.compare(item);
+        if (item.type !== "digests") continue;
+        keys.compare(item);
+        observer?.digests(item);
         continue;
       }
       count++;
       const name = nameOf(item);
-      // Only XGROUP has its key after a subcommand.
-      const key = item[name === "xgroup" ? 2 : 1] ?? item[0]!;
+      observer?.command(name, item);
+      const key = keyOf(name, item) ?? item[0]!;
       const replaces = name === "select" || name === "del" || name === "set";
       if (open !== undefined && (replaces || !sameBytes(open.key, key))) close();
       if (name === "select") database = Number(latin1(key));
@@ -145,14 +165,18 @@ class RecordCheck {
     this.#keys = keys;
   }
 
-  async run(pause?: Pause): Promise<number> {
+  async run(pause?: Pause, observer?: StreamObserver): Promise<number> {
+    const anyState = await hasMergeStates(this.#stream);
     let count = 0;
     for await (const frames of readMarkedFrames(this.#stream)) {
+      for (const frame of observer ? frames : []) {
+        if (!isMark(frame)) observer!.record(frame, anyState);
+      }
       if (this.#filterHeaders === undefined && checkingRecords(() => frames.some(isOfFilter)))
         this.#filterHeaders = await filterHeadersIn(this.#stream);
       checkingRecords(() => {
         for (const frame of frames) {
-          if (isMark(frame)) this.#takeMark(frame);
+          if (isMark(frame)) this.#takeMark(decodeMark(frame), observer);
           else {
             if (!continuesValue(frame)) count++;
             this.#takeRecord(frame);
@@ -166,13 +190,13 @@ class RecordCheck {
     return count;
   }
 
-  #takeMark(frame: Uint8Array): void {
-    const mark = decodeMark(frame);
+  #takeMark(mark: Mark, observer: StreamObserver | undefined): void {
     if (mark.type === "first") this.#value = { time: mark.time };
     else if (mark.type === "last") {
       this.#keys.add(mark.database, mark.key, this.#value?.digest?.finish());
       this.#value = undefined;
     } else if (mark.type === "digests") {
+      observer?.digests(mark);
       const sum = new GroupSum(mark);
       this.#digest(
         this.#waiting.filter((frame) => !sum.addString(frame)),
@@ -221,12 +245,13 @@ class RecordCheck {
   }
 }
 
-const placeOf = ({ database, key }: WriteFrame): string => `${database} ${latin1(key)}`;
+export const placeOf = ({ database, key }: WriteFrame): string => `${database} ${latin1(key)}`;
 
 const isOfFilter = (frame: Uint8Array): boolean =>
   (frame[FRAME_AT.flags]! & FRAME_FLAG.object) !== 0 && writeOf(frame)?.value[0] === FILTER.kind;
 
-async function filterHeadersIn(stream: StreamBytes): Promise<Map<string, PlainElement>> {
+/** Resolves to the headers of the Bloom filters in a stream, by placeOf(). */
+export async function filterHeadersIn(stream: StreamBytes): Promise<Map<string, PlainElement>> {
   const headers = new Map<string, PlainElement>();
   for await (const frames of readFrames(stream)) {
     checkingRecords(() => {

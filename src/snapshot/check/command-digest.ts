@@ -22,6 +22,34 @@ const textAt = (command: Command, at: number): string => latin1(command[at] ?? N
 const scoreAt = (command: Command, at: number): number =>
   Number(textAt(command, at).replace("inf", "Infinity"));
 
+/** The commands with which a node's snapshot writes keys, and their lowest and highest lengths. */
+const LENGTHS: ReadonlyMap<string, readonly [number, number?]> = new Map([
+  ["del", [2, 2]],
+  ["set", [3, 3]],
+  ["pexpireat", [3, 3]],
+  ["rpush", [3]],
+  ["sadd", [3]],
+  ["zadd", [4]],
+  ["hset", [4]],
+  ["hpexpireat", [6, 6]],
+  ["xadd", [5]],
+  ["xsetid", [3]],
+  ["xgroup", [5]],
+  ["xclaim", [12, 12]],
+  ["xdel", [3]],
+  ["xtrim", [4, 4]],
+  ["json.set", [4, 4]],
+  ["ft.sugadd", [4]],
+  ["bf.loadchunk", [4, 4]],
+]);
+
+/** Returns true if a command has a form that a node's snapshot uses to write a key. */
+export function isDigestible(name: string, { length }: Command): boolean {
+  const [min = Number.POSITIVE_INFINITY, max = length] = LENGTHS.get(name) ?? [];
+  const lacksValue = (name === "zadd" || name === "hset") && length % 2 !== 0;
+  return length >= min && length <= max && !lacksValue;
+}
+
 export class CommandDigest {
   readonly #builder = new DigestBuilder();
   #expiry = 0n;

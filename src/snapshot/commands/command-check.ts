@@ -1,9 +1,10 @@
 // Validates every command of a stream before any of them runs, so that a stream which cannot be
 // applied changes nothing.
 
+import { shownKey } from "../../base/shown-key.ts";
 import type { RequestLimits } from "../../codec/request-writer.ts";
 import { EntropyError } from "../entropy-error.ts";
-import type { CommandFacts } from "./command-facts.ts";
+import { type CommandFacts, keysOf } from "./command-facts.ts";
 import { type Command, selected } from "./read-commands.ts";
 
 /** Commands that structure the stream. They are not run as ordinary commands. */
@@ -39,7 +40,11 @@ export class CommandCheck {
     } else if (name === "multi" || name === "exec") this.#transaction(name === "multi");
     else {
       const reason = this.#reasonAgainst(name, command, facts);
-      if (reason !== undefined) throw this.#refusal(name, reason, facts === undefined);
+      if (reason !== undefined) {
+        const [key] = facts?.first ? keysOf(command, facts) : [];
+        const where = key === undefined ? "" : ` for the key ${shownKey(key)}`;
+        throw this.#refusal(name, reason, facts === undefined, where);
+      }
       this.count++;
     }
   }
@@ -88,7 +93,7 @@ export class CommandCheck {
     return `it has about ${bytes} bytes, and client-query-buffer-limit is ${maxRequestBytes}`;
   }
 
-  #refusal(name: string, reason: string, isUnknown = false): EntropyError {
+  #refusal(name: string, reason: string, isUnknown = false, where = ""): EntropyError {
     const shown = name.toUpperCase().replace(/[^\x21-\x7e]/g, "?");
     // A stream that starts with an unknown word may not be a snapshot at all.
     return isUnknown && this.#position === 1
@@ -98,7 +103,7 @@ export class CommandCheck {
         )
       : new EntropyError(
           "ENTROPY_BAD_RECORD",
-          `command ${this.#position} of the snapshot, ${shown}, cannot be run: ${reason}; nothing of the stream was applied`,
+          `command ${this.#position} of the snapshot, ${shown}, cannot be run${where}: ${reason}; nothing of the stream was applied`,
         );
   }
 }

@@ -4,7 +4,7 @@
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespRequestFace } from "../../codec/resp-request.ts";
-import { type Mark, PartCount } from "../marks.ts";
+import { type Mark, type PartCheck, PartCount } from "../marks.ts";
 import type { StreamBytes } from "../snapshot.ts";
 import { badRecord, checkingRecords } from "../snapshot-body.ts";
 import { TURN_BYTES } from "../turns.ts";
@@ -31,9 +31,9 @@ export async function* readCommands(
 export async function* readMarkedCommands(
   codec: Pick<RespRequestFace, "parseRequests">,
   stream: StreamBytes,
+  count: PartCheck = new PartCount(),
 ): AsyncGenerator<readonly (Command | Mark)[]> {
   const annotations = new Annotations();
-  const count = new PartCount();
   const itemsOf = (lines: readonly Command[]) => {
     const items: (Command | Mark)[] = [];
     for (const line of lines) {
@@ -74,6 +74,10 @@ const REMARK = "#".charCodeAt(0);
 /** Returns a command's name in lower case. */
 export const nameOf = ([name]: Command): string =>
   latin1(name!, 0, Math.min(name!.length, MAX_NAME_BYTES)).toLowerCase();
+
+/** Returns the key of a command with which a snapshot writes a key. Only XGROUP has it after a subcommand. */
+export const keyOf = (name: string, command: Command): Uint8Array | undefined =>
+  command[name === "xgroup" ? 2 : 1];
 
 /** Upper bound on the length of a command name. */
 const MAX_NAME_BYTES = 64;

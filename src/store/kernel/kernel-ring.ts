@@ -206,6 +206,10 @@ export interface RingKernelExports {
     expiryAndNode: bigint,
     flags: number,
   ): number;
+  /** Returns 1 if hostApply() accepts the value of a state frame. Only kernel.wasm has it. */
+  isValidState(value: number, length: number, stamp: bigint, node: number, expiry: bigint): number;
+  /** Returns 1 if a stream accepts an element. Only kernel.wasm has it. */
+  isStreamElement(name: number, nameLength: number, value: number, valueLength: number): number;
   /** Returns a stamp that is newer than every stamp issued or seen. */
   hostMint(): bigint;
   observeStamp(stamp: bigint): void;

@@ -195,13 +195,13 @@ it("counts the keys of a ring that merge or have expired", async () => {
   expect(await ask(target.node(1), "SCARD", "set")).toBe(4);
 });
 
-it("calls a file without digests not verified, and a salvaged file incomplete", async () => {
+it("verifies a file without digests only against itself, and a salvaged file incomplete", async () => {
   const source = await startNode();
   await ask(source, "SET", "k", "v");
   const [path, target] = [await exported(source), await startNode()];
   const [frames] = await readFile(path, async (stream) => (await readFrames(stream).next()).value);
   expect(await importTo(target, await fileOf([BODY_HEAD, ...frames]))).toMatch(
-    /: 1 were new; not verified: the file has no digests$/,
+    /: 1 were new; verified 1 key against the file; the file has no digests, so this does not show/,
   );
   const mark = encodeMark({ type: "incomplete", reason: "no\nquorum" });
   expect(await importTo(target, await withFrames(path, (all) => [mark, ...all]))).toMatch(
