@@ -1,5 +1,6 @@
 // CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO: the commands of client-side caching.
 
+import { flagName } from "../../../base/advice.ts";
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { readInteger } from "../../../commands/parse.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
@@ -17,8 +18,6 @@ const NOT_TRACKED = {
 /** The limits of the BCAST prefixes of one client. Each change is compared with every prefix. */
 const MAX_PREFIXES = 1024;
 const MAX_PREFIX_BYTES = 1024;
-
-const ONE_SERVER_HINT = " on this member. To find clients on all members, set --one-server";
 
 interface TrackingRequest {
   readonly words: ReadonlySet<string>;
@@ -69,7 +68,9 @@ function readRequest({ host, args, remoteTarget }: SessionCall): TrackingRequest
       redirect = Number(readInteger(args, ++i));
       const local = host.clients.get(redirect);
       if (remoteTarget === undefined && (local === undefined || isHidden(local.role))) {
-        const hint = host.strict && host.wholeServer === undefined ? ONE_SERVER_HINT : "";
+        const flag = flagName(host.runtime.advice, "--one-server");
+        const isPartial = host.strict && host.ring && host.wholeServer === undefined;
+        const hint = isPartial ? ` on this member. To search all members, set ${flag}` : "";
         throw new CommandError(`ERR The client ID you want redirect to does not exist${hint}`);
       }
       if (local !== undefined) local.session.isIdInUse = true;

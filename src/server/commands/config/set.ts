@@ -1,5 +1,6 @@
 // CONFIG SET: changes one or more parameters atomically, on this node or in the whole cluster.
 
+import { flagName } from "../../../base/advice.ts";
 import { formatHostPort } from "../../../base/host-port.ts";
 import { RING_FORMAT } from "../../../base/ring-format.ts";
 import { isOneServer, isSharedByOneServer } from "../../../base/settings/one-server.ts";
@@ -55,7 +56,7 @@ export const set: SessionCommand = subcommand(
       throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
     if (changes.password !== undefined && host.ring !== undefined && isOneServer(host.settings))
-      throw failed("requirepass", USE_ACL);
+      throw failed("requirepass", useAcl(host));
     if (changes.maxClients !== undefined) checkMaxClients(call, changes.maxClients);
     const { machine } = host.state;
     explained(args.text(2), () =>
@@ -80,8 +81,8 @@ export const set: SessionCommand = subcommand(
   },
 );
 
-const USE_ACL =
-  "with --one-server, change the password on all members with ACL SETUSER default resetpass >PASSWORD. Nothing was changed";
+const useAcl = ({ runtime }: CommandHost): string =>
+  `with ${flagName(runtime.advice, "--one-server")}, change the password on all members with ACL SETUSER default resetpass >PASSWORD. Nothing was changed`;
 
 function checkMaxClients({ host }: SessionCall, wanted: number): void {
   const highest = host.state.highestMaxClients?.() ?? wanted;
@@ -110,7 +111,7 @@ export function shareSettings(
         const ignoring = membersThatIgnore(host, changes);
         if (unconfirmed.length > 0) late.error(notConfirmed(unconfirmed));
         else if (!isStored) late.error(NOT_STORED);
-        else if (ignoring.length > 0) late.error(notShared(ignoring));
+        else if (ignoring.length > 0) late.error(notShared(host, ignoring));
         else late.ok();
       },
   );
@@ -126,8 +127,8 @@ function membersThatIgnore({ settings, members }: CommandHost, changes: object):
     .map(({ member }) => formatHostPort(member.address));
 }
 
-const notShared = (members: readonly string[]): string =>
-  `ERR the setting is in effect, except on the members without --one-server: ${members.join(", ")}. They adopt it when they restart with --one-server`;
+const notShared = ({ runtime }: CommandHost, members: readonly string[]): string =>
+  `ERR the setting is in effect, except on the members without ${flagName(runtime.advice, "--one-server")}: ${members.join(", ")}. Restart them with that setting`;
 
 const notConfirmed = (members: readonly number[]): string =>
   `ERR ${members.length === 1 ? "member" : "members"} ${members.join(", ")} of this server did not answer or refused the setting, so it may be in effect only on the other members. See the server's log, and repeat the command`;
