@@ -119,7 +119,10 @@ export class LocalKeyspace implements Keyspace<ClientState> {
             const errorTextOf = this.#errorTextOf(row, reply);
             // If the changes are held already, the work is the suspended script itself.
             const pausedBy = store.changes.isHeld ? undefined : store.changes;
-            return new SlicedReply({ slicer, work, reply, errorTextOf, pausedBy }).begin(reply);
+            const sliced = new SlicedReply({ slicer, work, reply, errorTextOf, pausedBy });
+            const later = sliced.begin(reply);
+            if (later !== undefined && row.write && pausedBy !== undefined) slicer.noteWrite(later);
+            return later;
           },
       onWait: inTransaction ? undefined : (request) => this.#block(client, row, args, request),
     });

@@ -23,6 +23,8 @@ const STEP_MS = 0.2;
 export class Slicer {
   /** The writer for work that ends in its first slice. */
   readonly writers = new SpareWriter();
+  /** The write commands that continue in later slices, for which CLIENT PAUSE waits. */
+  readonly writes = new Set<Promise<unknown>>();
   readonly #runtime: Pick<Runtime, "now" | "monotonic" | "after" | "nextTurn">;
   readonly #store: Pick<EmbeddedStore, "setNow" | "afterCommand" | "estimatedWorkMs">;
   readonly #waiting: (() => void)[] = [];
@@ -72,6 +74,13 @@ export class Slicer {
     if (typeof outcome === "boolean") return outcome;
     await outcome.over;
     return false;
+  }
+
+  /** Lists a write command in `writes` until `finishing` has settled. */
+  noteWrite(finishing: Promise<unknown>): void {
+    const forget = () => void this.writes.delete(finishing);
+    this.writes.add(finishing);
+    finishing.then(forget, forget);
   }
 
   #turn(): Promise<void> {

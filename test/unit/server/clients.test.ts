@@ -120,6 +120,17 @@ describe("CLIENT PAUSE", () => {
     expect(client.run("INFO", "clients")).toContain("paused_actions:none\r\n");
   });
 
+  it("replies only when a long write that began earlier has stored its result", async () => {
+    const node = new TestNode();
+    const [writer, admin] = [node.connect(), node.connect()];
+    writer.run("SADD", "set", ...Array.from({ length: 30_000 }, (_, at) => `member:${at}`));
+    writer.send(["ZUNIONSTORE", "union", 4, "set", "set", "set", "set"]);
+    expect(admin.run("EXISTS", "union")).toBe(0);
+    admin.send(["CLIENT", "PAUSE", 60_000, "WRITE"], ["EXISTS", "union"]);
+    await node.runtime.advance(5000);
+    expect([admin.read(), admin.read()]).toEqual(["OK", 1]);
+  });
+
   it("delays every command in order, also for clients that connect later", async () => {
     const node = new TestNode();
     const one = node.connect();

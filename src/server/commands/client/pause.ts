@@ -27,7 +27,12 @@ export const pause: SessionCommand = subcommand(
     );
     if (durationMs < 0n) throw new CommandError("ERR timeout is negative");
     host.pause.begin(Number(durationMs), mode, host.log);
+    // A long write, such as ZUNIONSTORE, stores its result only in its last time slice.
+    const { writes } = host.slicer;
+    if (writes.size > 0 && !call.inTransaction)
+      return Promise.allSettled(writes).then(() => (late) => late.ok());
     reply.ok();
+    return undefined;
   },
 );
 
