@@ -235,10 +235,11 @@ export const COMMANDS = {
     ],
   },
   migrate: {
-    summary: "Copy a running Redis or Valkey, and follow its writes.",
+    summary: "Copy a running Redis, Valkey or Ringlet without downtime.",
     flags: MIGRATE_FLAGS,
     first: [
       "from",
+      "target",
       "replace",
       "force",
       "full-check",
@@ -247,14 +248,13 @@ export const COMMANDS = {
       "cert",
       "key",
       "from-cacert",
-      "from-cert",
-      "from-key",
     ],
     actions: ["status", "cutover"],
     runsWithoutAction: true,
     alsoCalled: ["replicaof", "follow"],
     examples: [
       "ringlet migrate --from redis://10.0.0.9:6379 --node 10.0.0.1",
+      "ringlet migrate --from 10.0.0.1:8102 --node 10.0.0.9:6379 --target valkey",
       "ringlet migrate status --node 10.0.0.1",
       "ringlet migrate cutover --node 10.0.0.1",
     ],

@@ -390,7 +390,7 @@ export const MIGRATE_FLAGS = [
     name: "from",
     value: "address",
     description:
-      "The Redis or Valkey server to copy, or any node of a Redis Cluster: host:port, the path of a Unix socket, or a redis:// or rediss:// URL. The password comes from the URL or RINGLET_FROM_PASSWORD.",
+      "The Redis or Valkey server to copy, any node of a Redis Cluster, a standalone Ringlet node, or a member of strict databases: host:port, the path of a Unix socket, or a redis:// or rediss:// URL. The password comes from the URL or RINGLET_FROM_PASSWORD.",
     default: "none",
     flagOnly: true,
     alsoCalled: ["source"],
@@ -421,6 +421,15 @@ export const MIGRATE_FLAGS = [
     default: "off",
     flagOnly: true,
     alsoCalled: ["full", "verify", "complete-check"],
+  },
+  {
+    name: "target",
+    value: "redis|valkey",
+    description:
+      "Copy from Ringlet to a server of this kind, whose address is in --node. Without this flag, the target must be a Ringlet node.",
+    default: "Ringlet",
+    flagOnly: true,
+    alsoCalled: ["leave", "server"],
   },
   NODE_FLAG,
   ...ACCESS_FLAGS,

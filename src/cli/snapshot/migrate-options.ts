@@ -1,22 +1,29 @@
 // Reads the options of `ringlet migrate`.
 
+import type { ExportTarget } from "../../migration/rdb/for-server.ts";
 import { MIGRATE_FLAGS, SOURCE_TLS_FLAGS } from "../arguments/flags.ts";
-import { type GivenFlags, UsageError } from "../arguments/given.ts";
+import { type GivenFlags, readChoice, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess, readSourceAccess } from "../connect/node-access.ts";
 
 export type CutoverRequest = "cutover" | "full" | "force";
 
 export type MigrateOptions = { readonly target: NodeAccess } & (
-  | { readonly action: "run"; readonly source: NodeAccess; readonly replaces: boolean }
+  | {
+      readonly action: "run";
+      readonly source: NodeAccess;
+      readonly replaces: boolean;
+      /** The value of --target. */
+      readonly server: ExportTarget | undefined;
+    }
   | { readonly action: "status" }
   | { readonly action: "cutover"; readonly request: CutoverRequest }
 );
 
 /** Throws UsageError. */
 export function readMigrate(action: string, given: GivenFlags): MigrateOptions {
-  const [from, replace, force, fullCheck] = MIGRATE_FLAGS;
+  const [from, replace, force, fullCheck, kind] = MIGRATE_FLAGS;
   const others = [
-    ...(action === "" ? [] : [from, replace, ...SOURCE_TLS_FLAGS]),
+    ...(action === "" ? [] : [from, replace, kind, ...SOURCE_TLS_FLAGS]),
     ...(action === "cutover" ? [] : [force, fullCheck]),
   ];
   const other = others.find((flag) => given.last(flag) !== undefined);
@@ -43,5 +50,7 @@ export function readMigrate(action: string, given: GivenFlags): MigrateOptions {
       "a migration copies all databases to the same numbers: remove the database number from the URL",
     );
   }
-  return { action: "run", source, target, replaces: given.last(replace) !== undefined };
+  const named = given.last(kind);
+  const server = named && readChoice(named, ["redis", "valkey"] as const);
+  return { action: "run", source, target, replaces: given.last(replace) !== undefined, server };
 }

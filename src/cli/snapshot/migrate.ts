@@ -2,11 +2,14 @@
 // migration through its marker key on the target, so they work from any machine.
 
 import { setTimeout } from "node:timers/promises";
-import { messageOf, RingletError } from "../../base/errors.ts";
-import { CompareError } from "../../migration/compare/server.ts";
+import { RingletError } from "../../base/errors.ts";
+import type { HostPort } from "../../base/host-port.ts";
+import type { Codec } from "../../codec/codec.ts";
+import type { OutboundMigration } from "../../migration/outbound/outbound-migration.ts";
 import { Progress } from "../../migration/progress.ts";
 import { NoAnswerError, NodeConnection } from "../../migration/rdb/node-connection.ts";
 import type { OpenSides } from "../../migration/replication/cutover-check.ts";
+import { MigrationError } from "../../migration/replication/errors.ts";
 import {
   findMarker,
   isRunning,
@@ -17,20 +20,22 @@ import {
   writeMarker,
 } from "../../migration/replication/marker.ts";
 import { Migration } from "../../migration/replication/migration.ts";
-import type { Source } from "../../migration/replication/source-connection.ts";
+import { type Source, SourceConnection } from "../../migration/replication/source-connection.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { loadCodec } from "../../runtime/node/wasm/whole-codec.ts";
+import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { SOURCE_PASSWORD_VARIABLE } from "../arguments/environment.ts";
-import { openSide } from "../compare/open-side.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { dial, NodeSession, tlsFailure } from "../connect/node-session.ts";
-import { CannotAskError, CannotMigrateError } from "../refusals.ts";
+import { CannotMigrateError } from "../refusals.ts";
 import type { CutoverRequest, MigrateOptions } from "./migrate-options.ts";
+import { openSides } from "./migration-sides.ts";
 import { ProgressLines, type ProgressStream } from "./progress.ts";
 
 const POLL_MS = 50;
 /** The time after which `cutover` gives up on a migration that shows no sign of life. */
 const SILENCE_MS = 30_000;
+const STILL_PAUSED = "The source may still be paused: if writes stay blocked, run CLIENT UNPAUSE. ";
 const START_AGAIN = "To start again, run ringlet migrate with --replace";
 
 /**
@@ -45,8 +50,8 @@ export async function migrate(
   const codec = loadCodec();
   const lines = new ProgressLines(stream);
   const progress = new Progress(lines);
-  const connect = async () => {
-    const { client, at } = await NodeSession.openForKeys(options.target, codec);
+  const connect = async (access = options.target) => {
+    const { client, at } = await NodeSession.openForKeys(access, codec);
     const node = new NodeConnection(client, at, progress);
     // In a ring, each read must see the writes before it. Other nodes have no levels.
     await node.ask("RINGLET", "CONSISTENCY", "dc_quorum", "dc_quorum");
@@ -55,20 +60,26 @@ export async function migrate(
   let node: NodeConnection | undefined;
   try {
     node = await connect();
-    if (options.action === "status") return await status(node);
-    if (options.action === "cutover") return await cutOver(node, options.request);
-    const source = sourceOf(options.source);
-    const openSides: OpenSides = async (opened, primary) => {
-      const parts = { codec, progress, opened };
-      try {
-        const from = await openSide("A", options.source, parts, primary);
-        return [from, await openSide("B", options.target, parts)];
-      } catch (error) {
-        if (!(error instanceof CannotAskError)) throw error;
-        throw new CompareError(messageOf(error.cause), { cause: error });
+    if (options.action !== "run") {
+      const owner = await markerOwner(node);
+      if (owner !== undefined) {
+        node.close();
+        node = await connect({ ...options.target, node: owner });
       }
-    };
-    const migration = new Migration({ source, codec, progress, control: node, connect, openSides });
+      return await (options.action === "status" ? status(node) : cutOver(node, options.request));
+    }
+    const source = sourceOf(options.source);
+    let migration: Migration | OutboundMigration;
+    if (await isRinglet(source, codec, options.server)) {
+      node.close();
+      const { outboundMigration } = await import("./migrate-outbound.ts");
+      migration = outboundMigration(options, codec, progress);
+    } else {
+      const sides: OpenSides = (opened, primary) =>
+        openSides(options.source, options.target, { codec, progress, opened }, primary);
+      const parts = { source, codec, progress, connect: () => connect(), openSides: sides };
+      migration = new Migration({ ...parts, control: node });
+    }
     void (stopped ?? new StopRequest().requested).then(() => migration.stop());
     return await migration.run(options.replaces);
   } catch (cause) {
@@ -79,6 +90,24 @@ export async function migrate(
     node?.close();
     lines.clear();
   }
+}
+
+/** Resolves to the primary that has the marker, if `node` is another node of a Redis Cluster. */
+async function markerOwner(node: NodeConnection): Promise<HostPort | undefined> {
+  const error = errorOf(await node.ask("EXISTS", MARKER_KEY)) ?? "";
+  const [, host, port] = /^MOVED \d+ (.+):(\d+)$/.exec(error) ?? [];
+  return host === undefined ? undefined : { host, port: Number(port) };
+}
+
+/** Rejects with SourceError, or with MigrationError if --target is given for another source. */
+async function isRinglet(source: Source, codec: Codec, server: string | undefined) {
+  const connection = await SourceConnection.open(source, codec);
+  const info = await connection.info().finally(() => connection.close());
+  if (info.has("ringlet_version") || server === undefined) return info.has("ringlet_version");
+  throw new MigrationError(
+    "MIGRATION_BAD_SOURCE",
+    `--target is for leaving Ringlet, but the source at ${source.at} is not a Ringlet node. Check --from and --node, and leave out --target to copy into Ringlet`,
+  );
 }
 
 function sourceOf(access: NodeAccess): Source {
@@ -155,7 +184,7 @@ function requireNotFailed({ state, source, detail }: Marker): void {
   );
 }
 
-const notRunning = ({ source }: Marker) =>
+const notRunning = ({ source, state }: Marker) =>
   new CannotMigrateError(
-    `the migration from ${source} does not respond, and the target is incomplete. Check that ringlet migrate still runs. ${START_AGAIN}`,
+    `the migration from ${source} does not respond, and the target is incomplete. Check that ringlet migrate still runs. ${state === "cutting over" ? STILL_PAUSED : ""}${START_AGAIN}`,
   );

@@ -36,18 +36,23 @@ const MAX_CLAIMED_IDS = 500;
 const FIRST_PACK_BYTES = 64 * 1024;
 export const STRING_PIECE_BYTES = 2 * 1024 * 1024;
 
-/** Like commandsOf(), but divides long values. `isStrict` is true for a strict database. */
+/**
+ * Like commandsOf(), but divides long values. `isStrict` is true for a strict database. Without
+ * `restoresEntries`, all entries of a stream are sent with XADD.
+ */
 export function* dividedCommandsOf(
-  file: ReadableFile,
+  file: Pick<ReadableFile, "read">,
   input: RdbInput,
   part: KeyPart,
   now: number,
   isStrict: boolean,
+  restoresEntries = true,
 ): Generator<Command, void, void> {
   if (!hasPassed(part.expiry, now)) {
     // A ring would send the whole string to its replicas after every APPEND.
     if (part.kind === "string" && isStrict) return yield* stringCommands(input.string(), part);
-    const plan = part.kind === "stream" && planStream(file, input, part.type, isStrict);
+    const plan =
+      part.kind === "stream" && planStream(file, input, part.type, isStrict, restoresEntries);
     if (plan) return yield* streamCommands(input, part, plan);
   }
   yield* commandsOf(file, input, part, now);
@@ -77,10 +82,11 @@ interface StreamPlan {
 
 /** Returns undefined if a single RESTORE creates the stream at `input`, which is not advanced. */
 export function planStream(
-  file: ReadableFile,
+  file: Pick<ReadableFile, "read">,
   input: RdbInput,
   type: number,
   isStrict: boolean,
+  restoresEntries = true,
 ): StreamPlan | undefined {
   // For the oldest encoding, RESTORE derives the counters of the groups from all entries.
   if (type === TYPE.stream1) return undefined;
@@ -92,12 +98,13 @@ export function planStream(
   for (let pack = 0; pack < count; pack++) {
     ahead.longString();
     const { length } = ahead.longString();
-    if (pack === 0 && length <= FIRST_PACK_BYTES) firstEnd = ahead.position;
+    if (pack === 0 && restoresEntries && length <= FIRST_PACK_BYTES) firstEnd = ahead.position;
   }
   const restAt = ahead.position;
   const rest = readRest(ahead, type);
   const maxBytes = !isStrict && rest.groups.some(hasLateEntries) ? LATE_STREAM_BYTES : FEW_BYTES;
-  if (ahead.position - position <= maxBytes && !(isStrict && count > FEW_PACKS)) return undefined;
+  const isShort = ahead.position - position <= maxBytes && !(isStrict && count > FEW_PACKS);
+  if (isShort && restoresEntries) return undefined;
 
   const packs = Number(firstEnd > firstAt);
   const [entries = []] = packs === 0 ? [] : readStream(input.fork(), type);

@@ -3,13 +3,19 @@
 
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { sleep } from "../../runtime/node/real-time.ts";
+import { clearTimeout, setTimeout, sleep } from "../../runtime/node/real-time.ts";
 import { itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { NodeConnection } from "../rdb/node-connection.ts";
 import { clear } from "../rdb/node-data.ts";
+import { MigrationError } from "./errors.ts";
 
 export const MARKER_KEY = "ringlet:migration";
+export const USERS_NOTE = "ACL users and passwords are not migrated: create them on the target";
 
+/** The marker of a complete migration stays this long, unless `cutover` removes it. */
+const COMPLETE_MARKER_MS = 10_000;
+/** A target that has not answered a write for this long may be paused. */
+const PAUSED_MS = 2000;
 /** A running migration changes its heartbeat within this time. */
 const HEARTBEAT_TIMEOUT_MS = 3000;
 /** The marker is missing for at most this long when the source empties database 0. */
@@ -73,6 +79,43 @@ export async function isRunning(
     if ((await readMarker(node)).heartbeat !== marker.heartbeat) return true;
   }
   return false;
+}
+
+/** Resolves to the marker of an earlier migration. Rejects if that migration is still running. */
+export async function requireNotRunning(node: NodeConnection): Promise<Marker> {
+  const marker = await readMarker(node);
+  if (!(await isRunning(node, marker))) return marker;
+  throw new MigrationError(
+    "MIGRATION_BAD_TARGET",
+    `a migration from ${marker.source} into ${node.at} is already running. Stop it first`,
+  );
+}
+
+/** Waits for a write without effect, because the source of an earlier migration stays paused. */
+export async function awaitWritable(node: NodeConnection): Promise<void> {
+  const advice = `the target at ${node.at} does not accept writes. If an earlier cut-over has paused it, stop its old clients, and run CLIENT UNPAUSE on it`;
+  const timer = setTimeout(() => node.progress.note(advice), PAUSED_MS);
+  await node.ask("HDEL", MARKER_KEY, "").finally(() => clearTimeout(timer));
+}
+
+export const markerLost = (): MigrationError =>
+  new MigrationError(
+    "MIGRATION_MARKER_LOST",
+    `another client has deleted or replaced the key ${MARKER_KEY} on the target`,
+  );
+
+/** Reports the end of the migration. Resolves to the summary, with a warning if that has failed. */
+export function completeMarker(node: NodeConnection, summary: string): Promise<string> {
+  // One transaction, because `cutover` deletes the marker as soon as it reads this state.
+  return Promise.all([
+    node.require("MULTI"),
+    writeMarker(node, { state: "complete", detail: summary }),
+    node.require("PEXPIRE", MARKER_KEY, COMPLETE_MARKER_MS),
+    node.require("EXEC"),
+  ]).then(
+    () => summary,
+    () => `${summary}. The key ${MARKER_KEY} on the target could not be updated: delete it`,
+  );
 }
 
 /** Sets fields of the marker. Database 0 must be selected. */

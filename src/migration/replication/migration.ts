@@ -22,13 +22,17 @@ import { DeferredExpiry } from "./deferred-expiry.ts";
 import { MigrationError, reasonOf, SourceError, UnknownOutcome, UnsafeCutover } from "./errors.ts";
 import { Follower, type Target } from "./follower.ts";
 import {
+  awaitWritable,
+  completeMarker,
   discardCopy,
-  isRunning,
   MARKER_KEY,
   type Marker,
+  markerLost,
   readMarker,
   removeMarker,
   removeMovedMarker,
+  requireNotRunning,
+  USERS_NOTE,
   writeMarker,
 } from "./marker.ts";
 import { type HasRestarted, watchRestarts } from "./restarts.ts";
@@ -65,14 +69,11 @@ interface Cutover {
 const CUTOVER_LAG_BYTES = 1024 * 1024;
 /** A cut-over is cancelled if the target does not catch up with the paused source in this time. */
 const CATCH_UP_MS = 20_000;
-/** The marker of a complete migration stays this long, unless `cutover` removes it. */
-const COMPLETE_MARKER_MS = 10_000;
 const RATE_MS = 1000;
 /** The keys are counted again after this time, because a replica in a ring may lag. */
 const RECOUNT_MS = 1000;
 /** The comparison for a cut-over ends if nobody has requested the cut-over for this long. */
 const REQUEST_SILENCE_MS = 5000;
-const USERS_NOTE = "ACL users and passwords are not migrated: create them on the target";
 
 export class Migration implements Target {
   readonly isRead = false;
@@ -170,13 +171,8 @@ export class Migration implements Target {
         `${node.at} is not a Ringlet node that stores its own data, or does not allow INFO. Give the source with --from, and a standalone node or cluster member with --node`,
       );
     }
-    const marker = await readMarker(node);
-    if (await isRunning(node, marker)) {
-      throw new MigrationError(
-        "MIGRATION_BAD_TARGET",
-        `a migration from ${marker.source} into ${node.at} is already running. Stop it first`,
-      );
-    }
+    await awaitWritable(node);
+    const marker = await requireNotRunning(node);
     if (!replaces && (await hasData(node))) {
       const what = marker.state === undefined ? "keys or functions" : "an earlier migration";
       throw new MigrationError(
@@ -344,10 +340,7 @@ export class Migration implements Target {
   async #readOwnMarker(): Promise<Marker> {
     const marker = await readMarker(this.#control);
     if (marker.id === this.#id) return marker;
-    throw new MigrationError(
-      "MIGRATION_MARKER_LOST",
-      `another client has deleted or replaced the key ${MARKER_KEY} on the target`,
-    );
+    throw markerLost();
   }
 
   #marker(detail?: string): Marker {
@@ -548,16 +541,7 @@ export class Migration implements Target {
     // The target has all data now. Whatever happens to the marker, it must not be copied again.
     this.#summary = detail;
     cutover.pause?.close();
-    // One transaction, because `cutover` deletes the marker as soon as it reads this state.
-    const node = this.#control;
-    await Promise.all([
-      node.require("MULTI"),
-      writeMarker(node, { state: "complete", detail }),
-      node.require("PEXPIRE", MARKER_KEY, COMPLETE_MARKER_MS),
-      node.require("EXEC"),
-    ]).catch(() => {
-      this.#summary = `${detail}. The key ${MARKER_KEY} on the target could not be updated: delete it`;
-    });
+    this.#summary = await completeMarker(this.#control, detail);
   }
 
   /** Reports to `ringlet migrate cutover` that the migration continues instead. */

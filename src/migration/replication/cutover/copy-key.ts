@@ -32,7 +32,7 @@ export async function copyKey(sides: Sides, key: Uint8Array, shift?: CommandShif
   if (!sides[1].hasDatabase) throw new CompareError(`${target!.at} does not have its database`);
   // The next read must see the writes. A node outside a ring has no levels.
   if (target!.isRinglet) await target!.ask("RINGLET", "CONSISTENCY", "WRITE", "DC_QUORUM");
-  const commands = sides[0].hasDatabase ? await readKey(source!, key) : undefined;
+  const commands = sides[0].hasDatabase ? await readKey(source!, target!, key) : undefined;
   let [batch, bytes] = [[] as Command[], 0];
   for (const command of commands ?? [words(["DEL", key])]) {
     batch.push(shift?.defer(nameOf(command), command) ?? command);
@@ -45,7 +45,11 @@ export async function copyKey(sides: Sides, key: Uint8Array, shift?: CommandShif
 }
 
 /** Resolves to the commands that replace the key, or to undefined if the source does not have it. */
-async function readKey(source: Server, key: Uint8Array): Promise<Iterable<Command> | undefined> {
+async function readKey(
+  source: Server,
+  target: Server,
+  key: Uint8Array,
+): Promise<Iterable<Command> | undefined> {
   const payload = await source.require("DUMP", key);
   const time = integerOf(await source.require("PEXPIRETIME", key));
   if (payload.type !== "bulk" || time < -1n) return undefined;
@@ -61,7 +65,8 @@ async function readKey(source: Server, key: Uint8Array): Promise<Iterable<Comman
     if (value === undefined) throw unreadable();
     const head = { is: "key", database: 0, key, expiry: time < 0n ? 0n : time, type } as const;
     const part = { ...head, ...value, valueStart: 1 };
-    return dividedCommandsOf(file, input, part, NOW, false);
+    // Redis and Valkey misread some restored entries of streams. See misread-streams.ts.
+    return dividedCommandsOf(file, input, part, NOW, false, target.isRinglet);
   } catch (error) {
     throw error instanceof RdbError ? unreadable() : error;
   }

@@ -1,0 +1,116 @@
+// The cut-over of an outbound migration. It compares all keys while clients write, and then pauses
+// the source, copies the last changes, and compares those.
+
+import { performance } from "../../runtime/node/real-time.ts";
+import type { Progress } from "../progress.ts";
+import { CutoverCheck, type OpenSides } from "../replication/cutover-check.ts";
+import { MigrationError, UnsafeCutover } from "../replication/errors.ts";
+import { FINAL_PAUSE_HOURS } from "../replication/source-pause.ts";
+import { MembersPause } from "./members-pause.ts";
+import type { RingletSource } from "./source.ts";
+
+export interface CutoverParts {
+  readonly source: RingletSource;
+  readonly progress: Progress;
+  readonly openSides: OpenSides;
+  /** Copies all changed keys and the definitions. */
+  copyAll(): Promise<void>;
+  /** Rejects if the target cannot be declared complete. */
+  checkTarget(): Promise<void>;
+}
+
+/** The source is paused when at most this many keys have changed, so that the pause is short. */
+const FEW_KEYS = 2000;
+/** It is also paused after this many rounds of copying, because the writes may never be fewer. */
+const MAX_ROUNDS = 5;
+const FORCE_ADVICE = "If you have stopped all writes yourself, add --force";
+
+/** All methods reject with UnsafeCutover, Unavailable or MigrationError. */
+export class Cutover {
+  isPaused = false;
+  readonly #parts: CutoverParts;
+  readonly #check: CutoverCheck;
+  #rounds = 0;
+
+  private constructor(parts: CutoverParts) {
+    this.#parts = parts;
+    this.#check = new CutoverCheck({ openSides: parts.openSides, progress: parts.progress });
+  }
+
+  /** Starts the comparison, unless a member cannot be reached. No scan may be pending. */
+  static async prepare(parts: CutoverParts): Promise<Cutover> {
+    await parts.source.refresh();
+    (await MembersPause.open(parts.source)).close();
+    parts.progress.note("cut-over: comparing the target with the source");
+    return new Cutover(parts);
+  }
+
+  get isComparing(): boolean {
+    return !this.#check.isReady;
+  }
+
+  noteKey(database: number, key: Uint8Array): void {
+    this.#check.noteKey(database, key);
+  }
+
+  /** Called after each round of copying. Resolves to the summary if the cut-over is complete. */
+  async advance(isFull: boolean): Promise<string | undefined> {
+    const { source } = this.#parts;
+    if (this.isComparing) return undefined;
+    const lag = source.changed.reduce((sum, { size }) => sum + size, 0);
+    if (lag > FEW_KEYS && ++this.#rounds < MAX_ROUNDS) return undefined;
+    await source.refresh();
+    const pause = await MembersPause.open(source);
+    try {
+      const summary = await this.#whilePaused(pause, isFull);
+      pause.close();
+      return summary;
+    } catch (error) {
+      await pause.cancel();
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#check.close();
+  }
+
+  async #whilePaused(pause: MembersPause, isFull: boolean): Promise<string> {
+    const { source, progress, copyAll, checkTarget } = this.#parts;
+    const startedAt = performance.now();
+    this.isPaused = true;
+    await this.#hold(pause);
+    const writes = this.#countWrites();
+    progress.note("cut-over: writes on the source are paused");
+    if (source.changed.some(({ scans }) => scans.length > 0)) {
+      throw new UnsafeCutover("a database of the source has to be copied again. Cut over again");
+    }
+    await copyAll();
+    await this.#check.finish(isFull);
+    await Promise.all([checkTarget(), source.refresh()]);
+    // The change streams show whether the source has stayed paused in the meantime.
+    await this.#hold(pause, FINAL_PAUSE_HOURS * 3_600_000);
+    if (this.#countWrites() !== writes || !pause.covers(source.cluster)) {
+      throw new UnsafeCutover(
+        "the source has accepted a write, or has changed its members, during the pause. Cut over again",
+      );
+    }
+    const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
+    const each = pause.size === 1 ? "" : " on every member";
+    return `the cut-over is complete after ${seconds} s: the target has every write of ${source.route.endpoint.at}. ${this.#check.outcome}. Point your clients at the target, and stop the source. Writes on the source stay paused for ${FINAL_PAUSE_HOURS} hours, or until a restart or CLIENT UNPAUSE${each}`;
+  }
+
+  /** Pauses the source, and waits for the events of all its writes. */
+  async #hold(pause: MembersPause, ms?: number): Promise<void> {
+    await pause.hold(ms).catch((error: unknown) => {
+      if (!(error instanceof MigrationError)) throw error;
+      throw new UnsafeCutover(`${error.message}. ${FORCE_ADVICE}`);
+    });
+    if (await this.#parts.source.catchUp()) return;
+    throw new UnsafeCutover("the source keeps changing, although it is paused. Cut over again");
+  }
+
+  #countWrites(): number {
+    return this.#parts.source.changed.reduce((sum, { writes }) => sum + writes, 0);
+  }
+}

@@ -1,0 +1,73 @@
+// The checks before an outbound migration changes its target.
+
+import { randomUUID } from "node:crypto";
+import { stringOf } from "../../codec/resp-value.ts";
+import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { MigrationError } from "../replication/errors.ts";
+import { awaitWritable, MARKER_KEY, requireNotRunning } from "../replication/marker.ts";
+import { identityOf } from "./members.ts";
+import type { SideConnection } from "./side-connection.ts";
+import type { RingletSource } from "./source.ts";
+import type { CopyTarget } from "./target.ts";
+
+/** A larger difference between the clocks of the two sides is reported. */
+const CLOCK_SLACK_MS = 2000;
+
+/** Resolves to true if the target has data to delete. Rejects with MigrationError or Unavailable. */
+export async function checkSides(
+  source: RingletSource,
+  target: CopyTarget,
+  replaces: boolean,
+): Promise<boolean> {
+  const { control } = target;
+  if (await isSameStore(source, target)) {
+    throw new MigrationError(
+      "MIGRATION_BAD_TARGET",
+      `the target at ${control.at} is the source itself, or a member of its cluster. Start new nodes for the target, and give one of them with --node`,
+    );
+  }
+  const marker = await requireNotRunning(control);
+  if (replaces && (await source.countAll()) === 0) {
+    throw new MigrationError(
+      "MIGRATION_BAD_SOURCE",
+      `the source at ${source.node.at} has no keys, so --replace would only delete the data of the target at ${control.at}. Check that --from and --node are not swapped. If they are right, empty the target yourself, and leave out --replace`,
+    );
+  }
+  const hasData = (await target.countData()) > 0;
+  if (hasData && !replaces) {
+    const what = marker.state === undefined ? "keys or functions" : "an earlier migration";
+    throw new MigrationError(
+      "MIGRATION_TARGET_NOT_EMPTY",
+      `the target at ${control.at} is not empty: it has ${what}. To delete all its data, add --replace`,
+    );
+  }
+  await noteClocks(source.node, control);
+  return hasData;
+}
+
+async function isSameStore(source: RingletSource, target: CopyTarget): Promise<boolean> {
+  const members = new Set(source.cluster?.members.map(identityOf));
+  const isShared = target.cluster?.members.some((one) => one.epoch && members.has(identityOf(one)));
+  if (isShared || target.identity === source.runId) return true;
+  // A proxy can hide the identity of its server, but not a field that is written through it.
+  const { control } = target;
+  const field = `probe:${randomUUID()}`;
+  await awaitWritable(control);
+  await source.node.require("SELECT", 0);
+  await control.require("HSET", MARKER_KEY, field, "");
+  const found = source.node.require("HEXISTS", MARKER_KEY, field);
+  return numberOf(await found.finally(() => control.require("HDEL", MARKER_KEY, field))) === 1;
+}
+
+async function noteClocks(source: SideConnection, target: SideConnection): Promise<void> {
+  const timeOf = async (node: SideConnection) =>
+    1000 * Number.parseInt(stringOf(itemsOf(await node.probe("TIME"))[0]), 10);
+  // The target is read between two readings of the source, so that a slow reply is no difference.
+  const [before, time, after] = [await timeOf(source), await timeOf(target), await timeOf(source)];
+  const [ms, how, when] =
+    time > after ? [time - after, "ahead of", "earlier"] : [before - time, "behind", "later"];
+  if (!(ms > CLOCK_SLACK_MS)) return;
+  source.progress.note(
+    `warning: the clock of the target is ${ms / 1000} s ${how} that of the source, so keys expire that much ${when} on the target. Correct the clock, and start the migration again`,
+  );
+}

@@ -1,0 +1,177 @@
+// Makes the keys of the target equal to those of the source, one name at a time. It reads a whole
+// value and replaces the key, so every step can be repeated after a failure.
+
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { concat } from "../../codec/concat.ts";
+import { stringOf } from "../../codec/resp-value.ts";
+import { openPayload } from "../../rdb/payload.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { performance } from "../../runtime/node/real-time.ts";
+import { word } from "../../snapshot/commands/command-words.ts";
+import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { isMarker } from "../compare/running-migration.ts";
+import { moduleOf } from "../rdb/for-server.ts";
+import { unknownFormat } from "../rdb/streamed-dump.ts";
+import { partsOf, ValueReader } from "../rdb/value-reader.ts";
+import { MigrationError } from "../replication/errors.ts";
+import type { ChangedKeys } from "./changed-keys.ts";
+import { KeyWriter, unstorable } from "./key-writer.ts";
+import type { RingletSource } from "./source.ts";
+import type { CopyTarget } from "./target.ts";
+import type { TargetLimits } from "./target-limits.ts";
+import { commandsFor, hasExpiringFields, type Value } from "./value-commands.ts";
+
+const SCAN_COUNT = 2000;
+const BATCH_KEYS = 10_000;
+/** The duration of the copy is measured for a value of this size, and repetitions are postponed. */
+const LARGE_BYTES = 64 * 1024;
+const UNLINK = word("UNLINK");
+
+export interface CopierParts {
+  readonly source: RingletSource;
+  readonly target: CopyTarget;
+  readonly limits: TargetLimits;
+  /** Called after a key has been written or deleted on the target. */
+  onCopy(database: number, key: Uint8Array): void;
+  /** Throws if the copy must stop. Called between batches. */
+  requireRunning(): void;
+}
+
+/** All methods reject with Unavailable or MigrationError. */
+export class KeyCopier {
+  /** The number of keys that have been written or deleted, with repetitions. */
+  copies = 0;
+  readonly #parts: CopierParts;
+  #reader: { readonly node: unknown; readonly values: ValueReader } | undefined;
+
+  constructor(parts: CopierParts) {
+    this.#parts = parts;
+  }
+
+  /** Continues the scans of a database until they have listed `count` keys, or have finished. */
+  async scan(keys: ChangedKeys, count: number): Promise<void> {
+    const { source, target } = this.#parts;
+    await source.node.require("SELECT", keys.database);
+    for (let listed = 0; listed < count && keys.scans.length > 0; ) {
+      const { scans } = keys;
+      const { side, node: index, cursor } = scans[0]!;
+      const nodes = side === "source" ? [source.node] : target.nodes;
+      const node = nodes[index];
+      if (node === undefined || (side === "target" && keys.database >= target.databases)) {
+        scans.shift();
+        continue;
+      }
+      if (side === "target") await node.require("SELECT", keys.database);
+      const [next, page] = itemsOf(await node.require("SCAN", cursor, "COUNT", SCAN_COUNT));
+      const found = itemsOf(page).map(bytesOf);
+      listed += found.length;
+      const changed = side === "source" ? found : await this.#missingInSource(found);
+      for (const key of changed) keys.add(latin1(key));
+      // A gap in the meantime has replaced `keys.scans`, so that the scans start again.
+      const isLast = stringOf(next) === "0";
+      scans[0] = { side, node: index + Number(isLast), cursor: stringOf(next) };
+      if (isLast && index + 1 === nodes.length) scans.shift();
+    }
+  }
+
+  /** Copies the changed keys of a database. Those that may not have been copied stay changed. */
+  async copy(keys: ChangedKeys, includesLarge: boolean): Promise<void> {
+    const names = keys.take(includesLarge);
+    let done = 0;
+    try {
+      for (; done < names.length; done += BATCH_KEYS) {
+        this.#parts.requireRunning();
+        await this.#copyBatch(keys, names.slice(done, done + BATCH_KEYS));
+      }
+    } catch (error) {
+      for (const name of names.slice(done)) keys.add(name);
+      if (!(error instanceof RdbError)) throw error;
+      const reason = error.message.replace("; nothing was written", "");
+      throw new MigrationError("MIGRATION_SOURCE_REFUSED", reason, { cause: error });
+    }
+  }
+
+  async #missingInSource(keys: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    const { node } = this.#parts.source;
+    if (keys.length === 0 || numberOf(await node.require("EXISTS", ...keys)) === keys.length)
+      return [];
+    const counts = await node.pipeline(keys.map((key) => ["EXISTS", key]));
+    return keys.filter((_, at) => numberOf(counts[at]) === 0);
+  }
+
+  async #copyBatch(changed: ChangedKeys, names: readonly string[]): Promise<void> {
+    const { source, target, limits, onCopy } = this.#parts;
+    const { database } = changed;
+    const keys = names.map(fromLatin1).filter((key) => !isMarker(database, key));
+    const hasDatabase = database < target.databases;
+    await Promise.all([
+      source.node.require("SELECT", database),
+      hasDatabase && target.select(database),
+    ]);
+    const writers = target.nodes.map((node) => new KeyWriter(node, database));
+    const missing = new Set(keys.map((key) => latin1(key)));
+    let since = performance.now();
+    for await (const values of this.#read(keys)) {
+      for (const value of values) {
+        const { key, body } = value;
+        const refusal = limits.refusalOf(database, moduleOf(body));
+        if (refusal !== undefined) throw unstorable(database, key, refusal);
+        const name = latin1(key);
+        const writer = writers[target.ownerOf(key)]!;
+        missing.delete(name);
+        if (hasExpiringFields(value)) changed.expiringHashes.add(name);
+        else changed.expiringHashes.delete(name);
+        for (const command of commandsFor(target, value, limits.isRing(database))) {
+          writer.send(key, command);
+          if (writer.isFull) await writer.makeRoom();
+        }
+        if (body.length < LARGE_BYTES) changed.noteCopy(name);
+        else {
+          await writer.settle();
+          changed.noteCopy(name, performance.now() - since);
+          since = performance.now();
+        }
+      }
+      this.#parts.requireRunning();
+      since = performance.now();
+    }
+    for (const name of hasDatabase ? missing : []) {
+      const key = fromLatin1(name);
+      changed.noteCopy(name);
+      changed.expiringHashes.delete(name);
+      writers[target.ownerOf(key)]!.send(key, [UNLINK, key]);
+    }
+    await Promise.all(writers.map((writer) => writer.settle()));
+    for (const key of keys) onCopy(database, key);
+    this.copies += keys.length;
+  }
+
+  /** Yields the values of the keys that exist. A value that arrives in parts is joined first. */
+  async *#read(keys: readonly Uint8Array[]): AsyncGenerator<Value[]> {
+    const { node } = this.#parts.source;
+    if (this.#reader?.node !== node)
+      this.#reader = { node, values: new ValueReader(node, undefined) };
+    let head = { expiry: 0n, version: 0 };
+    let pieces: Uint8Array[] = [];
+    for await (const items of this.#reader.values.read(keys)) {
+      const values: Value[] = [];
+      for (const item of items) {
+        const { key } = item;
+        if (!("part" in item)) {
+          const { expiry, payload } = partsOf(item);
+          const opened = "body" in payload ? payload : openPayload(payload);
+          if (opened === undefined) throw unknownFormat();
+          values.push({ key, expiry, body: opened.body, version: opened.version });
+        } else if (item.part !== "cancelled") {
+          const { bytes, first, last } = item.part;
+          if (first !== undefined) [head, pieces] = [first, []];
+          pieces.push(bytes);
+          if (last === undefined) continue;
+          const version = last.version ?? head.version;
+          values.push({ key, expiry: head.expiry, body: concat(pieces.splice(0)), version });
+        }
+      }
+      if (values.length > 0) yield values;
+    }
+  }
+}

@@ -1,0 +1,67 @@
+// Turns a value of the source into the commands that replace its key on the target.
+
+import { openValue } from "../../rdb/digest-value.ts";
+import { sealPayload } from "../../rdb/payload.ts";
+import { RdbInput } from "../../rdb/rdb-input.ts";
+import { RdbOutput } from "../../rdb/rdb-output.ts";
+import { isStreamType, TYPE, unknownModule, versionOf } from "../../rdb/value-types.ts";
+import { restoring } from "../../snapshot/commands/key-commands.ts";
+import type { Command } from "../../snapshot/commands/read-commands.ts";
+import type { ReadableFile } from "../rdb/files.ts";
+import { dividedCommandsOf } from "../rdb/long-values.ts";
+import { MisreadStreams } from "../rdb/misread-streams.ts";
+import type { CopyTarget } from "./target.ts";
+
+export interface Value {
+  readonly key: Uint8Array;
+  /** In ms since the epoch, or 0 for no expiry. */
+  readonly expiry: bigint;
+  /** The payload of DUMP without its footer, and its RDB version. */
+  readonly body: Uint8Array;
+  readonly version: number;
+}
+
+/** From this size on, Redis and Valkey restore a collection faster than its commands are built. */
+const MIN_RESTORED_BYTES = 16 * 1024;
+/** A larger payload may exceed the limit for an argument. */
+const MAX_RESTORED_BYTES = 32 * 1024 * 1024;
+/** The encodings of collections that every supported server loads. */
+const SHARED_TYPES: ReadonlySet<number> = new Set([TYPE.list, TYPE.set, TYPE.zset, TYPE.hash]);
+
+export const hasExpiringFields = ({ body }: Value): boolean =>
+  body[0] === TYPE.hashExpiring ||
+  body[0] === TYPE.hashExpiringOfRedis ||
+  body[0] === TYPE.hashListpackExpiring;
+
+/**
+ * The first command replaces the whole key, so the commands can be repeated after a failure. Expiry
+ * times are left to the target's clock. Throws RdbError.
+ */
+export function commandsFor(
+  { server, canRestore }: Pick<CopyTarget, "server" | "canRestore">,
+  value: Value,
+  isRing: boolean,
+): Iterable<Command> {
+  const { key, expiry, body, version } = value;
+  const type = body[0]!;
+  const isMisread = server !== undefined && isStreamType(type) && isMisreadStream(value);
+  const isFaster =
+    isStreamType(type) || (SHARED_TYPES.has(type) && body.length >= MIN_RESTORED_BYTES);
+  if (server && canRestore && isFaster && !isMisread && body.length <= MAX_RESTORED_BYTES) {
+    return [restoring(key, sealPayload(new RdbOutput().raw(body), versionOf(type)), expiry)];
+  }
+  const bytes = body.subarray(1);
+  const input = RdbInput.of(bytes);
+  const file: Pick<ReadableFile, "read"> = { read: (at, size) => bytes.subarray(at, at + size) };
+  const opened = openValue(input, type, version);
+  if (opened === undefined) throw unknownModule();
+  const part = { is: "key", database: 0, key, expiry, type, ...opened, valueStart: 0 } as const;
+  return dividedCommandsOf(file, input, part, 0, !isRing, !isMisread);
+}
+
+/** Returns true for a stream that would crash Redis or Valkey if it were restored. */
+function isMisreadStream({ key, body }: Value): boolean {
+  const misread = new MisreadStreams();
+  misread.check(0, key, body);
+  return misread.warning !== "";
+}
