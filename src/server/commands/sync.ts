@@ -8,18 +8,18 @@ import { READS_ALL } from "../../store/needs.ts";
 import type { ClientState } from "../client-state.ts";
 import type { CommandHost, SessionCommand } from "../session-command.ts";
 
-const noReplication = () =>
+const noReplication = (code = "ERR") =>
   new CommandError(
-    "ERR Redis replication is not supported; to create an RDB file, run: ringlet snapshot export dump.rdb --node host:port. A server also accepts redis-cli --rdb, with the permissions +replconf +sync",
+    `${code} Redis replication is not supported; to move to Redis or Valkey, use ringlet migrate. To create an RDB file, run: ringlet snapshot export dump.rdb --node host:port. A server also accepts redis-cli --rdb, with the permissions +replconf +sync`,
   );
 
 /** Makes SYNC refuse the client too, and returns the error. */
-function refuseReplica({ state }: CommandHost, session: ClientState): CommandError {
+function refuseReplica({ state }: CommandHost, session: ClientState, code?: string): CommandError {
   if (state.rdbDownloads !== undefined) {
     state.rdbDownloads.replicas ??= new WeakSet();
     state.rdbDownloads.replicas.add(session);
   }
-  return noReplication();
+  return noReplication(code);
 }
 
 const FAMILY = {
@@ -84,6 +84,7 @@ export const psync: SessionCommand = {
   since: "2.8.0",
   summary: "Returns an error, because a node cannot have Redis replicas.",
   run({ host, session }) {
-    throw refuseReplica(host, session);
+    // A replica waits after this code. After ERR, Redis 8 tries SYNC and then reconnects at once.
+    throw refuseReplica(host, session, "NOMASTERLINK");
   },
 };

@@ -322,7 +322,7 @@ describe("redis-cli --rdb", () => {
   it("is refused to replicas, and to users who cannot read all keys", async () => {
     const server = await startStandalone();
     const { client } = server;
-    await expect(client.call("PSYNC", "?", "-1")).rejects.toThrow("not supported");
+    await expect(client.call("PSYNC", "?", "-1")).rejects.toThrow(/^NOMASTERLINK .*not supported/);
     await expect(client.call("SYNC")).rejects.toThrow("not supported");
     const replica = connect(server.port).client;
     await expect(replica.call("REPLCONF", "listening-port", "1")).rejects.toThrow("not supported");
