@@ -58,7 +58,7 @@ export async function describeElements(
   const counts = await both((reader) => reader.countElements(type));
   const shares = Math.ceil(Math.max(1, ...counts) / SHARE_ELEMENTS);
   const shareOf = ({ rank, names }: Element) =>
-    rank === undefined ? fnv1a(names[0]!) % shares : Math.floor(rank / SHARE_ELEMENTS);
+    rank === undefined ? (fnv1a(names[0]!) >>> 0) % shares : Math.floor(rank / SHARE_ELEMENTS);
   let share = 0;
   if (shares > 1) {
     const sums = new BigInt64Array(shares);

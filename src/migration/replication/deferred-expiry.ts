@@ -8,6 +8,7 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { stringOf } from "../../codec/resp-value.ts";
+import { decodeDigest } from "../../digest/key-digest.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
@@ -84,6 +85,12 @@ function positionOfTime(name: string, command: Command): number | undefined {
     default:
       return undefined;
   }
+}
+
+/** Spares the pause of a cut-over the scan of a large hash. */
+async function mayHaveExpiringFields(node: NodeConnection, key: Uint8Array): Promise<boolean> {
+  const [item] = itemsOf(await node.probe("MDIGEST", key));
+  return item?.type !== "bulk" || decodeDigest(item.bytes).fieldExpiry !== 0;
 }
 
 export class DeferredExpiry implements ExpiryShift {
@@ -173,6 +180,8 @@ export class DeferredExpiry implements ExpiryShift {
         const [next, found] = itemsOf(
           await node.require("HSCAN", key, cursor, "COUNT", SCAN_COUNT),
         );
+        const isLarge = cursor === "0" && stringOf(next) !== "0";
+        if (isLarge && !(await mayHaveExpiringFields(node, key))) return;
         cursor = stringOf(next);
         const fields = itemsOf(found)
           .filter((_, at) => at % 2 === 0)

@@ -15,6 +15,8 @@ const ROWS: ReadonlyMap<string, (typeof nodeCommands.keyspace)[number]> = new Ma
   nodeCommands.keyspace.map((row) => [row.name, row]),
 );
 
+const WITHOUT_KEYS: ReadonlySet<string> = new Set(["select", "publish", "spublish"]);
+
 /** `name` is in lower case. */
 export function noteWrite(
   listener: WriteListener,
@@ -22,6 +24,7 @@ export function noteWrite(
   name: string,
   command: Command,
 ): void {
+  if (WITHOUT_KEYS.has(name)) return;
   const numberAt = (at: number) => Number(keyword(command, at));
   if (name === "flushall") listener.noteDatabase();
   else if (name === "flushdb") listener.noteDatabase(database);
