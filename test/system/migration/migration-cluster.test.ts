@@ -1,5 +1,6 @@
 /** `ringlet migrate` from a real Redis Cluster under write load, with every key compared. */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { ClusterPause } from "../../../src/migration/replication/cluster/cluster-pause.ts";
 import { until } from "../until.ts";
 import { askMigration, FOLLOWING, moreWrites, startMigration } from "./migration.ts";
 import { connect, HOST, runLines, startStandalone } from "./servers.ts";
@@ -55,9 +56,15 @@ it("a migration follows a cluster through a flush, a failover and a resharding",
   }
   expect(await askMigration("cutover", target)).toMatch(/continues: .* library new differs/);
   for (const { client } of now) await client.call("FUNCTION", "LOAD", "REPLACE", library("new", 7));
-  await runLines(target, "SET stray 1");
+  // The comparison would repair a key that appears before it.
+  const { keys } = ClusterPause.prototype;
+  vi.spyOn(ClusterPause.prototype, "keys").mockImplementationOnce(async function (
+    this: ClusterPause,
+  ) {
+    await runLines(target, "SET stray 1");
+    return keys.call(this);
+  });
   expect(await askMigration("cutover", target)).toMatch(/source has \d+ keys, but the target has/);
-  await runLines(target, "DEL stray");
   expect(await askMigration("cutover", target)).toContain("has every write of the cluster");
   await expectClusterData(now, target);
   // The promoted replica has continued the stream of its primary.
