@@ -60,7 +60,14 @@ it("finds the difference in a document, and in values that are read in several p
       `JSON.SET order $ ${at === 0 ? '{"a":1,"b":2}' : '{"b":2,"a":1}'}`,
     );
   }
-  expect(await detailsOf(a, b)).toMatchInlineSnapshot();
+  expect(await detailsOf(a, b)).toMatchInlineSnapshot(`
+    [
+      ""json": JSON: the value at "$.user.tags[1]" differs",
+      ""order": JSON: the order of members, or the notation or last digits of a number differ",
+      ""set": set of length 50999 in A, 51000 in B: a member is missing in A; there may be more",
+      ""string": string of length 2000002: the first difference is at offset 2000001",
+    ]
+  `);
 });
 
 it("compares only the keys that match a pattern, or only those of A", async (context) => {
