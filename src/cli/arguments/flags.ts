@@ -499,6 +499,15 @@ export const SNAPSHOT_FLAGS = [
     flagOnly: true,
   },
   {
+    name: "skip-unreadable",
+    value: "",
+    isSwitch: true,
+    description:
+      "For the import of an RDB file or a snapshot: leave out the keys that are damaged in the file, and name them. The import is then incomplete.",
+    default: "off",
+    flagOnly: true,
+  },
+  {
     name: "flush",
     value: "apply|skip",
     description:

@@ -86,6 +86,11 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
   if (flush !== undefined && action !== "import") {
     throw new UsageError("--flush is for the import of a native or command snapshot");
   }
+  const skipsUnreadable =
+    given.last(SNAPSHOT_FLAGS.find(({ name }) => name === "skip-unreadable")!) !== undefined;
+  if (skipsUnreadable && action !== "import") {
+    throw new UsageError("--skip-unreadable is for an import");
+  }
   const salvages = given.last(salvage) !== undefined;
   if (salvages && (action !== "export" || writesRdb)) {
     throw new UsageError(
@@ -112,7 +117,7 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
     target: target && readChoice(target, EXPORT_TARGETS),
     skipsFunctions,
     skipsUnsupported,
-    skipsUnreadable: false,
+    skipsUnreadable,
     flush: flush && readChoice(flush, FLUSH_CHOICES),
     salvages,
     settings,
