@@ -25,6 +25,16 @@ module.exports = ({ it, afterEach, timers, ioredis, nodeRedis }) => {
     for (let i = 1; i <= 100; i++) assert.equal(await redis.incr("n"), i);
   });
 
+  it("gives a new node the number of databases in RINGLET_DATABASES", async () => {
+    await assert.rejects(new Redis(6390).select(16), /out of range/);
+    process.env.RINGLET_DATABASES = "64";
+    await new Redis(6391, { db: 21 }).set("k", "high").finally(() => {
+      delete process.env.RINGLET_DATABASES;
+    });
+    assert.equal(await new Redis(6391).get("k"), null);
+    assert.equal(await new Redis(6391, { db: 21 }).get("k"), "high");
+  });
+
   it("shares data by address and database, in every form of the arguments", async () => {
     await new Redis().set("k", "default");
     await new Redis(6380, "cache", { db: 2 }).set("k", "other");

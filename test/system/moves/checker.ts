@@ -26,10 +26,13 @@ export const FILTER_ITEMS = Array.from({ length: 1000 }, (_, at) => `item ${at}`
 export const keyName = (database: number, key: string): string =>
   `${database} ${JSON.stringify(key)}`;
 
-export function readContents(server: { readonly port: number }): Promise<Contents> {
+export function readContents(
+  server: { readonly port: number },
+  databases: readonly number[] = [...Array(DATABASES).keys()],
+): Promise<Contents> {
   return connected(server, async (connection) => {
     const contents = new Map<string, KeyState>();
-    for (let database = 0; database < DATABASES; database++) {
+    for (const database of databases) {
       await connection.ask("SELECT", database);
       const keys = await listKeys(connection);
       const types = await connection.askAll(keys.map((key) => ["TYPE", key]));

@@ -44,7 +44,12 @@ export const proposalOf = (words: readonly Argument[], isRead = false): Proposal
 /** One node, across its restarts. */
 export class Seat {
   /** Options that take effect at the next start. */
-  options: { maxLogVersion?: number; acceptsLoss?: boolean; postpones?: () => boolean } = {};
+  options: {
+    maxLogVersion?: number;
+    acceptsLoss?: boolean;
+    postpones?: () => boolean;
+    wantedDatabases?: () => number;
+  } = {};
   /** How much longer storing a snapshot from another member takes, from the next start on. */
   snapshotDelayMs = 0;
   /** Replaces the cluster's limit for the log, from the next start on. */

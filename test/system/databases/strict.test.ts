@@ -1,0 +1,85 @@
+// How the members of a strict cluster agree on the number of databases.
+import { expect, it, onTestFinished } from "vitest";
+import { places, planMembers } from "../cluster-harness.ts";
+import { RawClient } from "../differential/raw-client.ts";
+import { serveInProcess } from "../in-process.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { run, start } from "./nodes.ts";
+
+const STRICT = ["--strict", "all"];
+const MORE = ["--databases", "64"];
+
+it("raises the number, and never lowers it", async () => {
+  const options = { strict: "all", data: temporaryFolder() };
+  for (const [databases, count] of [
+    [16, 16],
+    [64, 64],
+    [16, 64],
+  ] as const) {
+    const [node] = await start(1, { ...options, databases });
+    const script = `select ${count - 1}; incr n; select ${count}; config get databases`;
+    expect(await run(node!.address, script)).toEqual([
+      "+OK",
+      databases < count ? ":2" : ":1",
+      "-ERR DB index is out of range",
+      `*2 $9 databases $2 ${count}`,
+    ]);
+    await node!.close();
+  }
+});
+
+it("refuses a higher database while the format switch is postponed", async () => {
+  const [node] = await start(1, { strict: "all", databases: 64, formatUpgrade: "postpone" });
+  expect(await run(node!.address, "set k v; select 20; move k 20")).toEqual([
+    "+OK",
+    expect.stringMatching(/^-ERR DB index is out of range: .*log version 10/),
+    "-ERR DB index is out of range",
+  ]);
+  await run(node!.address, "config set format-upgrade auto");
+  expect(await run(node!.address, "move k 1; select 20")).toEqual([":1", "+OK"]);
+});
+
+it("closes a connection that selects a database too early, and takes any member's number", async () => {
+  const flags = [...STRICT, "--request-timeout-ms", "300"];
+  const plans = await planMembers({ places: places(3), flags, flagsOf: (at) => (at ? [] : MORE) });
+  const first = await serveInProcess(plans[0]!.node);
+  const client = await RawClient.connect({ host: first.host, port: first.port });
+  onTestFinished(() => client.close());
+  client.begin([["SELECT", "20"], ["FLUSHDB"]]);
+  expect(await client.receive(1)).toEqual([
+    expect.stringMatching(/^-TRYAGAIN database 20 is not available yet/),
+  ]);
+  await expect(client.receive(1)).rejects.toThrow();
+  const others = await Promise.all(plans.slice(1).map(({ node }) => serveInProcess(node)));
+  for (const node of [...others, first]) {
+    const ask = () => run(node, "select 63; exists k").catch(String);
+    await expect.poll(ask).toEqual(["+OK", ":0"]);
+  }
+});
+
+it("adds the databases in every shard", async () => {
+  const flags = [...STRICT, "--strict-shards", "yes"];
+  const plans = await planMembers({
+    places: places(1, 2),
+    flags,
+    flagsOf: (at) => (at ? [] : MORE),
+  });
+  const [first, second] = await Promise.all(plans.map(({ node }) => serveInProcess(node)));
+  // The keys "a" and "b" are in different shards.
+  const write = () => run(first!, "select 41; set a 1; set b 2").catch(String);
+  await expect.poll(write).toEqual(["+OK", "+OK", "+OK"]);
+  expect(await run(second!, "select 41; mget a b; info keyspace; select 9; dbsize")).toEqual([
+    "+OK",
+    "*2 $1 1 $1 2",
+    expect.stringMatching(/Keyspace db41:keys=2,/),
+    "+OK",
+    ":0",
+  ]);
+  const transaction = (key: string) => `select 0; multi; select 63; incr ${key}; exec`;
+  const script = `${transaction("a")}; ${transaction("b")}; dbsize; flushall; info keyspace`;
+  expect((await run(first!, script)).slice(-3)).toEqual([
+    ":2",
+    "+OK",
+    expect.stringMatching(/Keyspace$/),
+  ]);
+});
