@@ -7,6 +7,7 @@ import { withWords } from "../commands/kernel-words.ts";
 import { CommandTable } from "../engine/command-table.ts";
 import { type FeedClient, KernelDriver } from "../engine/kernel-driver.ts";
 import { runCommand } from "../engine/run-command.ts";
+import { frameDatabase } from "../link/frame.ts";
 import { RdbError } from "../rdb/rdb-error.ts";
 import { redisValues } from "../rdb/redis-values.ts";
 import { webRuntime } from "../runtime/web/web-runtime.ts";
@@ -107,6 +108,8 @@ export class Scale {
 
   /** Applies a record of the current key. */
   apply(frame: Uint8Array): void {
+    // Only a ring lacks databases, and it refuses the import anyway.
+    if (frameDatabase(frame) >= this.#store.databases.length) return;
     if (applyRecord(this.#store, frame) === "noMemory") throw tooLarge();
     this.#store.afterCommand();
   }

@@ -56,8 +56,13 @@ export interface OtherTables extends RecordsLog {
   isCaughtUp(): Promise<boolean>;
   /** The table of these databases. Undefined while the member has no state yet. */
   readonly store: EmbeddedStore | undefined;
+  /** See DatabaseWait. */
+  readonly databaseWait?:
+    | { readonly expected: number; until(database: number): Promise<void> | undefined }
+    | undefined;
 }
 
+/** The databases that every node has. A node with more has no other kind of database among them. */
 export const ALL_DATABASES = Array.from({ length: DATABASES }, (_, database) => database);
 
 export const inMemcached = (option: string): RingletError =>

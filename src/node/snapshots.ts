@@ -33,6 +33,7 @@ import { TableSink } from "../snapshot/table-sink.ts";
 import { verifyingSink } from "../snapshot/verifying-sink.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { countFlushed, type FlushQuery } from "../store/flushed-keys.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
 import { hasMarks, sourceOf } from "./snapshot-source.ts";
@@ -152,7 +153,18 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     removals,
   });
   const checked = new FitCheck({ runtime, settings, codec, ownStore, storeOf, holds }, verified);
-  return answeringFlushes({ codec, asked, tables: () => flushedTables(node, parts) }, checked);
+  const sink = answeringFlushes(
+    { codec, asked, tables: () => flushedTables(node, parts) },
+    checked,
+  );
+  return {
+    async take(stream, from) {
+      // A cluster that has just started may be about to add databases.
+      const wait = strict?.()?.databaseWait;
+      await wait?.until(wait.expected - 1);
+      return sink.take(stream, from);
+    },
+  };
 }
 
 function flushedTables(node: RingletNode, { strict }: EntropyParts): FlushedTable[] {
@@ -165,14 +177,15 @@ function flushedTables(node: RingletNode, { strict }: EntropyParts): FlushedTabl
   });
   const timeoutMs = settings.get("entropyTimeoutMs");
   const own: FlushedTable = {
-    covers: (database) => others?.covers(database) !== true,
+    covers: (database) => database < store.databases.length && others?.covers(database) !== true,
     isShard: false,
     count: (query) =>
       ring ? surveyFlush({ ring, runtime, store, timeoutMs }, query) : countIn(store, query),
   };
   if (others === undefined) return [own];
   const logged: FlushedTable = {
-    covers: (database) => others.covers(database),
+    covers: (database) =>
+      database < (others.store?.databases.length ?? DATABASES) && others.covers(database),
     isShard: others.shards !== undefined,
     count: async (query) => countIn((await others.isCaughtUp()) ? others.store : undefined, query),
   };

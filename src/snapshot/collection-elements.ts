@@ -57,7 +57,7 @@ export function* plainElements(
   { flags, value }: WriteFrame,
 ): Generator<PlainElement, void, void> {
   const data = new DataView(value.buffer, value.byteOffset, value.length);
-  const aux = new DataView(frame.buffer, frame.byteOffset).getUint16(FRAME_AT.aux, true);
+  const aux = frame[FRAME_AT.aux];
   const kind = value[0]!;
   check(aux === AUX.whole || aux === AUX.changed);
   check((flags & FRAME_FLAG.object) !== 0 && value.length > ELEMENT_BYTES.head);

@@ -26,8 +26,8 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KnownKeys } from "./commands/known-keys.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { freeMemory, lackOfMemory, type MemoryState } from "./free-memory.ts";
-import { typesRefusal } from "./needed-formats.ts";
+import { freeMemory, lackOfMemory, type MemoryState, withIndexesOf } from "./free-memory.ts";
+import { databaseRefusal, typesRefusal } from "./needed-formats.ts";
 import { isSizeList, MEASURES } from "./size-list-head.ts";
 import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
 import { badRecord } from "./snapshot-body.ts";
@@ -60,13 +60,14 @@ export class FitCheck implements StreamSink {
   /** Rejects with EntropyError ENTROPY_DOES_NOT_FIT for a size list that does not fit. */
   async take(stream: StreamBytes, from: string): Promise<TakenStream> {
     if (!(await isSizeList(stream))) return this.#others.take(stream, from);
-    const { peaks, measures } = await this.#measure(stream);
+    const { peaks, measures, filled } = await this.#measure(stream);
     const [plainSpread = MAX_SPREAD, ringSpread = MAX_SPREAD, longestBytes = 0] = measures;
     for (const [store, peak] of peaks) {
       const isRing = store.replicated;
       const spread = isRing ? ringSpread : plainSpread;
+      const memoryNow = () => withIndexesOf(filled, this.#memoryOf(store));
       const fits = () => {
-        const memory = this.#memoryOf(store);
+        const memory = memoryNow();
         // A write is in the kernel's memory twice for a moment, which --maxmemory does not count.
         const belowCeiling = freeMemory({ ...memory, maxMemoryBytes: 0 }, spread).bytes;
         return peak <= Math.min(freeMemory(memory, spread).bytes, belowCeiling - longestBytes);
@@ -74,7 +75,7 @@ export class FitCheck implements StreamSink {
       // Flushed keys count as used memory until they are freed.
       while (!fits() && store.free()) await nextTurn(this.#parts.runtime);
       if (peak === 0 || fits()) continue;
-      throw misfit(lackOfMemory(peak + longestBytes, this.#memoryOf(store), { spread, isRing }));
+      throw misfit(lackOfMemory(peak + longestBytes, memoryNow(), { spread, isRing }));
     }
     return NOTHING_TAKEN;
   }
@@ -93,12 +94,16 @@ export class FitCheck implements StreamSink {
     };
   }
 
-  /** Returns the peak growth of each store during the import in bytes, and the numbers after MEASURES. */
+  /**
+   * Returns the peak growth of each store during the import in bytes, the numbers after MEASURES, and the
+   * empty databases that get keys.
+   */
   async #measure(stream: StreamBytes) {
     const { runtime, codec, storeOf, holds } = this.#parts;
     const known = new KnownKeys(new DataView(runtime.randomBytes(4).slice().buffer).getUint32(0));
     const totals = new Map<EmbeddedStore, number>();
     const peaks = new Map<EmbeddedStore, number>();
+    const filled = new Set<number>();
     let measures: number[] = [];
     for await (const entries of readCommands(codec, stream)) {
       for (const entry of entries) {
@@ -112,6 +117,8 @@ export class FitCheck implements StreamSink {
         const key = entry[1]!;
         const [index, bytes, ringBytes] = [0, 2, 3].map((at) => Number(latin1(entry[at]!)));
         const store = storeOf(index!);
+        const lack = store && databaseRefusal(index!, store.databases.length);
+        if (lack !== undefined) throw misfit(lack);
         const database = store?.databases[index!];
         if (store === undefined || database === undefined) continue;
         const refusal = typesRefusal(store, FORMAT_NAMES[Number(latin1(entry[4]!))] ?? "initial");
@@ -119,6 +126,7 @@ export class FitCheck implements StreamSink {
           throw misfit(`database ${index} cannot store the key ${shownKey(key)}: ${refusal}`);
         }
         if (!holds(key, index!)) continue;
+        if (database.size === 0) filled.add(index!);
         const old = known.add(index!, key) ? database.peek(store.place(key)) : 0;
         const freed =
           old === 0 ? 0 : database.recordBytes(old) + database.objectBytes(old) + MEMORY.slotBytes;
@@ -128,7 +136,7 @@ export class FitCheck implements StreamSink {
       }
       await nextTurn(runtime);
     }
-    return { peaks, measures };
+    return { peaks, measures, filled };
   }
 }
 

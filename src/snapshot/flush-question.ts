@@ -1,7 +1,7 @@
 /**
  * Answers how many keys the flushes of a snapshot would delete. `ringlet snapshot import` asks this
  * before it sends the first stream. The question changes nothing. It is FLUSH_QUESTION_HEAD and RESP
- * arrays with one item each, which is "=" and a frame:
+ * arrays with one item each, which is prefixOf() and a frame:
  *
  * - a FLOOR for each flushed database, and then
  * - a WRITE without a value for each key that the snapshot writes again, and that is not counted.
@@ -13,8 +13,9 @@
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
-import { FRAME, frameHead } from "../link/frame.ts";
+import { FRAME, frameDatabase, frameHead } from "../link/frame.ts";
 import type { FlushQuery } from "../store/flushed-keys.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { SIZE_LIST_HEAD } from "./size-list-head.ts";
 import { beginningOf, NOTHING_TAKEN, type StreamBytes, type StreamSink } from "./snapshot.ts";
@@ -22,7 +23,12 @@ import { checkRecord } from "./snapshot-body.ts";
 
 export const FLUSH_QUESTION_HEAD: Uint8Array = fromLatin1(`${latin1(SIZE_LIST_HEAD)}flushes\r\n`);
 /** The byte before each frame, without which a frame could look like an annotation. */
-export const FRAME_PREFIX = "=".charCodeAt(0);
+const FRAME_PREFIX = "=".charCodeAt(0);
+/** The same for a database above 15. Release 0.8.0 skips it, instead of counting a lower one again. */
+const HIGH_FRAME_PREFIX = ">".charCodeAt(0);
+
+export const prefixOf = (frame: Uint8Array): number =>
+  frameDatabase(frame) < DATABASES ? FRAME_PREFIX : HIGH_FRAME_PREFIX;
 
 export interface FlushCounts {
   /** The number of keys in each copy of the data, such as a rack. */
@@ -75,7 +81,7 @@ async function countIn(
   for await (const items of readCommands(codec, question)) {
     const among: Uint8Array[] = [];
     for (const [item] of items) {
-      if (item![0] !== FRAME_PREFIX) continue;
+      if (item![0] !== FRAME_PREFIX && item![0] !== HIGH_FRAME_PREFIX) continue;
       const frame = item!.slice(1);
       checkRecord(frame);
       const { type, database } = frameHead(frame);

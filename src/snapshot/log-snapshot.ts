@@ -10,11 +10,12 @@ import { sleep } from "../base/sleep.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import { DeletedKeys } from "./deleted-keys.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { FlushedRecords } from "./flushed-records.ts";
 import { continuesValue } from "./marks.ts";
-import { requireTypeOf } from "./needed-formats.ts";
+import { requireDatabaseOf, requireTypeOf } from "./needed-formats.ts";
 import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, readFrames } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
@@ -52,6 +53,7 @@ export class LogSnapshot implements StreamSink {
     for await (const frames of readFrames(stream)) {
       for (const frame of frames) {
         checkRecord(frame);
+        requireDatabaseOf(frame, this.#log.store?.databases.length ?? DATABASES);
         if (!this.#log.covers(frameHead(frame).database)) continue;
         requireTypeOf(this.#log.store, frame);
         if (!continuesValue(frame)) taken.records++;

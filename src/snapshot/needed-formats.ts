@@ -1,11 +1,12 @@
-// Checks that a cluster has switched to the formats that the contents of a snapshot need.
+// Checks that a node has the formats and the databases that the contents of a snapshot need.
 
 import { ELEMENT, ELEMENT_AT, ELEMENT_BYTES, KIND } from "../base/layouts/collections.ts";
 import { u32At } from "../base/little-endian.ts";
 import type { RingFormatName } from "../base/ring-format.ts";
 import { requireRingFormat } from "../commands/ring-formats.ts";
-import { decodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
+import { decodeWrite, FRAME, FRAME_FLAG, frameDatabase, frameHead } from "../link/frame.ts";
 import { CommandError } from "../store/command.ts";
+import { howToGetDatabase } from "../store/count-databases.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { typeOfKind, VALUE_TYPES } from "../store/types/registry.ts";
@@ -41,6 +42,19 @@ export function requireTypeOf(
   anyState = false,
 ): void {
   const refusal = typesRefusal(store, formatOfRecord(frame, anyState));
+  if (refusal === undefined) return;
+  throw new EntropyError("ENTROPY_BAD_RECORD", `nothing of the stream was applied: ${refusal}`);
+}
+
+/** Returns the reason if a node with `count` databases cannot store the keys of a database. */
+export const databaseRefusal = (database: number, count: number): string | undefined =>
+  database < count
+    ? undefined
+    : `it has data in database ${database}, and the node has ${count} databases. ${howToGetDatabase(database)}`;
+
+/** Throws EntropyError ENTROPY_BAD_RECORD if a node with `count` databases lacks that of a record. */
+export function requireDatabaseOf(frame: Uint8Array, count: number): void {
+  const refusal = databaseRefusal(frameDatabase(frame), count);
   if (refusal === undefined) return;
   throw new EntropyError("ENTROPY_BAD_RECORD", `nothing of the stream was applied: ${refusal}`);
 }

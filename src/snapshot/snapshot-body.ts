@@ -7,7 +7,9 @@
  * In version 1, the only merge states are hashes without expiring fields, which every node can read.
  * A ring that has switched to all types sends version 3. Version 2 is a size list (fit-check.ts).
  * Versions 4 and 5 are versions 1 and 3 with marks (marks.ts), and with plain collections in parts.
+ * Version 6 is version 4 with databases above 15, which earlier releases would mistake for lower ones.
  */
+
 import { RingletError } from "../base/errors.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import {
@@ -19,6 +21,7 @@ import {
   type WriteFrame,
 } from "../link/frame.ts";
 import { FrameSplitter } from "../link/frame-splitter.ts";
+import { DATABASES, MAX_DATABASES } from "../store/kernel/kernel.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { decodeHashState } from "../store/replication/hash-state.ts";
@@ -39,9 +42,11 @@ export const MERGE_STATES_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray
 /** The magic bytes of the same two kinds of streams with marks. */
 export const MARKED_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 4);
 export const MARKED_STATES_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 5);
+/** The magic bytes of a stream with marks that can have databases above 15. */
+export const HIGH_DATABASES_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 6);
 
 export const hasMarks = (head: Uint8Array): boolean =>
-  sameBytes(head, MARKED_HEAD) || sameBytes(head, MARKED_STATES_HEAD);
+  [MARKED_HEAD, MARKED_STATES_HEAD, HIGH_DATABASES_HEAD].some((one) => sameBytes(head, one));
 
 export const isRecordsHead = (head: Uint8Array): boolean =>
   sameBytes(head, BODY_HEAD) || sameBytes(head, MERGE_STATES_HEAD) || hasMarks(head);
@@ -148,7 +153,10 @@ export function checkRecord(frame: Uint8Array, anyState = false): void {
 
 /** Like checkRecord(), but throws UnreadableKey if the key is known, and otherwise RingletError. */
 export function readRecord(frame: Uint8Array, anyState: boolean): void {
-  switch (frameHead(frame).type) {
+  const { type, database } = frameHead(frame);
+  if (database >= (anyState ? DATABASES : MAX_DATABASES))
+    throw new RingletError("BAD_FRAME", `it has the database ${database}`);
+  switch (type) {
     case FRAME.floor:
       decodeFloor(frame);
       return;

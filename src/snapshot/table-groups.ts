@@ -7,7 +7,6 @@ import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { Database, Entry } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { NEAR_MS } from "../store/far-expiry.ts";
-import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { peekRecord } from "../store/records.ts";
 import { needsParts } from "../store/replication/frozen-parts.ts";
@@ -37,6 +36,8 @@ export interface GroupOptions {
   readonly withDigests: boolean;
   /** The approximate maximum size of a group of small keys. */
   readonly maxBytes: number;
+  /** The number of databases to read, if the format of the stream cannot hold all of them. */
+  readonly databases?: number | undefined;
 }
 
 /** Some small keys, or one large value, which is valid until the next group is requested. */
@@ -77,7 +78,8 @@ export class TableGroups {
     const pages = new TablePages(store, TURN_BYTES);
     try {
       let turnEnd = runtime.monotonic() + TURN_MS;
-      for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
+      const end = () => this.#options.databases ?? store.usedDatabases.length;
+      for (let place: PagePlace = { database: 0, cursor: 0 }; place.database < end(); ) {
         // A suspended script has made only some of its writes.
         while (store.changes.isHeld) await store.changes.released();
         const { group, large, next } = this.#readPage(pages, place);

@@ -11,7 +11,7 @@ import { EntropyError } from "./entropy-error.ts";
 import { FlushedRecords } from "./flushed-records.ts";
 import { continuesValue } from "./marks.ts";
 import { applyRecord } from "./merge-states.ts";
-import { requireTypeOf } from "./needed-formats.ts";
+import { requireDatabaseOf, requireTypeOf } from "./needed-formats.ts";
 import type { RemovalWatches } from "./removal-watches.ts";
 import { type StreamBytes, type StreamSink, someCounts, type TakenStream } from "./snapshot.ts";
 import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
@@ -74,6 +74,7 @@ export class TableSink implements StreamSink {
     for await (const frames of readFrames(stream)) {
       for (const frame of frames) {
         checkRecord(frame, anyState);
+        requireDatabaseOf(frame, store.databases.length);
         if (covers?.(frameHead(frame).database) === false) continue;
         requireTypeOf(store, frame, anyState);
         if (!continuesValue(frame)) records++;

@@ -44,7 +44,6 @@ const UNRELATED_TO_LAYOUTS = [
 /** Real copies that do not use the layouts yet. Do not add to this list. */
 const COPIES = [
   "assembly/kernel/collections/element.ts LONG",
-  "src/migration/rdb/export-rdb.ts DATABASES",
   "src/rdb/read-stream.ts ID_BYTES",
   "src/commands/stream/items.ts LONG",
 ];

@@ -18,7 +18,7 @@ import {
   hasMergeStates,
   readMarkedFrames,
 } from "../../snapshot/snapshot-body.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { FaultyKeys } from "./faulty-keys.ts";
 import { RecordValidator } from "./record-validator.ts";
 
@@ -91,7 +91,7 @@ export class FileSurvey {
     if (!FLUSH_COMMANDS.has(name)) return;
     this.hasFlushCommands = true;
     const swapped = command.slice(1).map((word) => Number(Buffer.from(word).toString()));
-    for (let database = 0; database < DATABASES; database++) {
+    for (let database = 0; database < MAX_DATABASES; database++) {
       const isAffected = name === "swapdb" ? swapped.includes(database) : database === current;
       if (isAffected || name === "flushall")
         this.#noteFloor({ database, stamp: ANY_STAMP, node: 0 });

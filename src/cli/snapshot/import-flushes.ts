@@ -10,7 +10,7 @@ import { encodeFloor, encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import { kindOf } from "../../snapshot/any-snapshot.ts";
 import { isSameKey, type KeyInDatabase, writeOf } from "../../snapshot/collection-slices.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { FLUSH_QUESTION_HEAD, FRAME_PREFIX } from "../../snapshot/flush-question.ts";
+import { FLUSH_QUESTION_HEAD, prefixOf } from "../../snapshot/flush-question.ts";
 import {
   beginningOf,
   type ImportCounts,
@@ -45,7 +45,7 @@ export async function planFlushes(
   const plan = { skips: false, deleted: 0, note: "", older: new Set<HostPort>() };
   const floors = choice === "skip" ? [] : [...survey.floors.values()].map(encodeFloor);
   const item = (frame: Uint8Array) =>
-    parts.codec.writeRequest([concat([Uint8Array.of(FRAME_PREFIX), frame])]);
+    parts.codec.writeRequest([concat([Uint8Array.of(prefixOf(frame)), frame])]);
   const ask = async (keys: AsyncIterable<Uint8Array[]> | readonly never[]) => {
     async function* question() {
       yield concat([FLUSH_QUESTION_HEAD, ...floors.map(item)]);

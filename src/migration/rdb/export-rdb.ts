@@ -13,6 +13,7 @@ import { laterTurn } from "../../runtime/web/turns.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
+import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { type Census, censusBefore } from "./census.ts";
 import { type CensusOptions, checkCensus } from "./census-check.ts";
 import type { ReadableFile, WritableFile } from "./files.ts";
@@ -29,8 +30,6 @@ import { unknownFormat } from "./streamed-dump.ts";
 import { type DumpedKey, hasExpiry, partsOf, ValueReader } from "./value-reader.ts";
 import { WrittenCheck } from "./written-check.ts";
 
-/** Number of databases of a node. A backend may have more, which INFO reports. */
-const DATABASES = 16;
 const SCAN_COUNT = 2000;
 /**
  * Matches the errors of a backend before Redis 7, of a ring of an earlier release, of a runtime without Lua, and of a
@@ -279,7 +278,11 @@ class Export {
 
   async saveIndexes(node: NodeConnection): Promise<void> {
     if (this.#options.skipsIndexes) return;
-    for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
+    for (
+      let database = 0;
+      database < MAX_DATABASES && (await node.trySelect(database));
+      database++
+    ) {
       const commands = await readIndexes(node, database);
       if (commands === undefined) this.#omit("search indexes", "FT._DUMP");
       for (const command of commands ?? []) {

@@ -9,7 +9,6 @@ import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import { peekRecord } from "../../store/records.ts";
 import { progressIn } from "../progress.ts";
 import { NO_EXPIRY, NO_KEY } from "../rdb/census-check.ts";
@@ -92,7 +91,7 @@ function wholeDatabases(
 ): ExportOptions["direct"] {
   const { keyspaces, ring, strict, settings, state, runtime } = dispatcher;
   const whole = [ring ? [] : keyspaces.all[0]!, strict && !strict.shards ? strict : []].flat();
-  const all = Array.from({ length: DATABASES }, (_, index) => index);
+  const all = Array.from({ length: keyspaces.count }, (_, index) => index);
   const sources = whole
     .map((keyspace) => ({ keyspace, databases: all.filter((at) => keyspaces.of(at) === keyspace) }))
     .filter(({ databases }) => databases.length > 0);

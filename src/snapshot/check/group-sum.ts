@@ -2,11 +2,12 @@
 // Only if the sums differ must the keys be compared one by one.
 
 import { DIGEST_TAG } from "../../base/layouts/digests.ts";
-import { FRAME_AT, FRAME_BYTES } from "../../base/layouts/frames.ts";
+import { FRAME_AT, FRAME_BYTES, FRAME_MASK } from "../../base/layouts/frames.ts";
 import { u32At } from "../../base/little-endian.ts";
 import { STRING_BLOCK_BYTES } from "../../digest/digest-builder.ts";
 import { ElementHash } from "../../digest/element-hash.ts";
 import type { KeyDigest } from "../../digest/key-digest.ts";
+import { frameDatabase } from "../../link/frame.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
 import { type DigestsMark, visitDigests } from "../marks.ts";
 
@@ -24,7 +25,10 @@ export class GroupSum {
   /** Adds a WRITE frame. Returns false, with nothing added, unless it has an ordinary short string. */
   addString(frame: Uint8Array): boolean {
     const { length } = frame;
-    const isPlain = frame[FRAME_AT.flags] === this.#mark.database && frame[FRAME_AT.aux] === 0;
+    const isPlain =
+      frameDatabase(frame) === this.#mark.database &&
+      (frame[FRAME_AT.flags]! & FRAME_MASK.flags) === 0 &&
+      frame[FRAME_AT.aux] === 0;
     if (!isPlain || length < FRAME_BYTES.key || length > STRING_BLOCK_BYTES) return false;
     const valueAt = FRAME_BYTES.key + u32At(frame, FRAME_AT.keyLength);
     const expiry =

@@ -6,6 +6,7 @@ import { ELEMENT_BYTES, ELEMENTS_AT } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { setU32 } from "../../base/little-endian.ts";
 import { decodeWrite, encodeWrite, type WriteFrame } from "../../link/frame.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
 import { encodeHashState } from "../../store/replication/hash-state.ts";
 import { stampFrom } from "../../store/replication/stamp.ts";
@@ -24,7 +25,12 @@ export function unmarkedStreams(
 ): AsyncIterable<StreamBytes> {
   const { store, staging } = parts;
   const start = store.hasRingKernel && store.hasAllTypes ? MERGE_STATES_HEAD : BODY_HEAD;
-  const groups = new TableGroups(parts, { form: "oldest", withDigests: false, maxBytes });
+  const groups = new TableGroups(parts, {
+    form: "oldest",
+    withDigests: false,
+    maxBytes,
+    databases: DATABASES,
+  });
   return inStreams(unitsOf(groups, start), maxBytes, staging, start);
 }
 

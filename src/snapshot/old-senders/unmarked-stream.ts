@@ -3,12 +3,14 @@
 import { ELEMENT_BYTES } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { setU32 } from "../../base/little-endian.ts";
+import { sameBytes } from "../../base/same-bytes.ts";
 import { concat, joined } from "../../codec/concat.ts";
 import { decodeWrite } from "../../link/frame.ts";
 import { continuesValue } from "../marks.ts";
 import { beginningOf, measured, type StreamBytes } from "../snapshot.ts";
 import {
   BODY_HEAD,
+  HIGH_DATABASES_HEAD,
   hasMarks,
   hasMergeStates,
   MERGE_STATES_HEAD,
@@ -20,7 +22,9 @@ import {
  * except a Bloom filter in one frame. The marks of commands are annotations, which it skips.
  */
 export async function withoutMarks(stream: StreamBytes): Promise<StreamBytes> {
-  if (!hasMarks(await beginningOf(stream))) return stream;
+  const beginning = await beginningOf(stream);
+  // That release must refuse higher databases, which it cannot tell from lower ones.
+  if (!hasMarks(beginning) || sameBytes(beginning, HIGH_DATABASES_HEAD)) return stream;
   const head = (await hasMergeStates(stream)) ? MERGE_STATES_HEAD : BODY_HEAD;
   return measured(async function* () {
     yield head.slice();

@@ -2,6 +2,8 @@
  * Applies records from other replicas by stamp. Stores that have applied the same records are
  * equal, regardless of order and duplicates.
  */
+
+import { RingletError } from "../../base/errors.ts";
 import {
   decodeFloor,
   decodeWrite,
@@ -11,6 +13,7 @@ import {
   type WriteFrame,
 } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
+import { DATABASES, MAX_DATABASES } from "../kernel/kernel.ts";
 import { APPLIED } from "../kernel/kernel-ring.ts";
 import { floorOf } from "../records.ts";
 import { applyElements, hasElements, hashFrame } from "./element-frames.ts";
@@ -34,7 +37,15 @@ export type Applied = "applied" | "equal" | "stale" | "refused" | "noMemory";
  * with nothing changed: BAD_FRAME or MALFORMED_OBJECT.
  */
 export function applyFrame(store: EmbeddedStore, frame: Uint8Array): Applied {
-  if (frameHead(frame).type === FRAME.floor) return applyFloor(store, frame);
+  const { type, database } = frameHead(frame);
+  // The kernel does not check the number.
+  if (database >= (store.hasRingKernel ? DATABASES : MAX_DATABASES)) {
+    throw new RingletError(
+      "BAD_FRAME",
+      `a frame has the database ${database}; nothing of it was applied`,
+    );
+  }
+  if (type === FRAME.floor) return applyFloor(store, frame);
   if (hasElements(frame)) {
     if (!store.hasRingKernel) return applyElements(store, frame);
     throw new ObjectStateError(

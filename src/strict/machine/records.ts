@@ -1,6 +1,6 @@
 /** The internal command that imports the records of a snapshot file through the Raft log. */
 import { LOG_VERSION } from "../../base/log-version.ts";
-import { frameLength } from "../../link/frame.ts";
+import { frameDatabase, frameLength } from "../../link/frame.ts";
 import { type Command, NO_KEYS } from "../../store/command.ts";
 import { applyFrame } from "../../store/replication/apply.ts";
 
@@ -30,7 +30,8 @@ export const takeRecords: Command = {
     try {
       for (let at = 0; at < frames.length; ) {
         const length = frameLength(frames, at);
-        const outcome = applyFrame(store, frames.slice(at, at + length));
+        const isInRange = frameDatabase(frames, at) < store.databases.length;
+        const outcome = isInRange ? applyFrame(store, frames.slice(at, at + length)) : "refused";
         at += length;
         if (outcome === "noMemory") throw store.outOfMemory();
         if (outcome === "refused") refused++;
