@@ -1,7 +1,16 @@
 // Gives the data files to the image's user and becomes that user, if the server was started as root.
 
-import { lchownSync, lstatSync, readdirSync, realpathSync } from "node:fs";
-import { join } from "node:path";
+import {
+  closeSync,
+  constants,
+  lchownSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  realpathSync,
+  statSync,
+} from "node:fs";
+import { join, resolve } from "node:path";
 import { namesOf } from "../../migration/find.ts";
 import type { ServeOptions } from "../serve/serve-options.ts";
 
@@ -12,17 +21,30 @@ export const SERVER_ID = 999;
 const OPEN_TO_ALL = 0o003;
 
 /**
- * Changes the owner of `dir` and of the server's files in it. Other files may belong to another
+ * Changes the owner of `dir`, the server's files in it, and the log. Other files may belong to another
  * service that shares the volume. Failures are ignored, as on NFS, where the files may be usable anyway.
  */
-export function giveFilesToServer({ redisFiles, settings, logFile }: ServeOptions): void {
-  const dir = realpathSync(redisFiles!.dir);
-  if ((lstatSync(dir).mode & OPEN_TO_ALL) !== OPEN_TO_ALL) give(dir, false);
+export function giveFilesToServer({ redisFiles, settings, confFile, logFile }: ServeOptions): void {
+  const { dir } = redisFiles!;
+  if ((statSync(dir).mode & OPEN_TO_ALL) !== OPEN_TO_ALL) give(realpathSync(dir), false);
   const { rdb, aof, aofFolder } = namesOf(redisFiles!);
-  const named = [rdb, `.${rdb}.ringlet`, aof, aofFolder].map((name) => join(dir, name));
   const { dataFolder, aclFile, tlsCertFile, tlsKeyFile, tlsCaFile } = settings;
-  for (const path of [...named, dataFolder, logFile, aclFile, tlsCertFile, tlsKeyFile, tlsCaFile]) {
-    if (path?.startsWith(`${dir}/`)) give(path, true);
+  const paths = [
+    ...[rdb, `.${rdb}.ringlet`, aof, aofFolder].map((name) => join(dir, name)),
+    ...[dataFolder, confFile?.path, aclFile, tlsCertFile, tlsKeyFile, tlsCaFile],
+  ];
+  for (const path of paths) if (path && resolve(path).startsWith(`${dir}/`)) give(path, true);
+  if (logFile !== undefined) giveLog(logFile);
+}
+
+/** Creates the log file for the server, because it is often on another volume that only root can write. */
+function giveLog(path: string): void {
+  try {
+    const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = constants;
+    closeSync(openSync(path, O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_WRONLY));
+    if (lstatSync(path).isFile()) give(path, false);
+  } catch {
+    // The server reports a log file that it cannot write.
   }
 }
 

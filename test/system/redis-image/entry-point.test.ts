@@ -101,12 +101,14 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
     for (const path of [join(data, "other"), join(root, "outside")]) fs.writeFileSync(path, "");
     fs.mkdirSync(join(data, "appendonlydir"));
     fs.symlinkSync(join(root, "outside"), join(data, "appendonlydir/link"));
-    const { pid } = await run(["sh", "-c", "exec redis-server --appendonly yes"]);
+    const { pid } = await run(["sh", "-c", "exec redis-server --appendonly yes --logfile ../log"]);
     const status = fs.readFileSync(`/proc/${pid}/status`, "utf8");
     expect(status).toMatch(/^Uid:(\t999){4}\nGid:(\t999){4}$/m);
     expect(status).toMatch(/^CapEff:\t0+$/m);
-    const owners = [".", "appendonlydir", "ringlet", "other", "../outside"];
-    expect(owners.map((name) => fs.statSync(join(data, name)).uid)).toEqual([999, 999, 999, 0, 0]);
+    const owners = [".", "appendonlydir", "ringlet", "../log", "other", "../outside"];
+    expect(owners.map((name) => fs.statSync(join(data, name)).uid)).toEqual([
+      999, 999, 999, 999, 0, 0,
+    ]);
   });
 
   it.runIf(IS_ROOT)("serves from memory only if nobody asked for persistence", async (context) => {
