@@ -63,6 +63,8 @@ export const GATE_EXECUTED: u32 = GATE.executed;
 export const GATE_WATCHING: u32 = GATE.watching;
 /** The client's scripts go through the host. */
 export const GATE_HOST_SCRIPTS: u32 = GATE.hostScripts;
+/** The client's JSON commands go through the host, which chooses the protocol of their replies. */
+export const GATE_HOST_JSON: u32 = GATE.hostJson;
 
 /** Records for the host that a command of a client has failed for the lack of a quorum. */
 export function connectionRefused(connection: u32): void {

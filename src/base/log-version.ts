@@ -53,6 +53,8 @@ export const LOG_VERSION = {
   longLogs: 9,
   /** The state includes the number of databases, which an entry can raise above 16. */
   moreDatabases: 10,
+  /** Search accepts options of Valkey, such as ALLSHARDS, and NOSTOPWORDS in FT.CREATE. */
+  valkeySearchOptions: 10,
 } as const;
 
 /** The newest log version that this release can apply. */

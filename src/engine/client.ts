@@ -13,6 +13,10 @@ export interface Client extends IndexReader {
   readonly id: number;
   readonly database: number;
   readonly protocol: 2 | 3;
+  /** True while a command starts whose reply must be in RESP2. Pushes stay in `protocol`. */
+  readonly needsResp2?: boolean;
+  /** The commands that the fast path of strict databases must leave to the dispatcher. */
+  readonly dispatchedCommands?: ReadonlySet<string> | undefined;
   readonly noTouch: boolean;
   readonly reads: ReadsFrom;
   /** The encoded permissions for the commands that its scripts call. Undefined if they allow all. */
@@ -44,6 +48,10 @@ export interface Client extends IndexReader {
   /** Set for a network client of a cluster member. */
   readonly origin?: Origin | undefined;
 }
+
+/** Returns the protocol of the reply to the command that is starting. */
+export const replyProtocolOf = (client: Pick<Client, "protocol" | "needsResp2">): 2 | 3 =>
+  client.needsResp2 ? 2 : client.protocol;
 
 export interface RequestObserver {
   /** Call it before the requests run. Those that are not run must return to the client's input. */

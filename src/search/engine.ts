@@ -1,6 +1,7 @@
 // The search engine of one table. It runs the FT.* commands, which reach it as `store.search`.
 
 import { listOf } from "../base/list-of.ts";
+import { LOG_VERSION } from "../base/log-version.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { sleep } from "../base/sleep.ts";
 import type { SearchRunner } from "../commands/search/family.ts";
@@ -97,6 +98,7 @@ export class SearchEngine implements SearchRunner {
         readableKeys,
         mayChange,
         stemmers: this.indexes.stemmers,
+        hasValkeyOptions: this.#store.logVersion >= LOG_VERSION.valkeySearchOptions,
         // Only a script can store an error, so other callers get the reason.
         requireVersion5: (option, error) =>
           requireVersion5(this.#store, option, call.isOfScript ? error : () => tooEarly(option)),

@@ -7,6 +7,8 @@ import { parseNumber } from "./numbers.ts";
 
 export interface VersionGate {
   readonly stemmers?: { require(): unknown };
+  /** False while strict databases must refuse Valkey's options, as earlier releases do. */
+  readonly hasValkeyOptions?: boolean;
   /**
    * Throws CommandError if the cluster has members that lack an option. `earlierError` is the error
    * of release 0.2, which strict databases must return to a script.
@@ -39,6 +41,10 @@ export class WordReader implements VersionGate {
       if (error instanceof CommandError) return false;
       throw error;
     }
+  }
+
+  get hasValkeyOptions(): boolean {
+    return this.#gate?.hasValkeyOptions !== false;
   }
 
   /** Throws CommandError if this node has only the English stemmer. */

@@ -21,6 +21,7 @@ import type { Following } from "./pushes/change-pushes.ts";
 import type { FollowedMachines } from "./pushes/followed-machines.ts";
 import type { Ticket } from "./tickets/tickets.ts";
 import type { Tracker } from "./tracking/tracker.ts";
+import { type ValkeyLibrary, valkeyLibraryOf } from "./valkey-libraries.ts";
 import type { WriteSeries } from "./write-series.ts";
 
 export const DEFAULT_USER = "default";
@@ -117,8 +118,11 @@ export class ClientState implements Client {
   isIdInUse = false;
   /** The values set by CLIENT SETNAME and CLIENT SETINFO. */
   name = "";
-  library = "";
+  #library = "";
   libraryVersion = "";
+  /** Set if `library` is one of Valkey's. */
+  valkeyLibrary: ValkeyLibrary | undefined;
+  needsResp2 = false;
   /** The transaction opened by MULTI, if any. */
   transaction: Transaction | undefined;
   /** The write series opened by RINGLET RESUME, if any. */
@@ -181,6 +185,22 @@ export class ClientState implements Client {
 
   get id(): number {
     return this.facts.id;
+  }
+
+  get library(): string {
+    return this.#library;
+  }
+  set library(name: string) {
+    this.#library = name;
+    this.valkeyLibrary = valkeyLibraryOf(name);
+    const { bytes } = this.#store.memory;
+    const at = this.kernelConnection + CONNECTION_AT.gate;
+    if (this.valkeyLibrary?.readsOnlyResp2) bytes[at]! |= GATE.hostJson;
+    else bytes[at]! &= ~GATE.hostJson;
+  }
+
+  get dispatchedCommands(): ReadonlySet<string> | undefined {
+    return this.valkeyLibrary?.dispatchedCommands;
   }
 
   /** The keys of WATCH. Created on first use. */

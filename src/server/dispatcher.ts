@@ -11,7 +11,13 @@ import { requestWords } from "../codec/resp-lengths.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
 import { CommandTable, fitsArity, unknownCommand } from "../engine/command-table.ts";
 import { errorText } from "../engine/error-text.ts";
-import { ComesAgain, type LaterReply, type Outcome, writeWhole } from "../engine/kernel-driver.ts";
+import {
+  ComesAgain,
+  encodeRequest,
+  type LaterReply,
+  type Outcome,
+  writeWhole,
+} from "../engine/kernel-driver.ts";
 import { Keyspaces } from "../engine/keyspace.ts";
 import { RequestReader } from "../engine/request-reader.ts";
 import { followStoreSettings } from "../engine/store-settings.ts";
@@ -70,6 +76,7 @@ import { Statistics } from "./statistics.ts";
 import { Tracking } from "./tracking/tracking.ts";
 import { rejectRequireHashTags } from "./unchecked-hash-tags.ts";
 import { hintForAbsent } from "./users/absent-commands.ts";
+import { fromValkeySyntax, runForValkeyLibrary } from "./valkey-libraries.ts";
 import type { WholeServer } from "./whole-server/whole-server.ts";
 import { WriteSeriesTable } from "./write-series.ts";
 
@@ -485,7 +492,12 @@ export class Dispatcher implements CommandHost {
       session.disabled?.require(args);
       this.#requireOffered(session, args);
       row = this.table.find(args);
-      if (!fitsArity(row, args.length)) throw wrongArity(row.fullName);
+      if (!fitsArity(row, args.length)) {
+        const words = fromValkeySyntax(session, row, args);
+        if (words === undefined) throw wrongArity(row.fullName);
+        const perform = (plain: Arguments) => ({ later: this.#perform(session, plain, reply) });
+        return this.#reader.read(encodeRequest(words), perform).later;
+      }
       requireAdmission(this, session, row, args);
       if (!this.#inTransaction) session.tracker?.before(row, args, reply);
     } catch (error) {
@@ -575,8 +587,14 @@ export class Dispatcher implements CommandHost {
     return this.clustering.ports.isClusterNode(session);
   }
 
+  #call(session: ClientState, row: ServerRow, args: Arguments, reply: RespWriter) {
+    if (session.valkeyLibrary === undefined) return this.#callRow(session, row, args, reply);
+    const run = this.#callRow.bind(this, session, row, args, reply);
+    return runForValkeyLibrary(session, row, args, reply, run);
+  }
+
   /** Calls the implementation of a command, and turns an exception into an error reply. */
-  #call(
+  #callRow(
     session: ClientState,
     row: ServerRow,
     args: Arguments,

@@ -6,6 +6,7 @@ import { fromLatin1 } from "../base/latin1.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
+import { replyProtocolOf } from "../engine/client.ts";
 import { type CommandRow, fitsArity } from "../engine/command-table.ts";
 import { isError, isNull } from "../engine/encoded-replies.ts";
 import type { ForwardedRun, LaterReply, Pipeline } from "../engine/kernel-driver.ts";
@@ -101,7 +102,9 @@ export interface ClientsRing extends VotingRing, HoldersRing, Pick<RingLinks, "t
 
 /** The client state that affects commands on keys. */
 export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels"> &
-  Partial<Pick<ClientState, "scriptPermissions" | "watchedInProxy" | "queuedInProxyBytes">>;
+  Partial<
+    Pick<ClientState, "scriptPermissions" | "watchedInProxy" | "queuedInProxyBytes" | "needsResp2">
+  >;
 
 /** The parts that the dispatcher provides for the keyspace of the node's own table. */
 export interface KeyspaceParts extends LocalKeyspaceParts {
@@ -753,7 +756,8 @@ export class RingKeyspace extends LocalKeyspace {
   }
 
   #optionsOf(session: SessionOptions, runsScripts = false): ClientOptions {
-    const { database, protocol, noTouch } = session;
+    const { database, noTouch } = session;
+    const protocol = replyProtocolOf(session);
     const { read, write } = session.levels ?? this.defaultLevels;
     const permissions = runsScripts ? session.scriptPermissions : undefined;
     return { database, protocol, noTouch, readLevel: read, writeLevel: write, permissions };

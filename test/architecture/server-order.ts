@@ -22,6 +22,7 @@ export const SERVER_ORDER: FolderOrder = {
     "secrets.ts",
     "shared-settings.ts",
     "unchecked-hash-tags.ts",
+    "valkey-libraries.ts",
     "write-batch.ts",
     "write-blockers.ts",
     "write-routes.ts",

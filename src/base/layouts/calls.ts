@@ -81,6 +81,7 @@ export const GATE = {
   watching: 16,
   hostScripts: 32,
   refused: 64,
+  hostJson: 128,
 } as const;
 
 /**

@@ -89,6 +89,13 @@ export function readQueryOption(keyword: string, words: WordReader, options: Que
     case "WITHOUTCOUNT":
       // WITHOUTCOUNT permits an inexact count. The count is always exact.
       break;
+    case "ALLSHARDS":
+    case "SOMESHARDS":
+    case "CONSISTENT":
+    case "INCONSISTENT":
+      // These options of Valkey permit or forbid partial results. Results are never partial.
+      if (!words.hasValkeyOptions) throw words.unknown();
+      break;
     case "EXPANDER":
     case "EXPLAINSCORE":
     case "FORMAT":

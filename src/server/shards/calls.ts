@@ -1,6 +1,6 @@
 /** The calls with which a member has work done in a shard, and their answers. */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import type { Client } from "../../engine/client.ts";
+import { type Client, replyProtocolOf } from "../../engine/client.ts";
 
 /**
  * The kinds of calls, with their bodies. Every result that starts with "-" is an error reply.
@@ -32,7 +32,7 @@ export type CallKind = (typeof CALL_KINDS)[number];
 
 /** The state of a client that travels with its calls. Its `origin` stays at its own member. */
 export type Caller = Pick<Client, "id" | "database" | "protocol" | "noTouch" | "reads"> &
-  Partial<Pick<Client, "scriptPermissions" | "numbered" | "origin">>;
+  Partial<Pick<Client, "scriptPermissions" | "numbered" | "origin" | "needsResp2">>;
 
 /** The caller of the work that no client has asked for. */
 export const NOBODY: Caller = { id: 0, database: 0, protocol: 2, noTouch: true, reads: "newest" };
@@ -118,13 +118,13 @@ export function readCall(reader: FieldReader): Call {
 }
 
 /** Returns the settings of a client at this moment, without permissions or a write number. */
-export const callerOf = ({ id, database, protocol, noTouch, reads, origin }: Caller): Caller => ({
-  id,
-  database,
-  protocol,
-  noTouch,
-  reads,
-  origin,
+export const callerOf = (client: Caller): Caller => ({
+  id: client.id,
+  database: client.database,
+  protocol: replyProtocolOf(client),
+  noTouch: client.noTouch,
+  reads: client.reads,
+  origin: client.origin,
 });
 
 /** A blocked command's timeout in ms, and the request with which it continues in another member. */

@@ -106,7 +106,7 @@ export class ForwardingDriver implements RequestDriver {
       },
     };
     const { scanner } = strict;
-    scanner.scan(input, 0, host.store.maxBulkBytes, session.fastRules, filter);
+    scanner.scan(input, 0, host.store.maxBulkBytes, session, filter);
     const { count, end } = scanner;
     if (count === 0) return this.#kernel.feed(client, parts, total);
     // If an incomplete command follows, the filter has already recorded the end of the last one.

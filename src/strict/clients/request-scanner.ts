@@ -11,7 +11,7 @@ import { RESP } from "../../base/layouts/codec.ts";
 import type { Client } from "../../engine/client.ts";
 import { isCostly, readsWholeValue } from "../../engine/command-costs.ts";
 import { fitsArity } from "../../engine/command-table.ts";
-import { allowsKey, type FastRule, type FastRules } from "../../engine/permissions/fast-rules.ts";
+import { allowsKey, type FastRule } from "../../engine/permissions/fast-rules.ts";
 import type { Command } from "../../store/command.ts";
 import { inlineRequest } from "./inline-request.ts";
 import type { PlainCommand } from "./plain-commands.ts";
@@ -118,14 +118,15 @@ export class RequestScanner {
 
   /**
    * Scans the requests from offset `from`. `maxBulkBytes` limits arguments, and must be at least
-   * 99. With `rules`, the scan stops at a command that they do not allow. With `slots`, it
-   * stops at an inline command, and at a command whose keys are not all in one of these slots.
+   * 99. With `client`, the scan stops at a command that its rules do not allow, or that it
+   * needs dispatched. With `slots`, it stops at an inline command, and at a command whose keys are
+   * not all in one of these slots.
    */
   scan(
     bytes: Uint8Array,
     from: number,
     maxBulkBytes: number,
-    rules?: FastRules,
+    client?: Partial<Pick<Client, "fastRules" | "dispatchedCommands">>,
     slots?: SlotFilter,
     mode: ScanMode = "pipeline",
   ): void {
@@ -152,6 +153,7 @@ export class RequestScanner {
     this.blocking = undefined;
     this.#firstWriteAt = from;
     const head = this.#head;
+    const rules = client?.fastRules;
     const ownsAll = slots?.count === SLOTS;
     let running: Known | undefined;
     commands: while (end < length) {
@@ -182,7 +184,7 @@ export class RequestScanner {
         if (slot < 0 || !slots.has(slot, known, bytes, end)) break;
       }
       if (known !== running) {
-        if (known.isEnabled?.() === false) break;
+        if (known.isEnabled?.() === false || client?.dispatchedCommands?.has(known.text)) break;
         running = known;
         if (known.readsClock) this.readsClock = true;
         if (known.runsLua) this.runsLua = true;

@@ -8,7 +8,12 @@
 import { Copies } from "../../base/copies.ts";
 import { joined } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
-import type { Client, RequestDriver, SessionClient } from "../../engine/client.ts";
+import {
+  type Client,
+  type RequestDriver,
+  replyProtocolOf,
+  type SessionClient,
+} from "../../engine/client.ts";
 import type { FeedOutcome, KernelDriver, LaterReply } from "../../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
@@ -80,27 +85,34 @@ export interface LongRead {
 /** The client settings that a proposal carries. */
 export type ProposalClient = Pick<
   Client,
-  "database" | "protocol" | "noTouch" | "reads" | "isEncrypted" | "onSlotsMoved" | "origin"
+  | "database"
+  | "protocol"
+  | "needsResp2"
+  | "noTouch"
+  | "reads"
+  | "isEncrypted"
+  | "onSlotsMoved"
+  | "origin"
 >;
 
 export const proposalOf = (
-  { database, protocol, noTouch, reads, isEncrypted, origin }: ProposalClient,
+  client: ProposalClient,
   bytes: Uint8Array,
   isRead: boolean,
   readsClock = false,
   runsLua?: boolean,
   isTransaction = false,
 ): Proposal => ({
-  database,
-  protocol,
-  noTouch,
+  database: client.database,
+  protocol: replyProtocolOf(client),
+  noTouch: client.noTouch,
   isRead,
   isTransaction,
   readsClock,
   runsLua,
-  reads,
-  isEncrypted,
-  origin,
+  reads: client.reads,
+  isEncrypted: client.isEncrypted,
+  origin: client.origin,
   // Copies that set these fields keep the shape of the object, which V8 needs for fast access.
   isFull: false,
   slot: undefined,
@@ -175,7 +187,7 @@ export class StrictDriver implements RequestDriver {
       const { slots } = databases;
       if (slots === "none") break;
       const filter = slots && (this.#narrow?.(slots) ?? slots);
-      scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter, mode);
+      scanner.scan(bytes, at, databases.maxBulkBytes, session, filter, mode);
       if (this.#units.isAtUnit(bytes) && this.#framed?.declines(client) === false) {
         const units = this.#units.scan(session, bytes, at, filter);
         const isPlain = units.every(({ kind }) => kind === "plain");
@@ -186,7 +198,7 @@ export class StrictDriver implements RequestDriver {
           this.#outcome.consumed = at;
           return this.#outcome;
         }
-        scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter, mode);
+        scanner.scan(bytes, at, databases.maxBulkBytes, session, filter, mode);
       }
       const isLogged = !this.#isRead(session) || session.reads === "logged";
       const share =

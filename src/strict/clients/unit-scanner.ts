@@ -66,7 +66,7 @@ export class UnitScanner {
         units.push({ kind: "transaction", commands, start, end });
         at = scanner.end + EXEC.length;
       } else {
-        scanner.scan(bytes, at, maxBulkBytes, session.fastRules, slots, scanModeOf(session));
+        scanner.scan(bytes, at, maxBulkBytes, session, slots, scanModeOf(session));
         const { count, end, blocking, blockingEnd } = scanner;
         // After a write the attempt is free. Otherwise a futile attempt would cost a round of the log.
         if (count === 0 && blocking && (writes || this.#hasData(session, bytes))) {
@@ -89,7 +89,7 @@ export class UnitScanner {
     const scanner = this.#scanner;
     const { maxBulkBytes } = this.#limits;
     const input = bytes.subarray(0, from + TRACKED_BYTES);
-    scanner.scan(input, from, maxBulkBytes, session.fastRules, undefined, scanModeOf(session));
+    scanner.scan(input, from, maxBulkBytes, session, undefined, scanModeOf(session));
     const commands = scanner.areQueueable ? scanner.listCommands() : [];
     const readKeys: string[] | undefined = commands[0]?.writes ? undefined : [];
     const units: Unit[] = [];
@@ -118,17 +118,17 @@ export class UnitScanner {
 
   /** Scans the commands after a MULTI. Returns true if the transaction needs no dispatcher. */
   #scansTransaction(
-    { fastRules }: Client,
+    session: Client,
     bytes: Uint8Array,
     start: number,
     slots: SlotFilter | undefined,
     watched: readonly WatchedKey[],
   ): boolean {
-    if (!allowsTransactions(fastRules)) return false;
+    if (!allowsTransactions(session.fastRules)) return false;
     const scanner = this.#scanner;
     const { maxBulkBytes, maxRequestBytes } = this.#limits;
     const filter = slots && oneSlotOf(slots, watched);
-    scanner.scan(bytes, start, maxBulkBytes, fastRules, filter, "atomic");
+    scanner.scan(bytes, start, maxBulkBytes, session, filter, "atomic");
     const { count, end, areQueueable } = scanner;
     if (count === 0 || !areQueueable) return false;
     return end - start <= maxRequestBytes && isAt(EXEC, bytes, end);

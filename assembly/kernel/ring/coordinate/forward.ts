@@ -15,7 +15,7 @@
 
 import { countLarge, failCall, uncountCall } from "../../calls";
 import { argument, argumentLength, hashOf, withKeyAt } from "../../commands/command";
-import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_HOST_SCRIPTS, GATE_WATCHING } from "../../connection";
+import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_JSON, GATE_HOST_NEXT, GATE_HOST_SCRIPTS, GATE_WATCHING } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES, noteRan } from "../../context";
 import { BLIND, DELETE, EXPIRE, EXPIREAT, GET, MGET, PEXPIRE } from "../../generated/commands";
 import { ordersWrites } from "../../ring-format";
@@ -92,8 +92,14 @@ function isAllowed(command: u32): bool {
     const isByKey = (connectionFlags(client) & CONNECTION_ORDERED_BY_KEY) != 0;
     if (!hasScriptsAndWatch || isByKey || hasGateFlag(GATE_HOST_SCRIPTS)) return false;
   }
+  if (command >= FIRST_ORDINARY && hasGateFlag(GATE_HOST_JSON) && isJsonCommand()) return false;
   if (!(connectionFlags(client) & CONNECTION_RESTRICTED)) return true;
   return command < FIRST_ORDINARY && rulesAllow(command, commandArgv, commandArgc);
+}
+
+/** Returns true if the name of the command that readCommand() has returned starts with "json", in any case. */
+function isJsonCommand(): bool {
+  return argumentLength(commandArgv, 0) > 4 && (load<u32>(argument(commandArgv, 0)) | 0x20202020) == 0x6e6f736a;
 }
 
 /** Calls mayBeRedirected() for the first key of the command that readCommand() has returned. */

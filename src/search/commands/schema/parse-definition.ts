@@ -79,6 +79,22 @@ function readIndexOption(words: WordReader): Partial<IndexDefinition> {
     case "INDEXALL":
       throw unsupported(option, "remove the option");
     default:
+      if (!words.hasValkeyOptions) throw words.unknown();
+      return valkeyOption(option, words);
+  }
+}
+
+function valkeyOption(option: string, words: WordReader): Partial<IndexDefinition> {
+  switch (option) {
+    case "NOSTOPWORDS":
+      return { stopWords: [] };
+    case "WITHOFFSETS":
+      // This is the default.
+      return {};
+    case "MINSTEMSIZE":
+    case "PUNCTUATION":
+      throw unsupported(option, "remove the option");
+    default:
       throw words.unknown();
   }
 }

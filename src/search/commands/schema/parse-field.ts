@@ -78,12 +78,13 @@ function readType(words: WordReader, names: Names, on: IndexDefinition["on"]): F
 
 /** Reads the optional coordinate system of a GEOSHAPE field. */
 function readIsFlat(words: WordReader): boolean {
-  // In `area GEOSHAPE flat TAG`, "flat" is the next field.
-  if (words.peek(1) === "AS" || FIELD_TYPE.test(words.peek(1))) {
-    // In `area GEOSHAPE FLAT tag TAG`, it is not.
-    if (words.peek(2) !== "AS" && !FIELD_TYPE.test(words.peek(2))) return false;
-  }
-  return !words.take("SPHERICAL") && words.take("FLAT");
+  return !isAtField(words) && !words.take("SPHERICAL") && words.take("FLAT");
+}
+
+/** After `area GEOSHAPE`, "flat" is the next field in `flat TAG`, but an option in `flat tag TAG`. */
+function isAtField(words: WordReader): boolean {
+  const followsName = (word: string) => word === "AS" || FIELD_TYPE.test(word);
+  return followsName(words.peek(1)) && !followsName(words.peek(2));
 }
 
 /** Reads the next option of a field. Returns undefined if the field has no more options. */
@@ -95,6 +96,8 @@ function readFieldOption(words: WordReader, type: Field["type"]): Partial<Field>
     words.keyword();
     return { [flag.property]: true };
   }
+  // This option of Valkey states the default.
+  if (words.hasValkeyOptions && !isAtField(words) && words.take("NOSUFFIXTRIE")) return {};
   // In `name TEXT weight NUMERIC`, "weight" is the next field.
   if (FIELD_TYPE.test(words.peek(1))) return undefined;
   if (type === "text" && words.take("WEIGHT")) return { weight: words.number("WEIGHT") };

@@ -61,6 +61,7 @@ export const info: SessionCommand = {
  */
 const PUBLIC_FIELDS: ReadonlySet<string> = new Set([
   "redis_version",
+  "valkey_version",
   "redis_mode",
   "loading",
   "role",

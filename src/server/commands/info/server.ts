@@ -2,6 +2,7 @@
 
 import { uptimeMs } from "../../../base/application-time.ts";
 import { certificateProblem } from "../../certificate-status.ts";
+import { VALKEY_VERSION } from "../../valkey-libraries.ts";
 import { reportedVersion } from "../../withheld.ts";
 import type { Section } from "./section.ts";
 
@@ -18,6 +19,7 @@ export const server: Section = {
     return [
       // Clients check this version to decide which commands they can use.
       ["redis_version", reportedVersion(host, session)],
+      ...(session?.valkeyLibrary ? [["valkey_version", VALKEY_VERSION] as const] : []),
       ["ringlet_version", facts.version],
       ["redis_git_sha1", "00000000"],
       ["redis_git_dirty", 0],
