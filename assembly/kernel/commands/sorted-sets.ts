@@ -2,6 +2,7 @@
 
 import { bytesInLeaf, extraLength, newExtraLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
+import { mark } from "../collections/readers";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_VALUE, UNREAD } from "../decimal";
 import { RING } from "../features";
 import { noRoom, outNext, replyArray, replyDouble, replyInteger, replyNull, replyNullArray, SYNTAX_ERROR } from "../reply";
@@ -145,7 +146,8 @@ function prepareScore(member: u32, length: u32, score: f64): void {
 /** In a ring, writes a member whose score has not changed. Returns false if there is no memory. */
 function rewriteMember(member: u32, length: u32, score: f64): bool {
   openMember(member, length);
-  if (extraLength() != 0 || newExtraLength != 0) return findMember(member, length) && moveMember(member, length, score, score);
+  // A reader must keep seeing the old stamp.
+  if (extraLength() != 0 || newExtraLength != 0 || mark != 0) return findMember(member, length) && moveMember(member, length, score, score);
   restamp();
   return true;
 }

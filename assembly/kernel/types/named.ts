@@ -103,7 +103,7 @@ function removeFound(tree: u32, kind: u32): void {
  * or a reader holds the collection. `kind` is that of the element's tree.
  */
 export function overwrite(kind: u32, value: u32, length: u32): bool {
-  if (RING && extraLength() != newExtraLength) return false;
+  if (RING && (extraLength() != newExtraLength || mark != 0)) return false;
   if (hasValues(kind) && (valueLength != length || mark != 0)) return false;
   if (RING && kind != SCORES) elementChanges();
   if (hasValues(kind)) copyBytes(valueAt, value, length);

@@ -80,7 +80,7 @@ export class FaultyKeys {
   /** The part of a summary that reports the keys. */
   get note(): string {
     const repaired = this.#repaired;
-    const repairs = `; repaired ${repaired.text()}, which release 0.8.0 exported during a RENAME`;
+    const repairs = `; repaired ${repaired.text()}, which release 0.8.0 exported with wrong stamps`;
     return (repaired.size > 0 ? repairs : "") + skippedNote(this.#skipped);
   }
 

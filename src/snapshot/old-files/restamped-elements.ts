@@ -1,5 +1,5 @@
-// Repairs the merge states that rings of release 0.8.0 exported while a client renamed their key.
-// RENAME gave the held elements its own stamp, which is newer than that of their frame.
+// Repairs the merge states that rings of release 0.8.0 exported during a write. RENAME, and SADD or
+// ZADD of an unchanged member, gave held elements a stamp that is newer than that of their frame.
 
 import { STATE_AT, STATE_ELEMENT_AT, STATE_ELEMENT_FLAG } from "../../base/layouts/merge-states.ts";
 import { view } from "../../link/frame.ts";
@@ -7,7 +7,7 @@ import { sliceOf } from "../collection-slices.ts";
 
 /**
  * Gives the frame's stamp to each live element with a newer one, in place. The key is then as it was
- * before RENAME, and still loses against its deletion by that command. Returns true if any element
+ * before the write, and still loses against it. Returns true if any element
  * has changed. The caller must validate the result.
  */
 export function repairStamps(frame: Uint8Array): boolean {
