@@ -123,7 +123,7 @@ async function compare(
   return listed > file.keys ? finding(file.keys, listed) : EXPIRED;
 }
 
-/** Counts the live keys with KEYS, which shares no listing with SCAN. Resolves to 0 if it is refused. */
+/** Counts the live keys with KEYS, which outside a ring shares no code with SCAN. Resolves to 0 if it is refused. */
 async function countListed(node: NodeConnection, database: number): Promise<number> {
   try {
     await node.require("SELECT", database);
