@@ -77,8 +77,8 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
       [["--members", "2"], "only runs a standalone node"],
     ] as const) {
       const server = await run(flags);
-      expect(await server.code).toBe(1);
       expect(server.log()).toContain(message);
+      expect(await server.code).toBe(1);
     }
     expect(filesIn(data)).toEqual([]);
   });
@@ -115,8 +115,8 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
     requireProgram(context, "redis-cli");
     const { run, exec } = await container();
     const refused = await run(["--appendonly", "yes"], { uid: 1234 });
-    expect(await refused.code).toBe(1);
     expect(refused.log()).toMatch(/cannot be written.* to the user 1234/);
+    expect(await refused.code).toBe(1);
 
     const server = await run(["redis-server"], { uid: 1234 });
     expect(await exec("redis-cli set key value")).toBe("OK");
