@@ -1,0 +1,40 @@
+// Tests which members are compared for the warning about settings.
+import { expect, it } from "vitest";
+import { type MemberCondition, shardName } from "../../../src/gossip/member-condition.ts";
+import { differingSettings } from "../../../src/ring/report/differing-settings.ts";
+
+interface Seen {
+  readonly settings?: Record<string, string>;
+  readonly state?: string;
+  /** The member's shard in a cluster of two shards, or null for a spare member. */
+  readonly shard?: number | null;
+}
+
+const differing = (...members: Seen[]) =>
+  differingSettings(
+    members.map(({ settings, state = "up", shard }, index) => {
+      const groups = typeof shard === "number" ? [{ name: shardName(shard) }] : [];
+      const condition = { settings, groups, shards: shard === undefined ? 0 : 2 };
+      return { member: { index }, state, condition: condition as unknown as MemberCondition };
+    }),
+  ).map(({ name, values }) => `${name}: ${values.map(({ members }) => members).join(" / ")}`);
+
+const limit = (maxmemory: string) => ({ settings: { maxmemory } });
+
+it("ignores a member that is down", () => {
+  expect(differing(limit("1"), limit("2"), limit("1"))).toEqual(["maxmemory: 0,2 / 1"]);
+  expect(differing(limit("1"), { ...limit("2"), state: "down" })).toEqual([]);
+});
+
+it("compares maxmemory only within a shard", () => {
+  const inShard = (shard: number | null, value: string) => ({ ...limit(value), shard });
+  const apart = [inShard(0, "1"), inShard(1, "2"), inShard(null, "3"), inShard(null, "4")];
+  expect(differing(...apart)).toEqual([]);
+  expect(differing(...apart, inShard(1, "1"))).toEqual(["maxmemory: 1 / 4"]);
+});
+
+it("knows of an older release only that it lacks --one-server", () => {
+  const newer = (value: string) => ({ settings: { maxmemory: "1", "one-server": value } });
+  expect(differing({}, newer("no"))).toEqual([]);
+  expect(differing({}, newer("yes"))).toEqual(["one-server: 0 / 1"]);
+});
