@@ -49,11 +49,12 @@ export class ClusterLinks {
   /** The addresses of the members that are not expected to answer. */
   get silentMembers(): string[] {
     const ring = this.#ring;
+    const older = this.#olderMembers;
     const isSilent = (member: Member) =>
       !ring.isUp(member) ||
       ring.isDoubted(member) ||
       this.#relay.overdueAt(member.index) > 0 ||
-      this.#isOlder(member.index);
+      older.includes(member.index);
     return this.#others.filter(isSilent).map(({ address }) => formatHostPort(address));
   }
 
@@ -61,7 +62,7 @@ export class ClusterLinks {
   nameOf(index: number): string {
     const member = this.#others.find((other) => other.index === index);
     if (member === undefined) return `${index}`;
-    const note = this.#isOlder(index) ? " (release 0.8.0 or older)" : "";
+    const note = this.#olderMembers.includes(index) ? " (release 0.8.0 or older)" : "";
     return formatHostPort(member.address) + note;
   }
 
@@ -70,9 +71,12 @@ export class ClusterLinks {
     return members.filter((member) => member !== self);
   }
 
-  #isOlder(index: number): boolean {
-    const { condition } = this.#members.list().find(({ member }) => member.index === index) ?? {};
-    return condition !== undefined && condition.settings === undefined;
+  /** The members whose release has no `--one-server`. They publish no settings. */
+  get #olderMembers(): number[] {
+    return this.#members
+      .list()
+      .filter(({ condition }) => condition !== undefined && condition.settings === undefined)
+      .map(({ member }) => member.index);
   }
 
   async #send(member: Member, message: MemberMessage): Promise<unknown> {

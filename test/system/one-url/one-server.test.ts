@@ -89,6 +89,24 @@ describe("a strict cluster with --one-server", () => {
     expect(await infoField(all[0], "paused_actions")).toBe("none");
   });
 
+  it("replies to CLIENT PAUSE only after the running writes of all members", async () => {
+    const admin = await open(all[1]);
+    const writers = await onAll(all, (member) => open(member));
+    const increments = Array.from({ length: 20 }, () => ["INCR", "raced"]);
+    for (let round = 1; round <= 10; round++) {
+      for (const { raw } of writers) raw.begin(increments);
+      expect(await admin("CLIENT PAUSE 600000 WRITE")).toBe("OK");
+      const counts = [
+        await admin("GET raced"),
+        ...(await onAll(all, (one) => ask(one, "GET raced"))),
+      ];
+      expect(new Set(counts).size).toBe(1);
+      await admin("CLIENT UNPAUSE");
+      for (const { raw } of writers) await raw.receive(increments.length);
+      expect(await admin("GET raced")).toBe(`${60 * round}`);
+    }
+  });
+
   it("shares the listed settings, and refuses requirepass", async () => {
     const values = {
       maxmemory: "50000000",
