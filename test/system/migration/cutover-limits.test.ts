@@ -1,13 +1,26 @@
-/** The cut-over does not read or copy large keys in its pause, and does not repair an eviction. */
-import { expect, it, type TestContext } from "vitest";
+/** The cut-over repairs keys of every type, but neither large keys in its pause, nor an eviction. */
+import { expect, it, onTestFinished, type TestContext } from "vitest";
+import { openSide } from "../../../src/cli/compare/open-side.ts";
+import { Progress } from "../../../src/migration/progress.ts";
+import { CutoverCheck, type OpenSides } from "../../../src/migration/replication/cutover-check.ts";
 import { SourcePause } from "../../../src/migration/replication/source-pause.ts";
 import { TargetWriter } from "../../../src/migration/replication/target-writer.ts";
+import { loadCodec } from "../../../src/runtime/node/codec.ts";
+import { allCommands, LATER } from "../../unit/digest/values.ts";
+import { compare } from "../compare/data.ts";
 import { replace, textOf } from "../moves/faults.ts";
+import { until } from "../until.ts";
 import { askMigration, FOLLOWING, runMigrate, startMigration, startSource } from "./migration.ts";
-import { type Endpoint, runLines, startStandalone } from "./servers.ts";
+import { type Endpoint, HOST, runLines, startStandalone } from "./servers.ts";
 
-/** Just above the limit. */
-const ENTRIES = 20_100;
+/** These values are just above the limits. */
+const ENTRIES = 10_100;
+const LARGE_HASH = Array.from({ length: 20_100 }, (_, at) => [at, "value"]).flat();
+
+async function evictKeys({ client }: Endpoint): Promise<void> {
+  await client.config("SET", "maxmemory-policy", "allkeys-random", "maxmemory", "8mb");
+  for (let at = 0; at < 12; at++) await client.set(`filler${at}`, "v".repeat(1_000_000));
+}
 
 async function followingLargeStream(context: TestContext) {
   const [source, target] = [await startSource(context, "valkey-9.1"), await startStandalone()];
@@ -31,6 +44,18 @@ function beforePauses(source: Endpoint): string[] {
   });
   return lines;
 }
+
+it("a repair copies every type", async () => {
+  const [source, target] = [await startStandalone(), await startStandalone()];
+  await source.client.pipeline(allCommands().map((command) => ["call", ...command])).exec();
+  await startMigration(source, target).shows(FOLLOWING);
+  const keys = await source.client.keys("*");
+  await until(async () => Number(await target.client.exists(...keys)) === keys.length);
+  await target.client.del(...keys);
+  const summary = await askMigration("cutover", target, "--full-check");
+  expect(summary).toContain(`${keys.length} keys were copied again`);
+  expect(await compare(source, target)).toMatchObject({ code: 0, counts: { equal: keys.length } });
+});
 
 it("a large busy key is compared only by its outline, and named", async (context) => {
   const { source, cutOver } = await followingLargeStream(context);
@@ -74,13 +99,53 @@ it("a large stream may differ in what the source does not replicate", async (con
 
 it("a key that the target may have evicted is not repaired", async (context) => {
   const [source, target] = [await startSource(context, "redis-server"), await startStandalone()];
-  const value = "v".repeat(1_000_000);
-  await target.client.config("SET", "maxmemory-policy", "allkeys-random", "maxmemory", "8mb");
-  for (let at = 0; at < 12; at++) await target.client.set(`earlier${at}`, value);
+  await evictKeys(target);
   await runLines(source, "SET key 1");
   await startMigration(source, target, "--replace").shows(FOLLOWING);
   await runLines(target, "DEL key");
   expect(await askMigration("cutover", target)).toMatch(
     /^failed: .*"key" \(missing\)\. .* evicted/,
   );
+});
+
+/** Resolves to a check of two servers that has compared all keys. */
+async function preparedCheck(source: Endpoint, target: Endpoint): Promise<CutoverCheck> {
+  const progress = new Progress({ firstMs: 0, everyMs: 0, show() {}, note() {} });
+  const openSides: OpenSides = async (opened) => {
+    const open = ({ port }: Endpoint) =>
+      openSide("A", { node: { host: HOST, port } }, { codec: loadCodec(), progress, opened });
+    return [await open(source), await open(target)];
+  };
+  const check = new CutoverCheck({ openSides, progress });
+  onTestFinished(() => check.close());
+  await until(() => check.isReady);
+  return check;
+}
+
+it("an eviction after the comparison fails the check", async () => {
+  const [source, target] = [await startStandalone(), await startStandalone()];
+  const check = await preparedCheck(source, target);
+  await evictKeys(target);
+  await expect(check.finish()).rejects.toThrow(/evicted \d+ keys/);
+});
+
+it("the length of a large hash may differ only if its fields expire", async () => {
+  const [source, target] = [await startStandalone(), await startStandalone()];
+  for (const { client } of [source, target]) await client.hset("hash", LARGE_HASH);
+  const check = await preparedCheck(source, target);
+  check.noteKey(0, Buffer.from("hash"));
+  await runLines(target, "HDEL hash 1");
+  await expect(check.finish()).rejects.toThrow('1 key differs: "hash"');
+  await runLines(source, "HEXPIRE hash 9999 FIELDS 1 1");
+  await check.finish();
+  expect(check.outcome).toContain("not fully verified");
+});
+
+it("the cut-over restores the expiry of a field in a large hash", async (context) => {
+  const [source, target] = [await startSource(context, "valkey-9.1"), await startStandalone()];
+  await source.client.hset("hash", LARGE_HASH.slice(0, 6000));
+  await runLines(source, `HPEXPIREAT hash ${LATER} FIELDS 1 7`);
+  await startMigration(source, target).shows(FOLLOWING);
+  await askMigration("cutover", target);
+  expect(await target.client.call("HPEXPIRETIME", "hash", "FIELDS", 1, 7)).toEqual([`${LATER}`]);
 });

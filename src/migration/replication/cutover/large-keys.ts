@@ -7,10 +7,15 @@ import { PartReader, RefusedRead } from "../../compare/part-reader.ts";
 import type { Server } from "../../compare/server.ts";
 import type { Side } from "../../compare/side.ts";
 
-const MAX_ELEMENTS = 50_000;
-/** A stream is read twice if it differs, and copied entry by entry. Pending entries count too. */
-const MAX_STREAM_ENTRIES = 20_000;
 const MAX_BYTES = 8 * 1024 * 1024;
+const MAX_ELEMENTS = 50_000;
+const MAX_OF_TYPE: ReadonlyMap<string, number> = new Map([
+  ["string", MAX_BYTES],
+  // Each field can have an expiry, which takes a command of its own.
+  ["hash", 20_000],
+  // A stream is read twice if it differs, and copied entry by entry. Pending entries count too.
+  ["stream", 10_000],
+]);
 /** A key with less memory has too few elements to be large. */
 const FEW_BYTES = 32 * 1024;
 
@@ -26,8 +31,7 @@ async function isLarge(server: Server, key: Uint8Array): Promise<boolean> {
   if (usage.type !== "error" && numberOf(usage) <= FEW_BYTES) return false;
   if (numberOf(usage) > MAX_BYTES) return true;
   const type = stringOf(await server.ask("TYPE", key));
-  const limit =
-    type === "string" ? MAX_BYTES : type === "stream" ? MAX_STREAM_ENTRIES : MAX_ELEMENTS;
+  const limit = MAX_OF_TYPE.get(type) ?? MAX_ELEMENTS;
   try {
     return (await new PartReader(server, key).countElements(type)) > limit;
   } catch (error) {
