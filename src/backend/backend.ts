@@ -79,6 +79,8 @@ export class Backend {
   readonly #parts: BackendParts;
   readonly #slots: Slot[];
   readonly #own = new Set<BackendConnection>();
+  /** The dedicated connections that are of no use while the shared ones are down. */
+  readonly #dependent = new WeakSet<BackendConnection>();
   #opening = 0;
   /** Unused dedicated connections in their initial state, with the longest idle first. */
   readonly #idle: { readonly own: OwnConnection; readonly since: number }[] = [];
@@ -268,6 +270,11 @@ export class Backend {
     this.#idle.push({ own, since: this.#parts.runtime.monotonic() });
   }
 
+  /** Closes a dedicated connection as soon as the backend is found unreachable. */
+  closeWhenDown(connection: BackendConnection): void {
+    this.#dependent.add(connection);
+  }
+
   /**
    * Closes all connections. Shared connections are reopened immediately, to whichever server is now
    * at the address.
@@ -317,6 +324,8 @@ export class Backend {
       this.#failures++;
       if (this.#failures === this.options.failureLimit) this.counters.ejects++;
       this.#failed(slot, asBackendError(error));
+      if (this.isUp) return;
+      for (const own of [...this.#own]) if (this.#dependent.has(own)) own.close(this.#error);
     }
   }
 

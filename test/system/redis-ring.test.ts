@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
+import { places } from "./cluster-harness.ts";
 import { becomeEqual, clientOf, startRingInProcess } from "./redis-ring.ts";
 
 const run = promisify(execFile);
@@ -182,4 +183,23 @@ it("serves redis-cli and redis-benchmark", async (context) => {
   expect(stdout).toContain("HSET");
   expect(stderr).not.toContain("Error");
   await becomeEqual(servers);
+});
+
+it("closes the subscribers of a member whose backend is frozen, and no others", async (context) => {
+  const { members, servers } = await startRingInProcess(context, "dc_quorum", places(3), {
+    requestTimeoutMs: 1500,
+  });
+  const [deaf, other, publisher] = members.map((member) => clientOf(member)) as [
+    Redis,
+    Redis,
+    Redis,
+  ];
+  const closed: Redis[] = [];
+  for (const client of [deaf, other]) {
+    await client.subscribe("news");
+    client.on("close", () => closed.push(client));
+  }
+  await servers[0]!.pause();
+  await expect.poll(() => publisher.publish("news", "text").then(() => closed.length)).not.toBe(0);
+  expect(closed).not.toContain(other);
 });

@@ -68,10 +68,12 @@ export async function startRingInProcess(
   context: TestContext,
   level: "dc_one" | "dc_quorum" | "dc_safe_quorum",
   members: readonly Place[] = places(3),
+  settings: object = {},
 ) {
   const servers = await Promise.all(members.map(() => RestartableServer.redis(context)));
   const ring = await InProcessRing.start(members, (index) => ({
     backend: { address: `127.0.0.1:${servers[index]!.port}` },
+    ...settings,
     hashTag: undefined,
     readConsistency: level,
     writeConsistency: level,

@@ -30,7 +30,7 @@ import { type LaterAnswer, notInTransaction, RingTransaction } from "./ring-tran
 import { RingWait, type WaitingCommand, waitForReplicas, waitingCommand } from "./ring-waits.ts";
 
 export interface RingRequestParts {
-  readonly backend: Pick<Backend, "codec" | "open">;
+  readonly backend: Pick<Backend, "closeWhenDown" | "codec" | "open">;
   readonly ring: RingKeyspace;
   readonly session: SessionOptions & Pick<ClientState, "replies" | "setHostOnly" | "origin">;
   readonly commands: CommandTable;

@@ -11,7 +11,7 @@ import type { RespValue } from "../../codec/resp-value.ts";
 import type { RequestClient } from "../backend-client.ts";
 
 export interface RingSubscriptionsParts {
-  readonly backend: Pick<Backend, "codec" | "open">;
+  readonly backend: Pick<Backend, "closeWhenDown" | "codec" | "open">;
   readonly session: { readonly protocol: 2 | 3 };
 }
 
@@ -137,6 +137,8 @@ export class RingSubscriptions implements ReplySink {
           return;
         }
         this.#connection = connection;
+        // The ring publishes nothing to a backend that does not answer, so the client must move on.
+        this.#parts.backend.closeWhenDown(connection);
         connection.startRaw(this);
         this.#client.goOn("connection");
       },
