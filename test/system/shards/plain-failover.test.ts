@@ -97,26 +97,40 @@ it("a shutdown of the leader fails no command, and blocked clients go on waiting
   expect(await blocked.next()).toEqual([`${HIGH}jobs`, "job"]);
 });
 
+/** Returns the Raft term of a member that leads its shard, and undefined for a follower. */
+async function termAsLeader(member: ClusterMember): Promise<string | undefined> {
+  if (!(await member.send(["ROLE"]))[0]!.includes("master")) return undefined;
+  return /^ringlet_strict_term\S* (\d+)$/m.exec(await member.page("/metrics"))![1];
+}
+
+/**
+ * Returns clients that are blocked at `leader`, or track a key there. After an election, they could
+ * wait at another member, which would rightly serve them through the leader's kill.
+ */
+async function clientsAt(leader: ClusterMember, stream: string) {
+  for (;;) {
+    // The preferred leader takes over again after the restart in the test before.
+    await until(async () => (await leaderOf(cluster, HIGH)) === leader);
+    const term = await termAsLeader(leader);
+    const clients = await Promise.all([connect(entry), connect(entry), connect(entry)]);
+    const [popper, reader, cache] = clients;
+    await cache.send("HELLO 3", "CLIENT TRACKING ON", `GET ${HIGH}cached`);
+    popper.begin(`BLPOP ${HIGH}none 0`);
+    reader.begin(`XREAD BLOCK 0 STREAMS ${stream} $`);
+    await isBlocked(entry, 2);
+    if (term !== undefined && term === (await termAsLeader(leader))) return clients;
+    for (const { raw } of clients) raw.close();
+    await isBlocked(entry, 0);
+  }
+}
+
 it("after a kill of the leader, reads succeed and no write has run twice", async () => {
-  const [popper, reader, cache] = [
-    await connect(entry),
-    await connect(entry),
-    await connect(entry),
-  ];
   const stream = `${HIGH}stream`;
-  let leader: ClusterMember;
-  // The preferred leader takes over again after the restart in the test before.
-  await until(async () => {
-    leader = await leaderOf(cluster, HIGH);
-    return leader === cluster.members[3];
-  });
-  await cache.send("HELLO 3", "CLIENT TRACKING ON", `GET ${HIGH}cached`);
-  popper.begin(`BLPOP ${HIGH}none 0`);
-  reader.begin(`XREAD BLOCK 0 STREAMS ${stream} $`);
-  await isBlocked(entry, 2);
+  const leader = cluster.members[3]!;
+  const [popper, reader, cache] = await clientsAt(leader, stream);
   const stop = await startLoad(`${HIGH}killed`);
-  await leader!.kill();
-  await entry.send(["XADD", stream, "1-1", "field", "value"]);
+  await leader.kill();
+  expect(await entry.send(["XADD", stream, "1-1", "field", "value"])).toEqual(["$3\r\n1-1\r\n"]);
   const { writes, reads, count } = await stop();
   const unknown = failed(writes);
   expect(unknown).toEqual(unknown.map(() => error("UNKNOWN")));
