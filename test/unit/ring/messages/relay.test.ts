@@ -5,6 +5,7 @@ import { FrameQueue } from "../../../../src/ring/messages/frame-queue.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
 import { breadth } from "../../../breadth.ts";
+import { type Mode, startCluster } from "../../doors/watch/watched-cluster.ts";
 import {
   type Connection,
   QUORUM,
@@ -23,8 +24,8 @@ const isRelayed = (from: SimNode, to: SimNode) =>
   from.served!.node.messages!.isRelayed(memberOf(from, to));
 
 /** Starts a ring with a publisher at its first member and a subscriber at its last. */
-async function start(shape = THREE, settings: object = {}) {
-  const ring = await SimulatedRing.start(shape, settings);
+async function start(shape = THREE, mode?: Mode) {
+  const ring = await (mode ? startCluster(mode, {}, shape) : SimulatedRing.start(shape));
   const [from, third, to] = [ring.nodes[0]!, ring.nodes[1]!, ring.nodes.at(-1)!];
   const [publisher, subscriber] = [await ring.connect(from), await ring.connect(to)];
   await subscriber.run("SUBSCRIBE news");
@@ -75,6 +76,13 @@ it.each([
     expect(publisher.replies).toEqual(sent.map(() => 1));
   },
 );
+
+it("messages pass around a cut link between the members of two strict shards", async () => {
+  const { subscriber, sent, publishFor, link } = await start(SIX, "shards");
+  link("block");
+  await publishFor(3500);
+  expect(textsAt(subscriber)).toEqual(sent);
+});
 
 it("messages pass through a third datacenter if all links between two others are cut", async () => {
   const { ring, to, subscriber, sent, publishFor } = await start(places({ a: 4, b: 1, c: 1 }));
