@@ -661,6 +661,7 @@ export type HostReason =
   | "state"
   | "tracking"
   | "disk"
+  | "container"
   | "ticket"
   | "slots"
   | "users"
@@ -683,6 +684,7 @@ const HOST_REASONS: Readonly<Record<HostReason, number>> = {
   state: 16,
   tracking: 8192,
   disk: 32,
+  container: 1 << 23,
   ticket: 64,
   slots: 1 << 24,
   users: 16384,
@@ -701,6 +703,7 @@ const HOST_REASONS: Readonly<Record<HostReason, number>> = {
 const OBSERVED = HOST_REASONS.monitors | HOST_REASONS.logged;
 /**
  * The reasons that the fast path of strict databases meets by itself. Their state machine produces
- * the keyspace notifications, and the client's `observer` sees every command.
+ * the keyspace notifications, the client's `observer` sees every command, and the container's limit
+ * is checked before the log.
  */
-const MET_IN_STRICT = HOST_REASONS.events | OBSERVED;
+const MET_IN_STRICT = HOST_REASONS.events | HOST_REASONS.container | OBSERVED;

@@ -1,6 +1,7 @@
 // Disables the kernel's fast path while the node rejects some commands.
 
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { ServingState } from "./serving-state.ts";
 
@@ -19,14 +20,19 @@ export function followRefusals(
       session.setHostOnly("state", state.restricts(session.facts.id));
   });
   clients.onAdd(({ session }) => {
-    if (mayRefuse(store)) session.setHostOnly("disk", true);
+    if (mayRefuse(store)) guard(store, session);
     if (state.restricts(session.facts.id)) session.setHostOnly("state", true);
   });
 }
 
 /** Must be called when the store may start or stop to refuse writes that the kernel would run. */
 export function guardClients(store: EmbeddedStore, clients: ClientRegistry): void {
-  for (const { session } of clients) session.setHostOnly("disk", mayRefuse(store));
+  for (const { session } of clients) guard(store, session);
+}
+
+function guard({ refusal, containerLimit }: EmbeddedStore, session: ClientState): void {
+  session.setHostOnly("disk", refusal !== undefined);
+  session.setHostOnly("container", containerLimit?.isGuarding === true);
 }
 
 const mayRefuse = ({ refusal, containerLimit }: EmbeddedStore): boolean =>

@@ -34,10 +34,14 @@ export interface ContainerLimitParts {
   readonly oomError: string;
   /** Called when `isGuarding` has changed. */
   guardChanged(): void;
-  /** Makes the runtime hold less garbage, at the cost of processor time, or ends that. */
-  saveMemory(isOn: boolean): void;
-  /** Returns the process's garbage to the system, unless that would take too much of its time. */
-  collectGarbage(): void;
+  /** Returns false if all databases are strict, so that the node's own table stays empty. */
+  isOwnTableUsed(): boolean;
+  readonly heap: {
+    /** Makes the runtime hold less garbage, at the cost of processor time, or ends that. */
+    saveMemory(isOn: boolean): void;
+    /** Returns the process's garbage to the system, if enough of it may have accumulated. */
+    collectGarbage(): void;
+  };
 }
 
 const MIB = 1024 * 1024;
@@ -121,19 +125,25 @@ export class ContainerLimit {
 
   /** Must be called before the kernel runs `bytes` of a client's input on the node's own table. */
   beforeInput(table: LimitedTable, bytes: number): void {
+    // The host's commands can fill the margin with garbage between two ticks.
+    if (this.isGuarding || this.isShort) this.#parts.heap.collectGarbage();
     if (this.isGuarding || this.admits(table, bytes)) return;
-    this.isFull = !this.admits(table, 0);
+    this.isFull = this.#isFull(table);
     this.#guard(true);
   }
 
   /** Must be called several times per second, and when measure() may start or stop to apply. */
   tick(table: LimitedTable): void {
     this.#unmeasuredBytes = 0;
-    this.isFull = !this.admits(table, 0);
+    this.isFull = this.#isFull(table);
     this.#guard(this.isFull);
-    this.#parts.saveMemory(this.#isTight);
+    this.#parts.heap.saveMemory(this.#isTight);
     // A strict member has just released its log, and an idle process would not collect that.
-    if (this.isShort) this.#parts.collectGarbage();
+    if (this.isShort) this.#parts.heap.collectGarbage();
+  }
+
+  #isFull(table: LimitedTable): boolean {
+    return !this.admits(table, 0) && this.#parts.isOwnTableUsed();
   }
 
   #guard(isGuarding: boolean): void {

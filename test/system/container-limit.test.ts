@@ -2,11 +2,14 @@
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { connect } from "node:net";
+import v8 from "node:v8";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
 import { watchMemory } from "../../src/runtime/node/cgroups.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
+import { LogMemory } from "../../src/strict/log/log-memory.ts";
 import { freePorts } from "./free-ports.ts";
+import { clientOf } from "./members/machine.ts";
 
 const MIB = 2 ** 20;
 const VALUE = "x".repeat(20_000);
@@ -27,6 +30,7 @@ function imitate(container: { limitBytes: number; usedBytes(): number; swap?: bo
   });
   syncBuiltinESMExports();
   onTestFinished(() => {
+    v8.setFlagsFromString("--no-optimize-for-size --heap-growing-percent=0");
     spy.mockRestore();
     syncBuiltinESMExports();
   });
@@ -99,22 +103,61 @@ it.each([
   expect(await fill()).toBe(1500);
 });
 
-it("shares the limit between both tables and with memcached clients, and follows a resize", async () => {
-  const { node, container, fill } = await start({
-    strict: "1",
-    memcachedListen: "127.0.0.1:0",
-  });
-  await fill();
-  const setStrict = () =>
-    node.execute(["SET", "key", "x".repeat(MIB)], { database: 1 }).catch(String);
-  expect(await setStrict()).toContain("the memory limit of the container");
-  const socket = connect(node.memcachedAddress!.port, "127.0.0.1");
-  onTestFinished(() => void socket.destroy());
-  socket.write(`set item 0 0 ${VALUE.length}\r\n${VALUE}\r\n`);
-  expect(String(await new Promise((done) => socket.once("data", done)))).toMatch(/out of memory/);
+it.each([
+  ["a ring database", "1", 1],
+  ["a strict database", "0", 0],
+])(
+  "shares the limit between both tables and with memcached clients of %s, and follows a resize",
+  async (_, strict, database) => {
+    const { node, container, fill } = await start({ strict, memcachedListen: "127.0.0.1:0" });
+    await fill();
+    const setStrict = () =>
+      node.execute(["SET", "key", "x".repeat(MIB)], { database }).catch(String);
+    expect(await setStrict()).toContain("the memory limit of the container");
+    const socket = connect(node.memcachedAddress!.port, "127.0.0.1");
+    onTestFinished(() => void socket.destroy());
+    socket.write(`set item 0 0 ${VALUE.length}\r\n${VALUE}\r\n`);
+    expect(String(await new Promise((done) => socket.once("data", done)))).toMatch(/out of memory/);
+    container.limitBytes *= 2;
+    await expect.poll(setStrict).toBe("OK");
+  },
+);
+
+it("holds less garbage only while the container is nearly full", async () => {
+  const setFlags = vi.spyOn(v8, "setFlagsFromString");
+  onTestFinished(() => setFlags.mockRestore());
+  const { container, errorOf } = await start({});
+  const flagsAfterWrite = async () => {
+    await errorOf("SET", "key", "x".repeat(MIB));
+    return setFlags.mock.calls.flat();
+  };
+  await expect.poll(flagsAfterWrite).toContain("--optimize-for-size");
   container.limitBytes *= 2;
-  await expect.poll(setStrict).toBe("OK");
+  await expect.poll(flagsAfterWrite).toContain("--no-optimize-for-size");
 });
+
+it.each(["all", "0"])(
+  "with --strict %s, a full node deletes in batches, and then has free memory",
+  async (strict) => {
+    const { node, container, fill } = await start({ strict });
+    await fill();
+    // Something else takes a part of the margin.
+    container.limitBytes -= MIB;
+    await expect
+      .poll(() => node.served.node.store.containerLimit!.container!.limitBytes)
+      .toBe(99 * MIB);
+    await expect.poll(() => node.served.node.store.containerLimit!.isGuarding).toBe(strict === "0");
+    const { group } = node.served.dispatcher.strict!;
+    const before = group.status!.applied;
+    const client = clientOf(node.address!);
+    await client.pipeline(Array.from({ length: 400 }, (_, key) => ["del", `${key}`])).exec();
+    expect(group.status!.applied - before).toBeLessThan(40);
+    expect(await client.set("again", VALUE)).toBe("OK");
+    // With another table, that one remains full.
+    if (strict === "all")
+      await expect.poll(async () => (await node.health()).status).toBe("healthy");
+  },
+);
 
 it.each([
   ["an embedded node", {}, { isCommand: false }],
@@ -147,6 +190,8 @@ it("a strict member warns if a snapshot no longer fits, and applies the log when
   expect(await limited!.execute(["INFO"], { as: "text" })).not.toContain("memory_warning");
   freeBytes = 7 * MIB;
   await expect.poll(() => String(warn.mock.calls)).toContain("could no longer copy a snapshot");
+  const shrink = vi.spyOn(LogMemory.prototype, "shrink");
+  onTestFinished(() => shrink.mockRestore());
   freeBytes = 0;
   await expect.poll(() => String(warn.mock.calls)).toContain("This node is out of memory");
   await write(8);
@@ -156,6 +201,7 @@ it("a strict member warns if a snapshot no longer fits, and applies the log when
   const logBytes = ({ served }: Node) => served.dispatcher.strict!.group.log!.bytes;
   await expect.poll(() => logBytes(limited!)).toBeLessThan(2 * MIB);
   expect(logBytes(other!)).toBeGreaterThan(8 * MIB);
+  expect(shrink).toHaveBeenCalled();
 });
 
 it.each([

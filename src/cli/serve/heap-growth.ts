@@ -4,11 +4,14 @@
 //
 // The flag is set only while full collections are frequent. Under a light load, it would merely let
 // garbage accumulate for half an hour, which doubles the resident memory and looks like a leak.
+import { watchMemory } from "../../runtime/node/cgroups.ts";
 import { isHeapGrowthGiven, setHeapGrowth } from "../../runtime/node/heap-pacing.ts";
 
 const MAX_PERCENT = 400;
 /** The most that the flag lets the heap grow, in bytes and as a share of the heap's limit. */
 const MAX_GROWTH = { bytes: 256 * 1024 * 1024, share: 1 / 8 } as const;
+/** The growth also takes at most this share of the free memory of a container. */
+const CONTAINER_SHARE = 1 / 2;
 const CHECK_MS = 1000;
 /** Full collections are frequent from this rate on. V8 runs up to three in a row in an idle process. */
 const FREQUENT = { count: 5, withinMs: 10_000 } as const;
@@ -22,12 +25,19 @@ export function allowHeapGrowth(): void {
   const v8 = process.getBuiltinModule("node:v8");
   const { PerformanceObserver, constants } = process.getBuiltinModule("node:perf_hooks");
   const collections = new FullCollections();
+  const container = watchMemory();
+  const freeBytes = (): number => {
+    const { limitBytes = Number.POSITIVE_INFINITY, usedBytes = 0 } = container?.() ?? {};
+    return Math.max(0, limitBytes - usedBytes);
+  };
+  let current = 0;
   const adapt = (): void => {
     const heap = v8.getHeapStatistics();
     const percent = collections.areFrequent(performance.now())
-      ? growthPercent(heap.used_heap_size, heap.heap_size_limit)
+      ? growthPercent(heap.used_heap_size, heap.heap_size_limit, freeBytes())
       : 0;
-    setHeapGrowth(percent);
+    if (percent !== current) setHeapGrowth(percent);
+    current = percent;
   };
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
@@ -58,7 +68,15 @@ export class FullCollections {
 }
 
 /** Returns the value of the flag. 0 leaves a large heap, as with search indexes, to V8's own rule. */
-export function growthPercent(usedBytes: number, limitBytes: number): number {
-  const growthBytes = Math.min(MAX_GROWTH.bytes, MAX_GROWTH.share * limitBytes);
+export function growthPercent(
+  usedBytes: number,
+  limitBytes: number,
+  freeBytes = Number.POSITIVE_INFINITY,
+): number {
+  const growthBytes = Math.min(
+    MAX_GROWTH.bytes,
+    MAX_GROWTH.share * limitBytes,
+    CONTAINER_SHARE * freeBytes,
+  );
   return Math.min(MAX_PERCENT, 100 * Math.floor(growthBytes / usedBytes));
 }

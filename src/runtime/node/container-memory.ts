@@ -11,7 +11,7 @@ import { OOM_ERROR } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
 import { memoryLimit, readOrEmpty, watchMemory } from "./cgroups.ts";
-import { collectGarbage, saveMemory } from "./heap-pacing.ts";
+import { HeapPacing } from "./heap-pacing.ts";
 import { mayRead } from "./process-facts.ts";
 import { warnVisibly } from "./visible-warning.ts";
 
@@ -96,8 +96,8 @@ export function limitToContainer(
       return { limitBytes, usedBytes };
     },
     guardChanged: () => guardClients(store, clients),
-    saveMemory,
-    collectGarbage,
+    heap: new HeapPacing(),
+    isOwnTableUsed: () => !store.databases.every(({ index }) => dispatcher.strict?.covers(index)),
   });
   store.containerLimit = limit;
   dispatcher.onStrict((strict) => {

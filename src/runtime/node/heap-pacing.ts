@@ -1,63 +1,65 @@
-// Sets the flags by which V8 paces its full garbage collections. They apply to the whole process, so
-// only servers set them.
+// Keeps the garbage of a server small while its container is nearly full. V8 paces its collections by
+// the size of its heap, so garbage alone could take the last free memory. The flags apply to the
+// whole process, so embedded nodes never use this.
 
 const GROWTH_FLAG = "--heap-growing-percent";
 /** The growth of the heap between two collections while the process saves memory. */
 const SAVING_PERCENT = 10;
-/** The process runs this many times as long as a forced collection took before it forces the next. */
+/** A collection is due when the heap has grown by this many bytes, or by this share, since the last. */
+const GROWTH = { bytes: 3 * 1024 * 1024, share: 0.05 } as const;
+/** Released buffers do not grow the heap. Collections for them take 1% of the time at most. */
 const REST_FACTOR = 100;
 
-let wantedPercent = 0;
-let isSaving = false;
-let restsUntilMs = 0;
-let collect: (() => void) | undefined;
+export class HeapPacing {
+  readonly #v8 = "bun" in process.versions ? undefined : process.getBuiltinModule("node:v8");
+  #isSaving = false;
+  #collect: (() => void) | undefined;
+  #due = { heapBytes: 0, atMs: 0 };
+
+  /** Makes collections frequent and compacting, or ends that. */
+  saveMemory(isOn: boolean): void {
+    if (isOn === this.#isSaving) return;
+    this.#isSaving = isOn;
+    this.#v8?.setFlagsFromString(isOn ? "--optimize-for-size" : "--no-optimize-for-size");
+    if (!isHeapGrowthGiven()) setHeapGrowth(isOn ? SAVING_PERCENT : 0);
+    // The flags take effect with the next collection.
+    if (isOn) this.collectGarbage();
+  }
+
+  /** Runs a full collection if one is due. It is cheap enough to be called for each input. */
+  collectGarbage(): void {
+    const startMs = performance.now();
+    if (startMs < this.#due.atMs && this.#heapBytes < this.#due.heapBytes) return;
+    this.#collect ??= this.#collector();
+    this.#collect();
+    const [endMs, bytes] = [performance.now(), this.#heapBytes];
+    this.#due = {
+      heapBytes: bytes + Math.max(GROWTH.bytes, bytes * GROWTH.share),
+      atMs: endMs + (endMs - startMs) * REST_FACTOR,
+    };
+  }
+
+  /** The size of the old objects. Young objects have a space of a fixed size. */
+  get #heapBytes(): number {
+    const spaces = this.#v8?.getHeapSpaceStatistics() ?? [];
+    return spaces.find(({ space_name }) => space_name === "old_space")?.space_used_size ?? 0;
+  }
+
+  #collector(): () => void {
+    const { Bun } = globalThis as { Bun?: { gc(isSynchronous: boolean): void } };
+    if (Bun !== undefined) return () => Bun.gc(true);
+    // Only contexts that are created after the flag have the function.
+    this.#v8!.setFlagsFromString("--expose-gc");
+    return process.getBuiltinModule("node:vm").runInNewContext("gc");
+  }
+}
 
 /** Returns true if the command line of Node.js sets the heap's growth, which then stays as it is. */
 export const isHeapGrowthGiven = (): boolean =>
   process.execArgv.some((word) => word.replaceAll("_", "-").startsWith(GROWTH_FLAG));
 
-/** Lets the heap grow by a share between collections, unless memory is saved. 0 is V8's own rule. */
+/** Lets the heap grow by a share between full collections. 0 is V8's own rule. */
 export function setHeapGrowth(percent: number): void {
-  if (percent === wantedPercent) return;
-  wantedPercent = percent;
-  if (!isSaving) setGrowthFlag(percent);
-}
-
-/**
- * Makes collections frequent and compacting, or ends that. V8 paces them by the size of its heap, so
- * garbage alone could otherwise take the last free memory of a container.
- */
-export function saveMemory(isOn: boolean): void {
-  if (isOn === isSaving) return;
-  isSaving = isOn;
-  setGrowthFlag(isOn ? SAVING_PERCENT : wantedPercent);
-  setFlag(isOn ? "--optimize-for-size" : "--no-optimize-for-size");
-  // The flags take effect with the next collection.
-  if (isOn) collectGarbage();
-}
-
-/** Runs a full collection, unless such collections would take over 1% of the process's time. */
-export function collectGarbage(): void {
-  const startMs = performance.now();
-  if (startMs < restsUntilMs) return;
-  collect ??= collector();
-  collect();
-  const endMs = performance.now();
-  restsUntilMs = endMs + (endMs - startMs) * REST_FACTOR;
-}
-
-function collector(): () => void {
-  const { Bun } = globalThis as { Bun?: { gc(isSynchronous: boolean): void } };
-  if (Bun !== undefined) return () => Bun.gc(true);
-  // Only contexts that are created after the flag have the function.
-  setFlag("--expose-gc");
-  return process.getBuiltinModule("node:vm").runInNewContext("gc");
-}
-
-function setGrowthFlag(percent: number): void {
-  if (!isHeapGrowthGiven()) setFlag(`${GROWTH_FLAG}=${percent}`);
-}
-
-function setFlag(flag: string): void {
-  if (!("bun" in process.versions)) process.getBuiltinModule("node:v8").setFlagsFromString(flag);
+  if ("bun" in process.versions) return;
+  process.getBuiltinModule("node:v8").setFlagsFromString(`${GROWTH_FLAG}=${percent}`);
 }

@@ -23,3 +23,11 @@ it.each([
   for (const second of seconds) collections.add(second * 1000);
   expect(collections.areFrequent(now * 1000)).toBe(areFrequent);
 });
+
+it.each([
+  [1000, 400],
+  [100, 200],
+  [30, 0],
+])("a container with %i MiB free lets a heap of 20 MiB grow by %i percent", (free, percent) => {
+  expect(growthPercent(20 * MIB, 4096 * MIB, free * MIB)).toBe(percent);
+});

@@ -42,3 +42,14 @@ it("allocates few buffers for a long log, and little more memory than it needs",
   const bytes = [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
   expect(bytes).toBeLessThanOrEqual((100 + 32) * 1024 * 1024);
 });
+
+it("holds no free block after it has shrunk", () => {
+  const memory = new LogMemory();
+  const entry = new Uint8Array(512 * 1024);
+  const buffers = new Set<ArrayBufferLike>();
+  for (let index = 1; index <= 50; index++) buffers.add(memory.keep(entry, index).buffer);
+  memory.free(50);
+  memory.settle();
+  memory.shrink();
+  expect(buffers).not.toContain(memory.keep(entry, 51).buffer);
+});
