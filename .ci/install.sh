@@ -33,15 +33,16 @@ install_debian() (
     { cat "$reports/apt.log"; exit 1; }
 )
 
-# Debian 12 packages none of these servers. test/system/programs.ts finds them in build/.
+# Debian 12 packages none of these programs. test/system/programs.ts finds them in build/.
 install_servers() {
   if ! command -v micromamba > /dev/null; then
-    echo "micromamba is not installed, so the tests that need Redis 8.8, Valkey or an S3 store are skipped"
+    echo "micromamba is not installed, so the tests that need Redis 8.8, Valkey, Helm or an S3 store are skipped"
     return
   fi
   install_server redis-8.8 redis-server=8.8.0 redis-server &&
     install_server valkey-9.1 valkey-server=9.1.0 redis-server &&
     install_server minio minio-server=2025.01.20.14.49.07 minio &&
+    install_server helm kubernetes-helm=4.2.0 helm &&
     if $full; then install_server seaweedfs seaweedfs=4.18 weed; fi
 }
 
