@@ -159,6 +159,18 @@ export default defineConfig({
         exclude: [],
         isolate: true,
       })[0]!,
+      {
+        // These files take turns in the test machine, which .ci/platforms boots.
+        test: {
+          name: "platforms",
+          include: ["test/platforms/*.test.ts"],
+          maxWorkers: 1,
+          sequence: { groupOrder: 2 },
+          testTimeout: 900_000,
+          hookTimeout: 900_000,
+          expect: { poll: { timeout: 90_000, interval: 200 } },
+        },
+      },
       { test: { name: "soak", include: ["test/soak/**/*.test.ts"], testTimeout: 21_600_000 } },
     ].map((project) => ({ ...project, plugins: USES_COMPILED ? [compiledSources] : [] })),
   },

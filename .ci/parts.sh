@@ -10,7 +10,7 @@ SUITE_NODE=24 OLDEST_NODE=20
 # minutes on two slow cores.
 if $full; then
   kinds=(quick:1 node20:1 unit:2 system:1 serial:1 long:1 simulated:2 simulator:2 breadth:4 moves:2
-    whole:1 planted:1 stalls:2 valkey:1 firefox:1 restricted:1 wine:1)
+    whole:1 planted:1 stalls:2 valkey:1 firefox:1 restricted:1 wine:1 platforms:1)
 else
   kinds=(quick:1 node20:1 unit:1 system:1 serial:1 long:1 whole:1 simulated:1 simulator:1)
 fi
@@ -159,6 +159,12 @@ part_firefox() {
 part_restricted() { suite restricted env -u RINGLET_BREADTH .ci/restricted; }
 
 part_wine() { suite wine env -u RINGLET_BREADTH -u RINGLET_TEST_COSTS .ci/wine; }
+
+# The deployment guide on systemd, Docker and Kubernetes, power cuts, and emulated ARM.
+part_platforms() {
+  has_micromamba || return 0
+  limit=30m suite platforms .ci/platforms "${vitest[@]}" --project platforms
+}
 
 has_micromamba() {
   command -v micromamba > /dev/null && return

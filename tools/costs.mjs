@@ -8,7 +8,7 @@ const BUDGET_MINUTES = 35;
 /** The same budget as a multiple of `npm test`, which depends less on the machine. Never raise it. */
 const BUDGET_MULTIPLE = 23;
 /** The duration of a whole run with --full. */
-const FULL_BUDGET_MINUTES = 205;
+const FULL_BUDGET_MINUTES = 235;
 /** The step that runs `npm test`. */
 const NPM_TEST_STEP = "quick.quick";
 

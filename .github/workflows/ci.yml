@@ -45,9 +45,10 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.plan.outputs.parts) }}
     runs-on: ubuntu-24.04
-    # .ci/run installs Debian's packages. Ubuntu offers Chromium only as a snap.
+    # .ci/run installs Debian's packages. Ubuntu offers Chromium only as a snap. The part "platforms"
+    # has no container, because it needs a control group from the runner's systemd.
     container:
-      image: node:20-bookworm
+      image: ${{ matrix.part != 'platforms' && 'node:20-bookworm' || '' }}
       # Tests kill processes, which an init process must reap. Chromium needs shared memory. The
       # parts "whole", "planted" and "restricted" create namespaces.
       options: --init --shm-size 1g ${{ contains(fromJSON('["whole", "planted", "restricted"]'), matrix.part) && '--privileged' || '' }}
@@ -60,11 +61,14 @@ jobs:
           persist-credentials: false
       # The container's user does not own the checkout.
       - run: git config --global --add safe.directory "*"
-      # Redis 8.8, Valkey and Node.js for Windows come from conda-forge.
+      # Redis 8.8, Valkey, Kubernetes and Node.js for Windows come from conda-forge.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: .ci/run ${{ needs.plan.outputs.flags }} ${{ matrix.part }}
+      - if: matrix.part != 'platforms'
+        run: .ci/run ${{ needs.plan.outputs.flags }} ${{ matrix.part }}
+      - if: matrix.part == 'platforms'
+        run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ needs.plan.outputs.flags }} platforms
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

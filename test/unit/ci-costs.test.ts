@@ -53,10 +53,10 @@ it.for([
   expect(status).toBe(0);
 });
 
-it("gives a run with --full 205 minutes", () => {
+it("gives a run with --full 235 minutes", () => {
   const verdict = (seconds: string) => summarize(9000, seconds, "--full").closing[1];
-  expect(verdict("10000")).toContain("is within the budget of 205 minutes.");
-  expect(verdict("12600")).toContain("OVER BUDGET: the run took 210.0 minutes, which exceeds");
+  expect(verdict("10000")).toContain("is within the budget of 235 minutes.");
+  expect(verdict("14400")).toContain("OVER BUDGET: the run took 240.0 minutes, which exceeds");
 });
 
 it.for([

@@ -64,11 +64,12 @@ it("every test file belongs to exactly one project", () => {
 describe(".ci/run", () => {
   beforeEach((context) => context.skip(process.platform !== "linux", ".ci/run needs Linux"));
 
-  it("runs every project except the breadth tests and the soak", () => {
+  it("runs every project except the breadth tests, the platforms and the soak", () => {
     expect(projectsMissingFrom(commandsOf())).toEqual([
       "breadth",
       "breadth-moves",
       "breadth-serial",
+      "platforms",
       "soak",
     ]);
   });
