@@ -35,11 +35,6 @@ export class ChangedKeys {
     return this.#names.size;
   }
 
-  /** True while the keys are copied again after a gap. */
-  get hasGap(): boolean {
-    return this.scans.some(({ side }) => side === "target");
-  }
-
   /** The durations of the last copies of the large keys that have changed since, in ms. */
   get largeCosts(): number[] {
     return [...this.#large].flatMap(([name, { costMs }]) => (this.#names.has(name) ? costMs : []));

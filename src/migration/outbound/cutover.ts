@@ -13,8 +13,8 @@ export interface CutoverParts {
   readonly source: RingletSource;
   readonly progress: Progress;
   readonly openSides: OpenSides;
-  /** Copies all changed keys and the definitions. */
-  copyAll(): Promise<void>;
+  /** Copies all changed keys and the definitions. Resolves to false if that needs a long scan. */
+  copyAll(): Promise<boolean>;
   /** Rejects if the target cannot be declared complete. */
   checkTarget(): Promise<void>;
 }
@@ -37,7 +37,7 @@ export class Cutover {
     this.#check = new CutoverCheck({ openSides: parts.openSides, progress: parts.progress });
   }
 
-  /** Starts the comparison, unless a member cannot be reached. No scan may be pending. */
+  /** Starts the comparison, unless a member cannot be reached. */
   static async prepare(parts: CutoverParts): Promise<Cutover> {
     await parts.source.refresh();
     (await MembersPause.open(parts.source)).close();
@@ -82,10 +82,9 @@ export class Cutover {
     await this.#hold(pause);
     const writes = this.#countWrites();
     progress.note("cut-over: writes on the source are paused");
-    if (source.changed.some(({ scans }) => scans.length > 0)) {
+    if (!(await copyAll())) {
       throw new UnsafeCutover("a database of the source has to be copied again. Cut over again");
     }
-    await copyAll();
     await this.#check.finish(isFull);
     await Promise.all([checkTarget(), source.refresh()]);
     // The change streams show whether the source has stayed paused in the meantime.

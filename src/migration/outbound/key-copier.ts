@@ -14,7 +14,7 @@ import { moduleOf } from "../rdb/for-server.ts";
 import { unknownFormat } from "../rdb/streamed-dump.ts";
 import { partsOf, ValueReader } from "../rdb/value-reader.ts";
 import { MigrationError } from "../replication/errors.ts";
-import type { ChangedKeys } from "./changed-keys.ts";
+import type { ChangedKeys, Scan } from "./changed-keys.ts";
 import { KeyWriter, unstorable } from "./key-writer.ts";
 import type { RingletSource } from "./source.ts";
 import type { CopyTarget } from "./target.ts";
@@ -48,30 +48,16 @@ export class KeyCopier {
     this.#parts = parts;
   }
 
-  /** Continues the scans of a database until they have listed `count` keys, or have finished. */
-  async scan(keys: ChangedKeys, count: number): Promise<void> {
-    const { source, target } = this.#parts;
-    await source.node.require("SELECT", keys.database);
-    for (let listed = 0; listed < count && keys.scans.length > 0; ) {
+  /** Continues the scans until they have listed `count` keys. Resolves to true if all have finished. */
+  async scan(count: number): Promise<boolean> {
+    let left = count;
+    for (const keys of this.#parts.source.changed) {
+      // A gap in the meantime replaces `keys.scans`, and is left to the next call.
       const { scans } = keys;
-      const { side, node: index, cursor } = scans[0]!;
-      const nodes = side === "source" ? [source.node] : target.nodes;
-      const node = nodes[index];
-      if (node === undefined || (side === "target" && keys.database >= target.databases)) {
-        scans.shift();
-        continue;
-      }
-      if (side === "target") await node.require("SELECT", keys.database);
-      const [next, page] = itemsOf(await node.require("SCAN", cursor, "COUNT", SCAN_COUNT));
-      const found = itemsOf(page).map(bytesOf);
-      listed += found.length;
-      const changed = side === "source" ? found : await this.#missingInSource(found);
-      for (const key of changed) keys.add(latin1(key));
-      // A gap in the meantime has replaced `keys.scans`, so that the scans start again.
-      const isLast = stringOf(next) === "0";
-      scans[0] = { side, node: index + Number(isLast), cursor: stringOf(next) };
-      if (isLast && index + 1 === nodes.length) scans.shift();
+      if (scans.length > 0) left -= await this.#scan(keys, scans, left);
+      if (scans.length > 0) return false;
     }
+    return true;
   }
 
   /** Copies the changed keys of a database. Those that may not have been copied stay changed. */
@@ -89,6 +75,32 @@ export class KeyCopier {
       const reason = error.message.replace("; nothing was written", "");
       throw new MigrationError("MIGRATION_SOURCE_REFUSED", reason, { cause: error });
     }
+  }
+
+  /** Resolves to the number of listed keys. */
+  async #scan(keys: ChangedKeys, scans: Scan[], count: number): Promise<number> {
+    const { source, target } = this.#parts;
+    await source.node.require("SELECT", keys.database);
+    let listed = 0;
+    while (listed < count && scans.length > 0) {
+      const { side, node: index, cursor } = scans[0]!;
+      const nodes = side === "source" ? [source.node] : target.nodes;
+      const node = nodes[index];
+      if (node === undefined || (side === "target" && keys.database >= target.databases)) {
+        scans.shift();
+        continue;
+      }
+      if (side === "target") await node.require("SELECT", keys.database);
+      const [next, page] = itemsOf(await node.require("SCAN", cursor, "COUNT", SCAN_COUNT));
+      const found = itemsOf(page).map(bytesOf);
+      listed += found.length;
+      const changed = side === "source" ? found : await this.#missingInSource(found);
+      for (const key of changed) keys.add(latin1(key));
+      const isLast = stringOf(next) === "0";
+      scans[0] = { side, node: index + Number(isLast), cursor: stringOf(next) };
+      if (isLast && index + 1 === nodes.length) scans.shift();
+    }
+    return listed;
   }
 
   async #missingInSource(keys: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
@@ -109,6 +121,11 @@ export class KeyCopier {
       hasDatabase && target.select(database),
     ]);
     const writers = target.nodes.map((node) => new KeyWriter(node, database));
+    const destination = {
+      server: target.server,
+      canRestore: limits.canRestore,
+      isRing: limits.isRing(database),
+    };
     const missing = new Set(keys.map((key) => latin1(key)));
     let since = performance.now();
     for await (const values of this.#read(keys)) {
@@ -121,7 +138,7 @@ export class KeyCopier {
         missing.delete(name);
         if (hasExpiringFields(value)) changed.expiringHashes.add(name);
         else changed.expiringHashes.delete(name);
-        for (const command of commandsFor(target, value, limits.isRing(database))) {
+        for (const command of commandsFor(value, destination)) {
           writer.send(key, command);
           if (writer.isFull) await writer.makeRoom();
         }

@@ -48,6 +48,7 @@ const ROUND_MS = 100;
 const SCANNED_KEYS = 10_000;
 /** The interval for copying the definitions and for checking both sides, including idle connections. */
 const UPKEEP_MS = 5000;
+const GAP_NOTE_MS = 5000;
 const RECONNECT_MS = 250;
 /** A cut-over is refused if the source has been unavailable for longer than an election takes. */
 const SOURCE_WAIT_MS = 10_000;
@@ -65,6 +66,8 @@ export class OutboundMigration {
   readonly #definitions: Definitions;
   readonly #heartbeat = new Heartbeat(() => this.#marker());
   readonly #targetOutages: Outages;
+  /** The earliest time for the next message about each kind of gap. */
+  readonly #gapNotesAt = new Map<string, number>();
   #cutover: Cutover | undefined;
   /** Set while the source is unavailable. */
   #sourceLoss: { readonly at: number; reason: string } | undefined;
@@ -164,7 +167,11 @@ export class OutboundMigration {
   async #step(): Promise<string | undefined> {
     const source = this.#source;
     if (!this.#target.isConnected) await this.#reconnectTarget();
-    if (this.#heartbeat.failure !== undefined) throw this.#heartbeat.failure;
+    if (this.#heartbeat.failure !== undefined) {
+      // The target may have evicted the marker.
+      await this.#requireNoEviction();
+      throw this.#heartbeat.failure;
+    }
     this.#parts.progress.show(() => this.#detail());
     if (this.#sourceLoss !== undefined) {
       const outcome = this.#serveWithoutSource(this.#sourceLoss);
@@ -173,8 +180,11 @@ export class OutboundMigration {
     }
     if (!source.isConnected) throw source.node.lost();
     if (performance.now() >= this.#upkeepAt) await this.#upkeep();
-    const isScanning = await this.#round();
-    if (isScanning) return undefined;
+    if (!(await this.#round())) {
+      // The keys of a long scan would all have to be compared in the pause.
+      this.#endCutover();
+      return undefined;
+    }
     const outcome = await this.#serveRequest();
     if (outcome === undefined && this.#lag < SCANNED_KEYS) await sleep(ROUND_MS);
     return outcome;
@@ -190,24 +200,25 @@ export class OutboundMigration {
     return this.#source.changed.some(({ scans }) => scans.length > 0);
   }
 
-  /** Copies the keys that are due. Resolves to true if a scan has not finished. */
+  /** Copies the keys that are due. Resolves to false if a scan has not finished. */
   async #round(): Promise<boolean> {
-    const { changed } = this.#source;
-    const scanned = changed.find(({ scans }) => scans.length > 0);
-    if (scanned !== undefined) await this.#copier.scan(scanned, Math.max(SCANNED_KEYS, this.#lag));
-    for (const keys of changed) if (keys.size > 0) await this.#copier.copy(keys, false);
-    if (this.#isScanning) return true;
-    if (this.#isCopied) return false;
-    this.#isCopied = true;
-    this.#parts.progress.note(
-      `following the source. To switch over, run: ringlet migrate cutover --node ${shellWord(this.#parts.target.at)}`,
-    );
-    return false;
+    const isScanned = await this.#copier.scan(Math.max(SCANNED_KEYS, this.#lag));
+    for (const keys of this.#source.changed) await this.#copier.copy(keys, false);
+    if (isScanned && !this.#isCopied) {
+      this.#isCopied = true;
+      this.#parts.progress.note(
+        `following the source. To switch over, run: ringlet migrate cutover --node ${shellWord(this.#parts.target.at)}`,
+      );
+    }
+    return isScanned;
   }
 
-  async #copyAll(): Promise<void> {
+  /** See CutoverParts. */
+  async #copyAll(): Promise<boolean> {
+    if (!(await this.#copier.scan(SCANNED_KEYS))) return false;
     for (const keys of this.#source.changed) await this.#copier.copy(keys, true);
     await this.#copyDefinitions();
+    return true;
   }
 
   async #copyDefinitions(): Promise<void> {
@@ -239,18 +250,16 @@ export class OutboundMigration {
     this.#evictions = evictions;
   }
 
+  /** A gap in the change log concerns all databases at once, so repetitions are not reported. */
   #noteGap(database: number, kind: string): void {
-    const why =
+    const now = performance.now();
+    if (now < (this.#gapNotesAt.get(kind) ?? 0)) return;
+    this.#gapNotesAt.set(kind, now + GAP_NOTE_MS);
+    this.#parts.progress.note(
       kind === "flushed"
-        ? "it was flushed"
-        : "its change stream has a gap. If this happens often, raise --changes-buffer on the source";
-    // A gap often concerns all databases at once, most of which are empty.
-    const isFirst = this.#source.changed.every(
-      (keys) => keys.database === database || !keys.hasGap,
+        ? `copying the database ${database} again, because it was flushed`
+        : "copying all keys again, because the change stream has a gap. If that happens often, and not because of SWAPDB, raise --changes-buffer on the source",
     );
-    if (isFirst)
-      this.#parts.progress.note(`copying the source's database ${database} again: ${why}`);
-    if (!this.#cutover?.isPaused) this.#endCutover();
   }
 
   // ---- Outages ----------------------------------------------------------------------------------
@@ -332,8 +341,7 @@ export class OutboundMigration {
     if (!request) return undefined;
     if (request === "force") {
       await this.#source.catchUp();
-      if (this.#isScanning) return undefined;
-      await this.#copyAll();
+      if (!(await this.#copyAll())) return undefined;
       await this.#requireNoEviction();
       return this.#forcedOutcome("The source was not paused, so any later write is missing");
     }
@@ -351,7 +359,6 @@ export class OutboundMigration {
         this.#requireRunning();
       },
     });
-    if (this.#isScanning) this.#endCutover();
     return undefined;
   }
 

@@ -7,6 +7,7 @@ import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { JSON_TYPE } from "../../store/json/type.ts";
 import { SUGGESTIONS_TYPE } from "../../store/suggestions/type.ts";
 import { ringDatabasesOf } from "../rdb/fit-memory.ts";
+import { MARKER_KEY } from "../replication/marker.ts";
 import { unstorable } from "./key-writer.ts";
 import type { SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";
@@ -23,6 +24,8 @@ const MODULE_TYPES = [
 export class TargetLimits {
   /** Returns true for a ring database of the target. */
   isRing: (database: number) => boolean = () => false;
+  /** False if RESTORE is disabled or forbidden. */
+  canRestore = false;
   readonly #target: CopyTarget;
   /** The reasons by the name of the type. */
   readonly #refusals = new Map<string, string>();
@@ -35,6 +38,9 @@ export class TargetLimits {
   async check(source: RingletSource): Promise<void> {
     const { control, server, cluster } = this.#target;
     if (cluster !== undefined) this.isRing = await ringDatabasesOf(control);
+    // A server that runs the command complains about the last argument.
+    const reply = await control.ask("RESTORE", MARKER_KEY, 0, "", "X");
+    this.canRestore = !/^(NOPERM|ERR unknown)/.test(errorOf(reply) ?? "");
     for (const { type, command, what } of MODULE_TYPES) {
       // A server that has the command complains about the missing arguments.
       if (!errorOf(await control.ask(command))?.startsWith("ERR unknown command")) continue;

@@ -5,7 +5,7 @@ import { keySlot, SLOTS } from "../../base/key-slot.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { word } from "../../snapshot/commands/command-words.ts";
-import { errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { countDatabases } from "../../store/count-databases.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { ExportTarget } from "../rdb/for-server.ts";
@@ -33,8 +33,6 @@ export class CopyTarget {
   identity = "";
   /** The number of databases. */
   databases = 0;
-  /** False if RESTORE is disabled or forbidden. */
-  canRestore = false;
   #owners: Uint16Array | undefined;
   readonly #opened: SideConnection[] = [];
 
@@ -70,9 +68,6 @@ export class CopyTarget {
     }
     const [first] = this.nodes;
     this.databases = await countDatabases((database) => first!.trySelect(database));
-    // A server that runs the command complains about the last argument.
-    const reply = await this.control.ask("RESTORE", MARKER_KEY, 0, "", "REPLACE", "X");
-    this.canRestore = !/^(NOPERM|ERR unknown)/.test(errorOf(reply) ?? "");
   }
 
   /** Returns the index in `nodes` of the node that stores a key. */

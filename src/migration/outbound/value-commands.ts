@@ -8,9 +8,9 @@ import { isStreamType, TYPE, unknownModule, versionOf } from "../../rdb/value-ty
 import { restoring } from "../../snapshot/commands/key-commands.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import type { ReadableFile } from "../rdb/files.ts";
+import type { ExportTarget } from "../rdb/for-server.ts";
 import { dividedCommandsOf } from "../rdb/long-values.ts";
 import { MisreadStreams } from "../rdb/misread-streams.ts";
-import type { CopyTarget } from "./target.ts";
 
 export interface Value {
   readonly key: Uint8Array;
@@ -19,6 +19,14 @@ export interface Value {
   /** The payload of DUMP without its footer, and its RDB version. */
   readonly body: Uint8Array;
   readonly version: number;
+}
+
+/** The database into which a value is written. */
+export interface Destination {
+  /** Undefined for Ringlet. */
+  readonly server: ExportTarget | undefined;
+  readonly canRestore: boolean;
+  readonly isRing: boolean;
 }
 
 /** From this size on, Redis and Valkey restore a collection faster than its commands are built. */
@@ -38,9 +46,8 @@ export const hasExpiringFields = ({ body }: Value): boolean =>
  * times are left to the target's clock. Throws RdbError.
  */
 export function commandsFor(
-  { server, canRestore }: Pick<CopyTarget, "server" | "canRestore">,
   value: Value,
-  isRing: boolean,
+  { server, canRestore, isRing }: Destination,
 ): Iterable<Command> {
   const { key, expiry, body, version } = value;
   const type = body[0]!;

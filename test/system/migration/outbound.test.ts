@@ -61,7 +61,7 @@ describe.for(SERVERS.slice(0, breadth(1, 2)))("%s", ([name, server]) => {
     await client.zadd("ranks", 0, "last");
     expect(await askMigration("cutover", target)).toMatch(VERIFIED);
     expect(await run.result).toContain(COMPLETE);
-    expect(run.output()).not.toContain("copying all keys again");
+    expect(run.output()).not.toContain("may have lost writes");
     expect(await isPaused(source)).toBe(true);
     await expectEqual(source, target);
     expect(Number(await target.client.get("count"))).toBe(acknowledged());
@@ -78,11 +78,11 @@ describe("a Ringlet target", () => {
     await arrives(target, "after");
     await run.shows("it was flushed");
     await until(async () => Number(await target.client.exists("gone")) === 0);
-    await runLines(source, "SWAPDB 0 15");
-    await arrives(target, "moved");
     const pairs = Array.from({ length: 3000 }, (_, at) => [`key:${at}`, "x".repeat(50)]);
     await source.client.mset(pairs.flat());
     await run.shows("raise --changes-buffer");
+    await arrives(target, "key:2999");
+    await runLines(source, "SWAPDB 0 15");
     expect(await askMigration("cutover", target)).toMatch(
       /keys were verified against the source\. P/,
     );
@@ -230,6 +230,15 @@ describe("a running migration", () => {
     proxy.cut();
     expect(await run.result).toContain("MIGRATION_MARKER_LOST");
     expect(await other.client.keys("*")).toEqual(["precious"]);
+  });
+
+  it("explains that it waits for a target which an earlier cut-over has paused", async () => {
+    const [source, target] = [await sourceWith("SET key 1"), await startStandalone()];
+    await runLines(target, "CLIENT PAUSE 86400000 WRITE");
+    const run = startMigration(source, target);
+    await run.shows("run CLIENT UNPAUSE on it");
+    await runLines(target, "CLIENT UNPAUSE");
+    await arrives(target, "key");
   });
 
   it("keeps its copy if the source restarts without its keys", async () => {

@@ -249,10 +249,12 @@ async function awaitReplicas({ to, emptyTarget }: Move): Promise<Deployment> {
 
 async function migrate({ source, to, emptyTarget, withWrites }: Move): Promise<Deployment> {
   const target = await emptyTarget(to);
-  const migration = startMigration(source, target);
+  const flags = engineOf(to) === "ringlet" ? [] : ["--target", engineOf(to)];
+  const migration = startMigration(source, target, ...flags);
   await withWrites(() => migration.shows(FOLLOWING));
   const result = await askMigration("cutover", target);
-  await askOnce(source, "CLIENT", "UNPAUSE");
+  const paused = isServer(source.mode) ? [source] : source.members.map(({ running }) => running!);
+  for (const node of paused) await askOnce(node, "CLIENT", "UNPAUSE");
   if (!result.includes("has every write")) throw new Error(`${result}\n${migration.output()}`);
   await migration.result;
   return target;
@@ -426,6 +428,7 @@ export const WAYS = [
     run: importOverChannel,
   },
   { name: "migrate", pairs: pairsOf(SERVERS, STORES), run: migrate },
+  { name: "migrate from Ringlet", pairs: pairsOf(["standalone", "strict"], MODES), run: migrate },
   { name: "REPLICAOF", pairs: pairsOf(SERVERS, ["standalone"]), run: replicate },
   {
     name: "bucket restore",
