@@ -18,6 +18,7 @@ import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
 import { codecPeersBench } from "./codec-peers.ts";
 import { replyBench, requestBench } from "./codec-resp.ts";
+import { cutoverBench } from "./cutover.ts";
 import { degradedBench } from "./degraded.ts";
 import { durableBench } from "./durable.ts";
 import { embeddedBench } from "./embedded.ts";
@@ -174,6 +175,8 @@ async function run(
       return cliffsBench(processes, options, say);
     case "round-trips":
       return roundTripsBench(processes, options, say);
+    case "cutover":
+      return cutoverBench(processes, options, say);
     case "soak":
       return soakBench(processes, options, say);
     case "idle":

@@ -16,6 +16,7 @@ export const SECTIONS = [
   "pause",
   "backup",
   "bulk",
+  "cutover",
   "bucket",
   "durable",
   "ring",
