@@ -19,6 +19,8 @@ const MODES = breadth(
   ],
 );
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+const LIVE = "From a standalone node or a strict cluster";
+const WITH_FILE = "From a ring or shards";
 
 const membersOf = (mode: string) => (mode === "Standalone" ? [1] : [1, 2, 3]);
 
@@ -49,6 +51,7 @@ async function start(shell: PageShell, move: number, mode = MODES[move]!) {
 it("keys, users, functions and indexes survive each change of mode", async () => {
   const shell = new PageShell();
   shell.set("RINGLET_REQUIREPASS", "default-secret");
+  shell.set("RINGLET_FROM_PASSWORD", "default-secret");
   await shell.run("echo 'user default on >default-secret ~* &* +@all' > users.acl");
   let client = await start(shell, 0);
   await client.call("ACL", "SETUSER", "app", "on", ">app-secret", "~doc:*", "+@all");
@@ -67,12 +70,15 @@ it("keys, users, functions and indexes survive each change of mode", async () =>
       commandsOf(move, "1. Save the users").replace("npx ringlet", "node bin/ringlet.mjs"),
     );
     const next = await start(shell, move);
+    const isLive = /Standalone|Strict/.test(MODES[move - 1]!);
+    if (isLive) await expect.poll(await shell.start(commandsOf(move, LIVE))).toContain("following");
     await client.incr("moves");
-    await atOldMembers("3. Stop the writes");
+    if (isLive) await shell.run(commandsOf(move, LIVE, 1));
+    else await atOldMembers(WITH_FILE);
     const pausedWrite = client.incr("moves").catch(() => "not acknowledged");
-    if (MODES[move - 1] === "Ring") await shell.run(commandsOf(move, "3. Stop the writes", 1));
-    await shell.run(commandsOf(move, "4. Copy the data"));
-    await atOldMembers("5. Switch the application");
+    if (MODES[move - 1] === "Ring") await shell.run(commandsOf(move, WITH_FILE, 1));
+    if (!isLive) await shell.run(commandsOf(move, WITH_FILE, 2));
+    await atOldMembers("4. Switch the application");
     expect(await pausedWrite).toBe("not acknowledged");
 
     client = next;
