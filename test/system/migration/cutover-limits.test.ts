@@ -97,6 +97,17 @@ it("a large stream may differ in what the source does not replicate", async (con
   );
 });
 
+it("a source without DUMP allows no repair, and needs none for an idle consumer", async (context) => {
+  const source = await startSource(context, "valkey-9.1", "--rename-command", "DUMP", "");
+  const target = await startStandalone();
+  await runLines(source, "SET key 1", "XGROUP CREATE events g 0 MKSTREAM");
+  await startMigration(source, target).shows(FOLLOWING);
+  await runLines(target, "XGROUP CREATECONSUMER events g idle", "SET key 2");
+  expect(await askMigration("cutover", target)).toMatch(/^failed: .*"key" .* refused DUMP/);
+  await runLines(target, "SET key 1");
+  expect(await askMigration("cutover", target)).toMatch(/complete .* without idle consumers/);
+});
+
 it("a key that the target may have evicted is not repaired", async (context) => {
   const [source, target] = [await startSource(context, "redis-server"), await startStandalone()];
   await evictKeys(target);

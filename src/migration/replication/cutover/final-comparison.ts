@@ -104,8 +104,20 @@ export class FinalComparison {
     for (const key of damaged) await this.#copyAgain(key);
     const end = performance.now() + UNREPLICATED_MS;
     for (const key of this.#unreplicated) {
-      if (this.#options.isFull || performance.now() < end) await this.#copyAgain(key);
-      else this.#outcome.add("unreplicated", key);
+      const hasTime = this.#options.isFull || performance.now() < end;
+      if (!(hasTime && (await this.#tryToCopy(key)))) this.#outcome.add("unreplicated", key);
+    }
+  }
+
+  /** Resolves to false if a stream cannot be copied, and its difference is still harmless. */
+  async #tryToCopy(stream: DifferingKey): Promise<boolean> {
+    try {
+      await this.#copyAgain(stream);
+      return true;
+    } catch (error) {
+      if (error instanceof UnsafeCutover && (await isUnreplicated(this.#sides, stream.key)))
+        return false;
+      throw error;
     }
   }
 
