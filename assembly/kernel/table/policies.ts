@@ -25,6 +25,9 @@ const SAMPLES: u32 = 10;
 /** Number of samples after which the search for a first candidate gives up. */
 const MAX_SAMPLES: u32 = 1000;
 
+/** The databases that have evictable entries, one byte each. See listCandidates(). */
+const candidates: usize = memory.data(DATABASES);
+
 /** Returns true if a policy evicts only keys with an expiry. */
 export function isVolatilePolicy(policy: u32): bool {
   return policy == POLICY_VOLATILE_LRU || policy == POLICY_VOLATILE_RANDOM || policy == POLICY_VOLATILE_TTL;
@@ -36,12 +39,13 @@ export function leastLiked(policy: u32): u32 {
   const anyWillDo = policy == POLICY_ALL_RANDOM || policy == POLICY_VOLATILE_RANDOM;
   const mask = onlyVolatile ? MARK_VOLATILE : MARK_TOMBSTONE;
   const marks = onlyVolatile ? MARK_VOLATILE : 0;
+  const total = listCandidates(onlyVolatile);
+  if (total == 0) return 0;
   let bestSlot: u32 = 0;
   let bestScore: u64 = 0;
   const samples: u32 = anyWillDo ? 1 : SAMPLES;
   for (let sample: u32 = 0; sample < (RING && bestSlot == 0 ? MAX_SAMPLES : samples); sample++) {
-    const database = pickDatabase(onlyVolatile);
-    if (database == DATABASES) return 0;
+    const database = pickDatabase(total, onlyVolatile);
     const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
     // In a ring, a hash has the mark even if only its fields expire.
     if (RING && onlyVolatile && recordExpiry(slotRecord(slot)) == 0) continue;
@@ -82,21 +86,27 @@ export function accessScore(access: u32): u32 {
   return (accessClock + ACCESSES.aheadSeconds - access) & 0xffffff;
 }
 
-/**
- * Picks a random database, weighted by its number of evictable entries. Returns DATABASES if there
- * are none.
- */
-function pickDatabase(onlyVolatile: bool): u32 {
+/** Lists the databases for pickDatabase(), and returns their number of evictable entries. */
+function listCandidates(onlyVolatile: bool): u64 {
   let total: u64 = 0;
-  for (let database: u32 = 0; database < usedDatabases(); database++) total += evictable(database, onlyVolatile);
-  if (total == 0) return DATABASES;
-  let at = random() % total;
+  let next = candidates;
   for (let database: u32 = 0; database < usedDatabases(); database++) {
     const entries = evictable(database, onlyVolatile);
-    if (at < entries) return database;
-    at -= entries;
+    if (entries != 0) store<u8>(next++, <u8>database);
+    total += entries;
   }
-  return DATABASES;
+  return total;
+}
+
+/** Picks a random database, weighted by its share of the `total` evictable entries. */
+function pickDatabase(total: u64, onlyVolatile: bool): u32 {
+  let at = random() % total;
+  let next = candidates;
+  while (at >= evictable(load<u8>(next), onlyVolatile)) {
+    at -= evictable(load<u8>(next), onlyVolatile);
+    next++;
+  }
+  return load<u8>(next);
 }
 
 // @ts-ignore: decorator
