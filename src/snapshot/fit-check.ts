@@ -104,6 +104,7 @@ export class FitCheck implements StreamSink {
     const totals = new Map<EmbeddedStore, number>();
     const peaks = new Map<EmbeddedStore, number>();
     const filled = new Set<number>();
+    let last = { index: 0, count: 1 };
     let measures: number[] = [];
     for await (const entries of readCommands(codec, stream)) {
       for (const entry of entries) {
@@ -117,8 +118,8 @@ export class FitCheck implements StreamSink {
         const key = entry[1]!;
         const [index, bytes, ringBytes] = [0, 2, 3].map((at) => Number(latin1(entry[at]!)));
         const store = storeOf(index!);
-        const lack = store && databaseRefusal(index!, store.databases.length);
-        if (lack !== undefined) throw misfit(lack);
+        if (store !== undefined && index! > last.index)
+          last = { index: index!, count: store.databases.length };
         const database = store?.databases[index!];
         if (store === undefined || database === undefined) continue;
         const refusal = typesRefusal(store, FORMAT_NAMES[Number(latin1(entry[4]!))] ?? "initial");
@@ -136,6 +137,8 @@ export class FitCheck implements StreamSink {
       }
       await nextTurn(runtime);
     }
+    const lack = databaseRefusal(last.index, last.count);
+    if (lack !== undefined) throw misfit(lack);
     return { peaks, measures, filled };
   }
 }

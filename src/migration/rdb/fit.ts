@@ -25,7 +25,10 @@ export const misfit = (reason: string, withoutData?: string): ImportError =>
 
 /** Checks the supported keys, except for their memory. Rejects with RdbError RDB_DOES_NOT_FIT, with nothing changed. */
 export async function requireFit(node: NodeConnection, contents: RdbContents): Promise<void> {
-  for (const [database, features] of contents.databases) {
+  // The highest database comes first, so that a refusal names the number that the file needs.
+  for (const [database, features] of [...contents.databases].sort(
+    ([one], [other]) => other - one,
+  )) {
     const refusal = errorOf(await node.probe("SELECT", database));
     if (refusal !== undefined) {
       const advice = refusal.endsWith("out of range") ? `. ${howToGetDatabase(database)}` : "";

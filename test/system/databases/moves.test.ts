@@ -1,13 +1,16 @@
 // Exports, imports and comparisons of databases above 15.
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { serveHere, serveInProcess } from "../in-process.ts";
 import { logOf, runSnapshot } from "../migration/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { runInProcess } from "../run-in-process.ts";
+import { fileOf } from "../snapshot/import-rig.ts";
 import { expectContents, fill, run, start } from "./nodes.ts";
 
 const CHANNEL = { entropyListen: "127.0.0.1:0", entropyAllowPlain: true };
@@ -43,7 +46,7 @@ it.each(breadth(WAYS, [...WAYS, ...MORE_WAYS]))(
     expect(await exportFrom(source!, path)).toContain(`verified ${contents.size} keys`);
 
     const [small] = await start(1, { ...ALL, ...to, databases: 200 });
-    await expect(importInto(small!, path)).rejects.toThrow(/database 201.*--databases 202/);
+    await expect(importInto(small!, path)).rejects.toThrow(/database 255.*--databases 256/);
     expect((await run(small!.address, "info keyspace"))[0]).not.toContain("keys=");
 
     const [target] = await start(1, { ...ALL, ...to });
@@ -65,6 +68,13 @@ it("a ring refuses a snapshot with a higher database", async () => {
   const [member] = await start(2, CHANNEL);
   await expect(importInto(member!, path)).rejects.toThrow(/database 25, and the node has 16/);
   expect(await run(member!.address, "dbsize; select 9; dbsize")).toEqual([":0", "+OK", ":0"]);
+});
+
+it("an import asks before its FLUSHALL deletes the keys of a higher database", async () => {
+  const [node] = await start(1, { ...CHANNEL, databases: 64 });
+  await run(node!.address, "set low v; select 63; set high v");
+  const file = await fileOf([loadCodec().writeRequest(["FLUSHALL"])]);
+  await expect(importInto(node!, file)).rejects.toThrow(/WOULD_DELETE.* delete 2 keys/);
 });
 
 it("a snapshot has the new version only while a higher database has keys", async () => {

@@ -83,3 +83,28 @@ it("adds the databases in every shard", async () => {
     expect.stringMatching(/Keyspace$/),
   ]);
 });
+
+it("adds no database to a shard while a member of another shard postpones the switch", async () => {
+  const flags = [...STRICT, ...MORE, "--strict-shards", "yes", "--request-timeout-ms", "300"];
+  const flagsOf = (at: number) => (at === 0 ? [] : ["--format-upgrade", "postpone"]);
+  const plans = await planMembers({ places: places(1, 2), flags, flagsOf });
+  const [first, second] = await Promise.all(plans.map(({ node }) => serveInProcess(node)));
+  await expect.poll(() => run(first!, "set a 1; set b 2")).toEqual(["+OK", "+OK"]);
+  await expect.poll(() => first!.stderr).toContain("use log version 10");
+  expect(await run(first!, "select 20")).toEqual([expect.stringMatching(/^-TRYAGAIN/)]);
+  await run(second!, "config set format-upgrade auto");
+  const write = () => run(first!, "select 20; set a 1; set b 2").catch(String);
+  await expect.poll(write).toEqual(["+OK", "+OK", "+OK"]);
+});
+
+it("refuses a SWAPDB that has no memory to enlarge the keys", async () => {
+  const [node] = await start(1, { strict: "all", databases: 64 });
+  await run(node!.address, `select 20; eval "for i = 1, 5000 do redis.call('set', i, 1) end" 0`);
+  const [info] = await run(node!.address, "info memory");
+  const limit = Number(/used_memory:(\d+)/.exec(info!)![1]) + 40_000;
+  const script = `config set maxmemory ${limit}; swapdb 20 21; swapdb 21 0; swapdb 0 1; swapdb 1 20`;
+  expect(await run(node!.address, script)).toEqual([
+    ...Array(4).fill("+OK"),
+    expect.stringMatching(/^-OOM/),
+  ]);
+});
