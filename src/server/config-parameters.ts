@@ -208,7 +208,7 @@ const PERCENTILES: Parameter = {
   parse: (text) => ({ latencyPercentiles: parsePercentiles(text).join(" ") }),
 };
 
-const DATABASES: Parameter = {
+const DATABASE_COUNT: Parameter = {
   ...settingParameter("databases"),
   parse: (text, settings) => {
     if (text === String(settings.get("databases"))) return {};
@@ -218,7 +218,7 @@ const DATABASES: Parameter = {
 
 /** Settings whose Redis parameter has a different format. */
 const WRITTEN_OTHERWISE: Readonly<Partial<Record<SettingName, Parameter>>> = {
-  databases: DATABASES,
+  databases: DATABASE_COUNT,
   outputLimitBytes: OUTPUT_LIMIT,
   keyspaceEvents: EVENTS,
   latencyPercentiles: PERCENTILES,
