@@ -27,15 +27,15 @@ spec:
   selector: { app: ringlet }
   ports: [{ name: redis, port: 8102 }]
 ---
-# For HAProxy, each pod has an address that outlives it. DNS would return the address of a replaced
-# pod for up to 30 seconds.
+# Each pod has an address that outlives it, for HAProxy and for members that start. DNS returns the
+# address of a replaced pod for up to 30 seconds.
 apiVersion: v1
 kind: Service
 metadata: { name: ringlet-0 }
 spec:
   publishNotReadyAddresses: true
   selector: { statefulset.kubernetes.io/pod-name: ringlet-0 }
-  ports: [{ name: redis, port: 8102 }, { name: stats, port: 22222 }]
+  ports: [{ name: peers, port: 8101 }, { name: redis, port: 8102 }, { name: stats, port: 22222 }]
 ---
 apiVersion: v1
 kind: Service
@@ -43,7 +43,7 @@ metadata: { name: ringlet-1 }
 spec:
   publishNotReadyAddresses: true
   selector: { statefulset.kubernetes.io/pod-name: ringlet-1 }
-  ports: [{ name: redis, port: 8102 }, { name: stats, port: 22222 }]
+  ports: [{ name: peers, port: 8101 }, { name: redis, port: 8102 }, { name: stats, port: 22222 }]
 ---
 apiVersion: v1
 kind: Service
@@ -51,7 +51,7 @@ metadata: { name: ringlet-2 }
 spec:
   publishNotReadyAddresses: true
   selector: { statefulset.kubernetes.io/pod-name: ringlet-2 }
-  ports: [{ name: redis, port: 8102 }, { name: stats, port: 22222 }]
+  ports: [{ name: peers, port: 8101 }, { name: redis, port: 8102 }, { name: stats, port: 22222 }]
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -6,13 +6,12 @@ import { messageOf } from "../base/errors.ts";
 import { formatHostPort } from "../base/host-port.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { ByteStream } from "../transport/stream.ts";
-import type { Transport } from "../transport/transport.ts";
+import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { LinkCounters } from "./counters.ts";
 import type { FailureWords } from "./failure.ts";
 import { isFormer } from "./former-address.ts";
 import type { KnownPeer, KnownPeers, PendingConnection } from "./known-peers.ts";
 import type { LinkLimits } from "./limits.ts";
-import { type PeerIps, reportedIp } from "./peer-ips.ts";
 import { afterTurns } from "./timeout-factor.ts";
 
 export interface DiallerParts {
@@ -35,15 +34,15 @@ export interface DiallerParts {
 const MAX_DIALS = 16;
 /** Delay before a peer checks again for a free dial slot, in ms. */
 const BUSY_MS = 50;
-/** Time that a dial by name has to succeed before a reported IP address is tried, in ms. */
+/** Time that a dial by name has to succeed before another host is tried, in ms. */
 const NAME_FIRST_MS = 300;
 
 export class Dialler {
   readonly #parts: DiallerParts;
   #attempts = 0;
   #isDialling = false;
-  /** The IP addresses that will be tried when the timer fires. */
-  #reported: { ips: PeerIps; readonly timer: Timer } | undefined;
+  readonly #otherHosts = new Map<KnownPeer, string>();
+  #otherHostsTimer: Timer | undefined;
 
   constructor(parts: DiallerParts) {
     this.#parts = parts;
@@ -59,32 +58,34 @@ export class Dialler {
   stop(): void {
     this.#isDialling = false;
     for (const peer of this.#parts.peers.all()) peer.wait?.cancel();
-    this.#reported?.timer.cancel();
-    this.#reported = undefined;
+    this.#otherHostsTimer?.cancel();
+    this.#otherHostsTimer = undefined;
   }
 
-  /** Dials each peer that stays disconnected once at the IP address that a member has reported. */
-  tryIps(ips: PeerIps): void {
+  /** Dials each peer that stays disconnected once at another host, if `hostOf` returns one. */
+  tryOtherHosts(hostOf: (address: PeerAddress) => string | undefined): void {
     const { runtime, peers } = this.#parts;
-    this.#reported ??= {
-      ips,
-      timer: runtime.after(NAME_FIRST_MS, () => {
-        const all = this.#reported!.ips;
-        this.#reported = undefined;
-        for (const peer of peers.all()) void this.#dialIp(peer, reportedIp(all, peer));
-      }),
-    };
-    this.#reported.ips = { ...this.#reported.ips, ...ips };
+    for (const peer of peers.all()) {
+      const host = peer.address && hostOf(peer.address);
+      if (host !== undefined) this.#otherHosts.set(peer, host);
+    }
+    if (this.#otherHosts.size === 0) return;
+    this.#otherHostsTimer ??= runtime.after(NAME_FIRST_MS, () => {
+      this.#otherHostsTimer = undefined;
+      for (const [peer, host] of this.#otherHosts) void this.#dialHost(peer, host);
+      this.#otherHosts.clear();
+    });
   }
 
   /**
    * Runs beside the dial by name, which may wait for its timeout at an outdated address. A failure
-   * is not reported, because behind NAT the address is that of a gateway.
+   * is not reported, because the host may be a NAT gateway, or a Service that does not exist.
    */
-  async #dialIp(peer: KnownPeer, host: string | undefined): Promise<void> {
+  async #dialHost(peer: KnownPeer, host: string): Promise<void> {
     const { transport, limits } = this.#parts;
-    if (host === undefined || peer.dnode !== undefined || !this.#needsConnection(peer)) return;
-    const dial = transport.dial({ host, port: peer.address!.port }, limits.dialTimeoutMs);
+    const { address, dnode } = peer;
+    if (address === undefined || dnode !== undefined || !this.#needsConnection(peer)) return;
+    const dial = transport.dial({ host, port: address.port }, limits.dialTimeoutMs);
     const stream = await dial.catch(() => undefined);
     if (stream === undefined) return;
     if (this.#needsConnection(peer)) this.#connect(stream, peer, ++this.#attempts);

@@ -28,7 +28,7 @@ import {
 import { LINK_LIMITS, type LinkLimits } from "./limits.ts";
 import type { KeepAlive, LinkPeer, LinkSession } from "./link.ts";
 import { advertisementOf } from "./opening.ts";
-import { connectedIps } from "./peer-ips.ts";
+import { connectedIps, reportedIp } from "./peer-ips.ts";
 import { RecordOpener, RecordSealer } from "./records.ts";
 import { RepeatedLog } from "./repeated-log.ts";
 import { ringletCapabilities } from "./ringlet-capabilities.ts";
@@ -122,6 +122,8 @@ export class LinkHub {
   /** Starts dialling peers. */
   start(): void {
     this.#dialler.start();
+    const { sharesIps, transport } = this.#options;
+    if (sharesIps) this.#dialler.tryOtherHosts(({ host }) => transport.dns?.otherNameOf(host));
   }
 
   /** Replaces the list of peers to dial. Existing sessions with other peers stay open. */
@@ -372,7 +374,8 @@ export class LinkHub {
         `The link with ${this.#nameOf(session)} is not encrypted, because one of the two nodes does not support encryption.`,
       );
     }
-    if (this.#options.sharesIps && hello.peerIps) this.#dialler.tryIps(hello.peerIps);
+    const ips = this.#options.sharesIps && hello.peerIps;
+    if (ips) this.#dialler.tryOtherHosts((address) => reportedIp(ips, address));
     events.opened(session);
     session.ping();
     return session;

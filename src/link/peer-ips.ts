@@ -3,9 +3,9 @@
  * replaced pod for 30 s, so two pods that were replaced shortly after each other could not find each
  * other, although a third member is connected to both.
  */
-import { addressKey, isLoopback } from "../base/host-port.ts";
+import { addressKey, type HostPort, isLoopback } from "../base/host-port.ts";
 import { hostOf } from "./failure.ts";
-import type { KnownPeer, KnownPeers } from "./known-peers.ts";
+import type { KnownPeers } from "./known-peers.ts";
 
 /** IP addresses, by the `name:port` at which their members are dialled. */
 export type PeerIps = Readonly<Record<string, unknown>>;
@@ -28,7 +28,7 @@ export function connectedIps(peers: KnownPeers): PeerIps | undefined {
 }
 
 /** Returns the address that another member has reported for a peer, if it is valid. */
-export function reportedIp(ips: PeerIps, { address }: KnownPeer): string | undefined {
-  const ip = address && ips[addressKey(address)];
+export function reportedIp(ips: PeerIps, address: HostPort): string | undefined {
+  const ip = ips[addressKey(address)];
   return typeof ip === "string" && isIp(ip) ? ip : undefined;
 }

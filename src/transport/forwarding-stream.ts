@@ -75,7 +75,7 @@ export function wrapStreams(
   return {
     dial: async (address, timeoutMs) => wrap(await transport.dial(address, timeoutMs)),
     mayDial: transport.mayDial,
-    usesDns: transport.usesDns,
+    dns: transport.dns,
     listen: (address, accept, refused) =>
       transport.listen(address, (stream) => accept(wrap(stream)), refused),
   };

@@ -20,8 +20,11 @@ export interface Transport {
    * If a transport has this function, a disconnected peer is normal and causes no warning.
    */
   readonly mayDial?: (() => boolean) | undefined;
-  /** True if hosts are resolved with DNS, so that an IP address can take the place of a name. */
-  readonly usesDns?: boolean | undefined;
+  /**
+   * Set if hosts are resolved with DNS, so that an IP address can take the place of a name.
+   * `otherNameOf` returns a name that may lead to a host while DNS has its previous address.
+   */
+  readonly dns?: { otherNameOf(host: string): string | undefined } | undefined;
   /**
    * Listens at an address. Port 0 selects a free port. `refused` is called for connections that the
    * transport rejects.

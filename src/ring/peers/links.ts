@@ -44,7 +44,7 @@ export function ringLinks(topology: Topology, parts: LinksParts): LinkHub {
       .map((member) => ({ link: member.index, address: member.address })),
     ...(secret === undefined ? {} : { secret }),
     requireEncryption: settings.get("requireEncryption"),
-    sharesIps: parts.transport.usesDns === true,
+    sharesIps: parts.transport.dns !== undefined,
     onlyDnode: settings.get("linkFraming") === "1",
     limits: {
       pingIntervalMs: settings.get("pingIntervalMs"),

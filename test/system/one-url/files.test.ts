@@ -60,6 +60,7 @@ it("kubernetes.yaml has a Service for HAProxy, with the same configuration", () 
         publishNotReadyAddresses: true,
         selector: { "statefulset.kubernetes.io/pod-name": pod },
         ports: [
+          { name: "peers", port: 8101 },
           { name: "redis", port: member.clientPort },
           { name: "stats", port: 22222 },
         ],

@@ -15,9 +15,9 @@ const canRun =
   Boolean(process.features.typescript) &&
   spawnSync("unshare", [...FLAGS, "ip", "link"]).status === 0;
 
-it.runIf(canRun)(
-  "a strict cluster serves through a drain while DNS has only old addresses",
-  async () => {
+it.runIf(canRun).each(["with", "without"])(
+  "a strict cluster serves through a drain while DNS has only old addresses, %s a Service for each pod",
+  async (services) => {
     const folder = mkdtempSync(join(tmpdir(), "ringlet-drain-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const command = [
@@ -25,6 +25,7 @@ it.runIf(canRun)(
       pathOf("drain.ts"),
       pathOf("../../../dist/cli/main.js"),
       folder,
+      services,
     ];
     const { stdout } = await promisify(execFile)("unshare", [...FLAGS, ...command]);
     expect(stdout).toBe("1\n2\n3\n");

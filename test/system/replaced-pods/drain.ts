@@ -9,7 +9,7 @@ import { sh } from "../../whole-system/shell.ts";
 import { kubernetesMembers, readAsStrict } from "../deploy-files.ts";
 import { until } from "../until.ts";
 
-const [main, folder] = process.argv.slice(2) as [string, string];
+const [main, folder, services] = process.argv.slice(2) as [string, string, "with" | "without"];
 const SECRETS = { password: "the password", cluster: "the secret of the cluster" };
 const DOMAIN = "shop.svc.cluster.local";
 
@@ -24,13 +24,21 @@ function start(i: number): ChildProcess {
   const lines = members.map(({ host }, j) =>
     j === i ? `${ips[i]} ${host}.${DOMAIN}\n` : `${HOSTS[j]} ${host}\n`,
   );
+  if (services === "with") lines.push(...ips.map((ip, j) => `${ip} ringlet-${j}\n`));
   writeFileSync(`${folder}/hosts${i}`, lines.join(""));
   mkdirSync(`${folder}/data${i}`, { recursive: true });
   const mounts = `mount --bind hosts${i} /etc/hosts; mount --bind resolv.conf /etc/resolv.conf`;
-  const [program, ...words] = [...network.prefixes[i]!, "unshare", "--mount", "sh", "-ec"];
+  const [program, ...words] = [...network.prefixes[i]!, "unshare", "--mount", "--uts", "sh", "-ec"];
   return spawn(
     program!,
-    [...words, `${mounts}; exec "$@"`, "sh", process.execPath, main, ...args],
+    [
+      ...words,
+      `${mounts}; hostname ringlet-${i}; exec "$@"`,
+      "sh",
+      process.execPath,
+      main,
+      ...args,
+    ],
     {
       cwd: folder,
       env: { ...env, PATH: process.env.PATH, RINGLET_DATA: `data${i}` },
@@ -62,13 +70,19 @@ async function evict(i: number): Promise<void> {
   await increment((i + 1) % 3);
 }
 
-for (const i of [2, 1]) {
-  await evict(i);
+async function restart(i: number): Promise<void> {
   ips[i] = `10.63.0.${i + 11}`;
   await sh(`ip addr flush dev eth0; ip addr add ${ips[i]}/24 dev eth0`, network.prefixes[i]);
   pods[i] = start(i);
   await ready(i);
 }
-// The majority now consists of two pods that cannot resolve each other.
+
+for (const i of [2, 1]) {
+  await evict(i);
+  await restart(i);
+}
+// The majority now consists of two pods that were both replaced.
 await evict(0);
+// Only the Services lead the last pod to the others.
+if (services === "with") await restart(0);
 process.exit(0);

@@ -2,7 +2,9 @@
  * Finds a short name in /etc/hosts under one of the resolver's search domains. The resolver applies
  * those domains only to DNS. Kubernetes lists only the full name of a pod in its /etc/hosts.
  */
+import { hostname } from "node:os";
 import { readOrEmpty } from "../cgroups.ts";
+import { mayRead } from "../process-facts.ts";
 
 interface DenoPermissions {
   querySync(permission: { name: "read"; path: string }): { state: string };
@@ -22,6 +24,16 @@ export function addressesInHostsFile(host: string, read = readSystemFile): strin
   if (addressesOf(name).length > 0) return [];
   const search = linesOf("/etc/resolv.conf").findLast(([key]) => key === "search") ?? [];
   return search.slice(1).flatMap((domain) => addressesOf(`${name}.${domain.replace(/\.$/, "")}`));
+}
+
+/**
+ * Returns "ringlet-1" for "ringlet-1.ringlet-peers" if this machine is a pod of the same headless
+ * Service. deploy/kubernetes.yaml gives each pod a Service of that name, whose address never changes.
+ */
+export function podServiceOf(host: string): string | undefined {
+  const [, pod, domain] = /^([\w-]+-\d+)(\..+)$/.exec(host) ?? [];
+  if (pod === undefined || !mayRead("hostname")) return undefined;
+  return addressesInHostsFile(hostname() + domain).length > 0 ? pod : undefined;
 }
 
 /** Returns "" instead of making Deno prompt for the permission. */

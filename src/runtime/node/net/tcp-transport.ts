@@ -4,6 +4,7 @@ import type { DialBackend } from "../../../backend/backend.ts";
 import { RingletError } from "../../../base/errors.ts";
 import type { HostPort } from "../../../base/host-port.ts";
 import type { PeerAddress, Transport } from "../../../transport/transport.ts";
+import { podServiceOf } from "./hosts-file.ts";
 import { NameLookups } from "./name-lookups.ts";
 import { listenTcp } from "./tcp.ts";
 import { SharedBuffers, TcpStream } from "./tcp-stream.ts";
@@ -17,7 +18,7 @@ export function tcpTransport(from?: HostPort): Transport {
   const lookups = new NameLookups();
   const local = from === undefined ? {} : { localAddress: from.host, localPort: from.port };
   return {
-    usesDns: true,
+    dns: { otherNameOf: podServiceOf },
     dial: (address, timeoutMs) => dial({ ...address, ...local }, timeoutMs, buffers, lookups),
     listen: ({ host, port }, accept) => listenTcp(host, port, accept),
   };

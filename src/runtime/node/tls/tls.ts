@@ -6,6 +6,7 @@ import { RingletError } from "../../../base/errors.ts";
 import type { ByteStream, Listener, RefusedStream } from "../../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../../transport/transport.ts";
 import type { ClientAdmission } from "../descriptors/admission.ts";
+import { podServiceOf } from "../net/hosts-file.ts";
 import { NameLookups } from "../net/name-lookups.ts";
 import { type KeepAlive, keepConnectionsAlive, listenOn } from "../net/tcp.ts";
 import { hostPort, SharedBuffers, TcpStream, timeoutError } from "../net/tcp-stream.ts";
@@ -64,7 +65,7 @@ export function tlsTransport(tls: TlsOptions): Transport {
   const buffers = new SharedBuffers();
   const lookups = new NameLookups();
   return {
-    usesDns: true,
+    dns: { otherNameOf: podServiceOf },
     dial: (address, timeoutMs) => dial(address, timeoutMs, tls, buffers, lookups),
     listen: (address, accept, refused = () => {}) =>
       listenSecured(address, tls, {
