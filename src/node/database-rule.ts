@@ -1,4 +1,5 @@
 /** Decides how many databases a node has, and checks that its data fits into them. */
+import { flagName } from "../base/advice.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../base/mode-advice.ts";
@@ -37,7 +38,7 @@ function whyNoMore(settings: Settings, { isMember, hasBackend }: Mode): string |
   if (settings.advice !== undefined) return `this runtime has ${DATABASES} databases`;
   const strict = strictDatabasesIn(settings.get("strictDatabases")).size;
   if (strict === DATABASES || (strict === 0 && !isMember)) return undefined;
-  return `a node with ${isMember ? "ring" : "only some strict"} databases has ${DATABASES}, and more need a standalone node or --strict all`;
+  return `a node with ${isMember ? "ring" : "only some strict"} databases has ${DATABASES}, and more need a standalone node or ${flagName(settings.advice, "--strict")} all`;
 }
 
 /**
@@ -53,8 +54,8 @@ export function fitDatabases(store: EmbeddedStore, settings: Settings): void {
   );
   if (last !== undefined) {
     const remedy = hasStrict
-      ? `Start the node without --strict. ${HOW_TO_CHANGE_MODE}`
-      : `Set databases (--databases) to at least ${last.index + 1}`;
+      ? `Start the node without ${flagName(settings.advice, "--strict")}. ${HOW_TO_CHANGE_MODE}`
+      : `Set ${flagName(settings.advice, "--databases")} to at least ${last.index + 1}`;
     throw new RingletError(
       "DATA_DATABASES",
       `the stored data uses database ${last.index}, and the node would have only ${count} databases for it; nothing was changed. ${remedy}`,

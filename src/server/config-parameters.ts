@@ -212,7 +212,7 @@ const DATABASE_COUNT: Parameter = {
   ...settingParameter("databases"),
   parse: (text, settings) => {
     if (text === String(settings.get("databases"))) return {};
-    throw new FixedParameter("can't set immutable config");
+    throw new FixedParameter("can't set immutable config: it can only be set when the node starts");
   },
 };
 

@@ -26,7 +26,7 @@ module.exports = ({ it, afterEach, timers, ioredis, nodeRedis }) => {
   });
 
   it("gives a new node the number of databases in RINGLET_DATABASES", async () => {
-    await assert.rejects(new Redis(6390).select(16), /out of range/);
+    await assert.rejects(new Redis(6390).swapdb(0, 16), /out of range/);
     process.env.RINGLET_DATABASES = "64";
     await new Redis(6391, { db: 21 }).set("k", "high").finally(() => {
       delete process.env.RINGLET_DATABASES;

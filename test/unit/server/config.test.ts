@@ -77,7 +77,7 @@ describe("CONFIG SET", () => {
     ["memory-ceiling", "100mb", "it can only be set when the node starts"],
     ["save", "900 1", "persistence is configured at startup with --data"],
     ["appendonly", "yes", "persistence is configured at startup with --data"],
-    ["databases", 20, "can't set immutable config"],
+    ["databases", 20, "can't set immutable config: it can only be set when the node starts"],
     ["port", 1234, "the port can only be set at startup"],
     [
       "client-output-buffer-limit",
