@@ -60,10 +60,7 @@ export function roomInit(): void {
   if (RING) spareTombstonesInit();
 }
 
-/**
- * Sets the ceiling. `shared` is 1 if the ceiling is what other nodes leave of a memory budget that
- * they share with this kernel.
- */
+/** Sets the ceiling. `shared` is 1 if the ceiling is the unused part of a shared memory budget. */
 export function setCeiling(bytes: u32, shared: u32): void {
   setLimitBytes(bytes);
   isShared = shared != 0;

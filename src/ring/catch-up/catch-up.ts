@@ -101,7 +101,7 @@ export class CatchUp {
   readonly #uncompared = new Set<number>();
   readonly #up = new Map<number, PeerState>();
   /** The Dynomite nodes, from which nothing can be copied. */
-  readonly #ofC = new Set<number>();
+  readonly #dynomitePeers = new Set<number>();
   readonly #running = new Map<number, Running>();
   /**
    * The members from which everything has been copied. The value is true if the member then held
@@ -117,7 +117,7 @@ export class CatchUp {
   /** The writes that may be missing from each disconnected peer, whether or not it is a replica. */
   readonly #losses = new Map<number, Missed>();
   /** The first state that each peer reported while it had its data, or else its latest state. */
-  readonly #told = new Map<number, PeerState>();
+  readonly #reportedStates = new Map<number, PeerState>();
   /**
    * The peers that knew this node under a store epoch that it has lost. Each reports that only
    * once, because it then learns the current epoch.
@@ -125,7 +125,7 @@ export class CatchUp {
   readonly #rememberLoss = new Set<number>();
   /** True if this node has lost its data and has not recovered it yet. */
   #hasForgotten: boolean;
-  #isPatient: boolean;
+  #awaitsOtherDatacenters: boolean;
   #fenced: boolean;
   #loss: Loss | undefined;
   #startedFromReachable = false;
@@ -139,7 +139,7 @@ export class CatchUp {
     this.#isOwnTurn = options.isOwnTurn ?? (() => true);
     this.#fenced = options.fenced;
     this.#hasForgotten = options.fenced;
-    this.#isPatient = true;
+    this.#awaitsOtherDatacenters = true;
     this.#share(sets);
     if (this.#fenced) this.mayLack(0n);
     this.#unfenceIfComplete();
@@ -198,7 +198,10 @@ export class CatchUp {
   get forgotten(): bigint | undefined {
     if (!this.#hasForgotten) return 0n;
     if (!this.#sets.every((set) => this.#isTold(set))) return undefined;
-    return [...this.#told.values()].reduce((most, { stamp }) => (stamp > most ? stamp : most), 0n);
+    return [...this.#reportedStates.values()].reduce(
+      (most, { stamp }) => (stamp > most ? stamp : most),
+      0n,
+    );
   }
 
   /** True if a copy is in progress or waiting to start. */
@@ -276,21 +279,21 @@ export class CatchUp {
 
   /** Records that a peer is reachable, or has reported a new state. */
   peerUp(link: number, state: PeerState): void {
-    this.#ofC.delete(link);
+    this.#dynomitePeers.delete(link);
     this.#up.set(link, state);
     const remembersMore = state.remembersLoss && state.stamp > 0n;
     if (remembersMore && this.#hasForgotten) this.#rememberLoss.add(link);
     // The range has started without this peer, which remembers earlier data.
     else if (remembersMore && this.#startedFromReachable) this.#loss = lossWhere(isKeeper(state));
-    if (this.#hasForgotten && this.#told.get(link)?.forgetful !== false)
-      this.#told.set(link, state);
+    if (this.#hasForgotten && this.#reportedStates.get(link)?.forgetful !== false)
+      this.#reportedStates.set(link, state);
     this.#unfenceIfComplete();
   }
 
   /** Records that a peer is a Dynomite node, until peerUp() is called for it. */
   peerIsOfC(link: number): void {
     this.#up.delete(link);
-    this.#ofC.add(link);
+    this.#dynomitePeers.add(link);
     this.#unfenceIfComplete();
   }
 
@@ -346,7 +349,7 @@ export class CatchUp {
    * without them.
    */
   stopWaiting(): void {
-    this.#isPatient = false;
+    this.#awaitsOtherDatacenters = false;
     this.#unfenceIfComplete();
   }
 
@@ -357,7 +360,7 @@ export class CatchUp {
   lose(): void {
     this.#hasForgotten = true;
     this.#loss = undefined;
-    this.#told.clear();
+    this.#reportedStates.clear();
     for (const link of this.#running.keys()) this.#running.set(link, { owed: SOME, losses: [] });
     // The data with which the others started together with this node is lost too.
     for (const [link, state] of this.#up) {
@@ -570,7 +573,7 @@ export class CatchUp {
     }
     this.#fenced = false;
     this.#hasForgotten = false;
-    this.#told.clear();
+    this.#reportedStates.clear();
     this.#rememberLoss.clear();
     this.#startedFromReachable = fromReachable;
     this.#loss = loss ?? this.#loss;
@@ -594,7 +597,9 @@ export class CatchUp {
    */
   #isTold(set: ReplicaSet): boolean {
     const others = this.#othersOf(set);
-    const whole = others.filter(({ index }) => this.#told.get(index)?.forgetful === false).length;
+    const whole = others.filter(
+      ({ index }) => this.#reportedStates.get(index)?.forgetful === false,
+    ).length;
     const isHeard = others.length === 0 || isMajority(whole, others.length);
     return isHeard || this.#mayStart(set, others);
   }
@@ -612,7 +617,7 @@ export class CatchUp {
   /** Returns true if most replicas of a range have no data, or started together with this node. */
   #mayStart(set: ReplicaSet, others: readonly Member[]): boolean {
     const beginners = others.filter(({ index }) => {
-      if (this.#ofC.has(index)) return true;
+      if (this.#dynomitePeers.has(index)) return true;
       const state = this.#up.get(index);
       return state !== undefined && (state.forgetful || state.startedWithUs);
     });
@@ -620,8 +625,8 @@ export class CatchUp {
     const elsewhere = set.remote.flat();
     const isAlone = !elsewhere.some(({ index }) => this.#up.has(index));
     // Dynomite nodes have nothing to copy, so they are not awaited.
-    const mayCome = elsewhere.some(({ index }) => !this.#ofC.has(index));
-    return !(this.#isPatient && mayCome && isAlone);
+    const mayCome = elsewhere.some(({ index }) => !this.#dynomitePeers.has(index));
+    return !(this.#awaitsOtherDatacenters && mayCome && isAlone);
   }
 }
 

@@ -413,7 +413,7 @@ describe("dnode requests that the kernel sends", () => {
     links[1].connection.closed();
     endTurn();
     expect(client.replies()).toEqual([noQuorum(2, 3, 1, true), "again"]);
-    // The host has the words for what cannot be asked at all.
+    // Without a connected replica, the host writes the error.
     client.call("GET", "k");
     expect(client.hosted).toEqual(["GET k"]);
   });
