@@ -1,6 +1,6 @@
 // Checks the docs against the code and against each other. `npm run docs` writes their generated
 // parts.
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import {
   ALL_SNAPSHOT_FLAGS,
@@ -127,6 +127,28 @@ it("other-engines.md names only source and test files that exist", () => {
   ]);
   expect(files.length).toBeGreaterThan(50);
   expect(files.filter((file) => !existsSync(pathOf(file)))).toEqual([]);
+});
+
+it("the pages for developers name only source files and folders that exist", () => {
+  const pathsIn = (folder: string, isDeep: boolean) =>
+    readdirSync(pathOf(folder), { recursive: isDeep, encoding: "utf8" }).map(
+      (path) => `/${folder}/${path.replaceAll("\\", "/")}/`,
+    );
+  const existing = [
+    ...["src", "assembly", "test", "bench", "tools/docs"].flatMap((name) => pathsIn(name, true)),
+    ...[".", "bin", "examples", "tools", "tools/api"].flatMap((name) => pathsIn(name, false)),
+  ].join("\n");
+  const pages = names.filter((name) => /^(ARCHITECTURE|CONTRIBUTING|docs\/internals)/.test(name));
+  // A page may give only the end of a path. The folders that the build creates are left out.
+  const named = [...pages, "tools/README.md"].flatMap((page) =>
+    [
+      ...read(page).matchAll(
+        /`(?!build\/|dist\/|assembly\/generated)([\w./-]+(?:\.ts|\.mjs|\/))`/g,
+      ),
+    ].map(([, path]) => ({ page, path: path!.replace(/\/$/, "") })),
+  );
+  expect(named.length).toBeGreaterThan(300);
+  expect(named.filter(({ path }) => !existing.includes(`/${path}/`))).toEqual([]);
 });
 
 it("http-endpoints.md mentions every HTTP endpoint", async () => {
