@@ -19,8 +19,8 @@ export interface InvalidationsHost {
 export interface RemoteTarget {
   readonly isClosed: boolean;
   readonly unsentBytes: number;
-  /** Calls `write` once for each protocol. */
-  push(write: (to: RespWriter) => void): void;
+  /** Calls `write` once for each protocol, and later `onClosed` if it finds the target gone. */
+  push(write: (to: RespWriter) => void, onClosed: () => void): void;
 }
 
 /** Messages are queued here while the recipient has more than this many unread bytes. */
@@ -153,11 +153,12 @@ export class Invalidations {
       if ("session" in target) this.#uncount ??= target.addQueue?.(() => this.#bytes);
       this.#schedule(RETRY_MS);
       return;
-    } else if (
-      !("session" in target) ||
-      target.protocol === 3 ||
-      (this.redirect !== 0 && target.session.isSubscribed)
-    ) {
+    } else if (!("session" in target)) {
+      const onClosed = () => {
+        if (this.remoteTarget === target) this.#reportBroken();
+      };
+      target.push((push) => this.#write(push), onClosed);
+    } else if (target.protocol === 3 || (this.redirect !== 0 && target.session.isSubscribed)) {
       target.push((push) => this.#write(push));
     }
     this.clear();

@@ -96,6 +96,7 @@ export class Tracker implements ScriptReads, KeyTracker {
   stop(): void {
     this.#host.tracking.remove(this);
     this.pending.clear();
+    this.pending.remoteTarget = undefined;
     this.#leave();
     this.#client.session.track(undefined);
   }

@@ -18,7 +18,7 @@ export class RedirectTarget implements RemoteTarget {
     this.#address = address;
   }
 
-  push(write: (to: RespWriter) => void): void {
+  push(write: (to: RespWriter) => void, onClosed: () => void): void {
     const encode = (protocol: 2 | 3) => {
       const writer = new RespWriter();
       writer.protocol = protocol;
@@ -31,7 +31,9 @@ export class RedirectTarget implements RemoteTarget {
     const message = { kind: "invalidate", ...client, bytes } as const;
     void this.#ask({ to: member, message }).then(({ results }) => {
       this.unsentBytes -= bytes[2].length;
-      this.isClosed ||= results[0]?.result !== true;
+      if (this.isClosed || results[0]?.result === true) return;
+      this.isClosed = true;
+      onClosed();
     });
   }
 }

@@ -78,6 +78,16 @@ describe("a strict cluster with --one-server", () => {
     expect(await subscriber!.next()).toEqual(["message", "__redis__:invalidate", names]);
   });
 
+  it("reports at the first write that the target of REDIRECT on another member has gone", async () => {
+    const [reader, target, admin] = await onAll(all, (member) => open(member));
+    await reader!.raw.send([["HELLO", 3]]);
+    expect(await reader!(`CLIENT TRACKING ON REDIRECT ${target!.id}`)).toBe("OK");
+    await reader!("GET cached");
+    expect(await admin!(`CLIENT KILL ID ${target!.id}`)).toBe(1);
+    await admin!("SET cached 1");
+    expect(await reader!.next()).toEqual(["tracking-redir-broken", target!.id]);
+  });
+
   it("pauses and resumes the writes of all members", async () => {
     const writer = await open(all[2]);
     expect(await ask(all[0], "CLIENT PAUSE 600000 WRITE")).toBe("OK");
