@@ -67,7 +67,7 @@ const MIN_UNMEASURED_BYTES = 256 * 1024;
 const SMALL_WRITE_BYTES = 128 * 1024;
 
 export const CONTAINER_REMEDY =
-  "Delete keys, or raise the container's limit. To turn this limit off, set --maxmemory, which may be 0";
+  "Delete keys, or raise the container's limit. To turn this limit off, set --maxmemory, which may be 0. An eviction policy also needs --maxmemory";
 
 export class ContainerLimit {
   /** True while the kernel must hand the commands of clients to the host, which admits them. */

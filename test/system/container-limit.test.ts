@@ -123,6 +123,14 @@ it.each([
   },
 );
 
+it.each([
+  ["a quarter of the container", {}, 25 * MIB],
+  ["its flag", { inFlightBudget: "64mb" }, 64 * MIB],
+])("takes the budget of all clients from %s", async (_, options, bytes) => {
+  const client = clientOf((await start(options)).node.address!);
+  expect(await client.config("GET", "in-flight-budget")).toContain(String(bytes));
+});
+
 it("holds less garbage only while the container is nearly full", async () => {
   const setFlags = vi.spyOn(v8, "setFlagsFromString");
   onTestFinished(() => setFlags.mockRestore());

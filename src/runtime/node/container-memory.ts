@@ -27,6 +27,8 @@ const TABLE_FACTOR = 1.1;
 /** The Raft log in memory while a member catches up: 1.5 times the data, within these bounds. */
 const MIN_LOG_BYTES = 48 * MIB;
 const MAX_LOG_BYTES = 512 * MIB;
+/** By default, clients may hold this share of a container, so that stalled ones cannot exhaust it. */
+const CLIENTS_SHARE = 1 / 4;
 
 export interface Deployment {
   /** The number of nodes that share `maxmemory`, each in a process of its own. */
@@ -80,6 +82,11 @@ export function limitToContainer(
   if (measure === undefined) return false;
   const { store, settings } = node;
   const { state, clients } = dispatcher;
+  if (given.inFlightBudgetBytes === undefined) {
+    const mebibytes = Math.floor((measure().limitBytes * CLIENTS_SHARE) / members / MIB);
+    const budgetBytes = Math.min(settings.get("inFlightBudgetBytes"), Math.max(1, mebibytes) * MIB);
+    settings.impose("inFlightBudgetBytes", budgetBytes);
+  }
   const limit: ContainerLimit = new ContainerLimit({
     members,
     oomError: OOM_ERROR,
