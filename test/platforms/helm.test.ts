@@ -4,6 +4,7 @@ import {
   addressOf,
   drain,
   field,
+  healthyWith,
   IMAGE,
   replaceEachMember,
   restartAllMembers,
@@ -37,8 +38,6 @@ const startLoad = async (password: string) =>
   Load.start(`redis://:${password}@${await addressOf("ringlet")}`);
 
 const secrets = () => field("secret/ringlet", ".data");
-const members = (count: number) =>
-  expect.poll(status).toMatch(new RegExp(`^Healthy.*\\b${count} (members|nodes)`));
 
 it("serves a strict cluster through replaced pods, an upgrade and a drain", async () => {
   const load = await startLoad(await install());
@@ -59,7 +58,7 @@ it("grows and shrinks, and refuses another mode and an unconfirmed removal", asy
   const load = await startLoad(await install());
   await load.servedThrough(`the growth of ${OF}`, async () => {
     await run(grow!);
-    await members(5);
+    await healthyWith(5);
   });
 
   const before = await field("statefulset/ringlet", ".spec");
@@ -69,7 +68,7 @@ it("grows and shrinks, and refuses another mode and an unconfirmed removal", asy
 
   await load.servedThrough(`the removal of two members of ${OF}`, async () => {
     await run(shrink!);
-    await members(3);
+    await healthyWith(3);
   });
 });
 

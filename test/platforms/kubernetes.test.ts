@@ -5,6 +5,7 @@ import {
   addressOf,
   drain,
   evictAll,
+  healthyWith,
   IMAGE,
   replaceEachMember,
   restartAllMembers,
@@ -32,6 +33,19 @@ async function apply(...edits: [string, string][]): Promise<Load> {
   return await Load.start(`redis://:${password}@${await addressOf("ringlet-balancer")}`);
 }
 
+/** Returns the manifest with a fourth member, for which it repeats every part of the third. */
+function withFourthMember(manifest: string): string {
+  const [service] = manifest.split("---\n").filter((part) => part.includes("pod-name: ringlet-2"));
+  const fourth = (text: string) =>
+    text.replaceAll("ringlet-2", "ringlet-3").replace(/(?<=member)3/gi, "4");
+  const grown = edited(
+    manifest,
+    ["replicas: 3", "replicas: 4"],
+    ["ringlet-2.ringlet-peers", "ringlet-2.ringlet-peers,ringlet-3.ringlet-peers"],
+  ).replace(/^.*(name: MEMBER3|server member3).*/gm, (line) => `${line}\n${fourth(line)}`);
+  return `${grown}\n---\n${fourth(service!)}`;
+}
+
 it("serves the default ring through replaced pods, a drain and a restart of all members", async () => {
   const of = "the manifest's ring";
   const load = await apply();
@@ -41,7 +55,7 @@ it("serves the default ring through replaced pods, a drain and a restart of all 
   await expect.poll(status).toMatch(/^Healthy/);
 });
 
-it("serves a strict cluster through replaced pods, a rollout, a drain and a lost volume", async () => {
+it("serves a strict cluster through replaced pods, a rollout, a drain, a lost volume and growth", async () => {
   const of = "the manifest's strict cluster";
   const load = await apply(
     ["# - { name: RINGLET_STRICT", "- { name: RINGLET_STRICT"],
@@ -55,6 +69,12 @@ it("serves a strict cluster through replaced pods, a rollout, a drain and a lost
   await load.servedThrough(`the loss of a volume of ${of}`, async () => {
     await run("kubectl delete pvc/data-ringlet-1 pod/ringlet-1");
     await expect.poll(() => status("ringlet-1")).toMatch(/^Healthy.*strict cluster/);
+  });
+  await load.servedThrough(`the growth of ${of}`, async () => {
+    await write("/tmp/kubernetes.yaml", withFourthMember(await run("cat /tmp/kubernetes.yaml")));
+    await run(`kubectl apply --filename /tmp/kubernetes.yaml
+      kubectl rollout status --timeout 300s statefulset/ringlet deployment/ringlet-balancer`);
+    await healthyWith(4);
   });
 });
 

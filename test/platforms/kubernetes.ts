@@ -42,6 +42,9 @@ export const addressOf = async (service: string) =>
 
 export const status = (pod = "ringlet-0") => outputOf(`kubectl exec ${pod} -- ringlet status`);
 
+export const healthyWith = (members: number) =>
+  expect.poll(status).toMatch(new RegExp(`^Healthy.*\\b${members} members`));
+
 /** Returns all pods. A pod that is being deleted counts as not ready. */
 async function pods(): Promise<{ name: string; uid: string; isReady: boolean }[]> {
   const { items } = JSON.parse(await run("kubectl get pods --output json"));

@@ -16,7 +16,10 @@ const ENTER = [
   ...["env", "-i", "HOME=/root", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"],
 ];
 
-/** Runs a script as root in the machine's checkout. Rejects with its output if a command fails. */
+/**
+ * Runs a script as root in the machine's checkout, and returns its output without final line breaks.
+ * Rejects with the output if a command fails.
+ */
 export async function run(script: string): Promise<string> {
   const inCheckout = `cd /root/ringlet\n${script}`;
   const showOutputOnFailure = `output=$(bash -ec ${quoted(inCheckout)}) || {
