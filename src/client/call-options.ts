@@ -49,6 +49,9 @@ export interface SetGetOptions extends SetOptions, SetConditions {
   readonly get: true;
 }
 
+/** The part of SetGetOptions that an offline page accepts too. */
+export type CommonSetGetOptions = Omit<SetGetOptions, keyof ExecuteOptions>;
+
 /** Every option that set() accepts. */
 export interface AnySetOptions extends SetOptions, SetConditions, Partial<As<AnyFormat>> {
   readonly get?: boolean;
@@ -76,10 +79,17 @@ export interface As<Format extends AnyFormat> {
 /** The default format of a reply. */
 export type AsBytes = Partial<As<"bytes">>;
 
-/** The option `as: Format`, which may be omitted if `Default` is such a format. */
-export type AsOrDefault<Format extends AnyFormat, Default> = [Default] extends [Format]
-  ? Partial<As<Format>>
-  : As<Format>;
+/** Accepts both As<F> and AsBytes, so that a wrapper of a function can pass its options on. */
+export interface AsOrBytes<F extends AnyFormat> {
+  readonly as?: F | "bytes";
+}
+
+/** The option `as: Format`, which may be omitted if `Default` is such a format. See OptionsFor. */
+export type AsOrDefault<Format extends AnyFormat, Default, Given extends AnyFormat = Format> = [
+  Default,
+] extends [Format]
+  ? Partial<As<Given>>
+  : As<Given>;
 
 /**
  * The last parameter of a call with `as: Format`. It may be omitted if `Default` is such a format.
@@ -99,8 +109,8 @@ export type OptionsFor<
  * ReturnType<typeof createClient> mean bytes. The lookup keeps the compiler from inferring `F` from
  * the variable that receives the client.
  *
- * A function that creates a client has two overloads with the same type parameter, even if one does
- * not use it. An application's mock of the function, which knows only bytes, then has its type.
+ * A function that creates a client has overloads with the same type parameter, even if one does not
+ * use it. An application's mock of the function, which knows only bytes, then has its type.
  */
 export type DefaultFormat<F extends AnyFormat> = AnyFormat extends F
   ? "bytes"

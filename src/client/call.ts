@@ -5,6 +5,7 @@ import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { AnySetOptions, ExecuteOptions } from "./call-options.ts";
+import { commandRejection } from "./command-error.ts";
 import type { LongReplyTaker, NodeConnection, Waiter } from "./pipelined-client.ts";
 import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
 import { type AnyFormat, formatReply } from "./reply-format.ts";
@@ -31,10 +32,11 @@ export function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
 export class Call implements Waiter, LongReplyTaker {
   readonly promise: Promise<unknown>;
   readonly format: AnyFormat;
+  /** The name of the last command. */
+  readonly #name: unknown;
   readonly #result: Result;
   readonly #yielder: Yielder | undefined;
   #resolve!: (value: unknown) => void;
-  #reject!: (error: unknown) => void;
   /** The replies so far, if the call has several commands. */
   #replies: unknown[] | undefined;
   #commandCount = 1;
@@ -45,13 +47,13 @@ export class Call implements Waiter, LongReplyTaker {
   #abandon: (() => void) | undefined;
   #ended: ((isAnswered: boolean) => void) | undefined;
 
-  constructor(result: Result, format: AnyFormat, yielder: Yielder | undefined) {
+  constructor(commands: Commands, result: Result, format: AnyFormat, yielder: Yielder | undefined) {
+    this.#name = commands[commands.length - 1]![0];
     this.format = format;
     this.#result = result;
     this.#yielder = yielder;
-    this.promise = new Promise((resolve, reject) => {
+    this.promise = new Promise((resolve) => {
       this.#resolve = resolve;
-      this.#reject = reject;
     });
   }
 
@@ -118,14 +120,14 @@ export class Call implements Waiter, LongReplyTaker {
 
   made(reply: Reply): void {
     if (reply instanceof RingletError && this.#replies === undefined) {
-      this.#end(true, this.#reject, reply);
+      this.#fail(true, reply);
       return;
     }
     let formatted: unknown;
     try {
-      formatted = formatReply(reply, this.format);
+      formatted = formatReply(reply, this.format, this.#name);
     } catch (error) {
-      this.#end(true, this.#reject, error);
+      this.#fail(true, error);
       return;
     }
     this.take(formatted, reply === null);
@@ -152,7 +154,11 @@ export class Call implements Waiter, LongReplyTaker {
   }
 
   failed(error: RingletError): void {
-    this.#end(false, this.#reject, error);
+    this.#fail(false, error);
+  }
+
+  #fail(isAnswered: boolean, error: unknown): void {
+    this.#end(isAnswered, () => this.#resolve(commandRejection(error, this.#name)), undefined);
   }
 
   #end(isAnswered: boolean, settle: (outcome: unknown) => void, outcome: unknown): void {

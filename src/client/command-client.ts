@@ -11,6 +11,7 @@ import {
   type AnyTransactionOptions,
   type As,
   type AsOrDefault,
+  type CommonSetGetOptions,
   type ErrorMode,
   type Errors,
   type ExecuteOptions,
@@ -28,6 +29,8 @@ import {
   type TransactionOptions,
 } from "./call-options.ts";
 import { ClientConnections, type ConnectionsParts } from "./client-connections.ts";
+import { commandError } from "./command-error.ts";
+import { type SetValue, setValueOf } from "./json-values.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 import type { Reply } from "./plain-reply.ts";
@@ -90,10 +93,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
   }
 
   /** Returns the value of a string key as UTF-8 text, or undefined if the key does not exist. */
-  get(
-    key: CommandArgument,
-    options: ExecuteOptions & As<"text" | "plain">,
-  ): Promise<string | undefined>;
+  get(key: CommandArgument, options: ExecuteOptions & As<"text">): Promise<string | undefined>;
   /**
    * Returns the value of a string key as parsed JSON, or undefined if the key does not exist.
    * Rejects with BAD_JSON if the value is not JSON. The type `T` is not checked.
@@ -102,6 +102,17 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
     key: CommandArgument,
     ...options: OptionsFor<ExecuteOptions, "json", F>
   ): Promise<T | undefined>;
+  // The type parameter lets an application's own get(), which lacks this format, still match.
+  /** Returns the value of a string key as UTF-8 text, or undefined if the key does not exist. */
+  get<G extends "text" | "plain">(
+    key: CommandArgument,
+    options: ExecuteOptions & As<G>,
+  ): Promise<string | undefined>;
+  /** The signature for a union of a client and a page, whose generic overloads must be identical. */
+  get<G extends "text" | "plain">(
+    key: CommandArgument,
+    options: As<G>,
+  ): Promise<string | undefined>;
   /** Returns the value of a string key as bytes, or undefined if the key does not exist. */
   get(key: CommandArgument, options: ExecuteOptions & As<"bytes">): Promise<Uint8Array | undefined>;
   // This signature keeps clients with different defaults from being assignable to each other.
@@ -121,26 +132,38 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
     try {
       return this.#runShared(["GET", key], readExecuteOptions(ofCall(options, more)), "value");
     } catch (error) {
-      return this.#refuse(error);
+      return this.#refuse(commandError(error, "GET"));
     }
   }
 
   /** Sets a key, and returns its previous value as UTF-8 text. */
   set(
     key: CommandArgument,
-    value: CommandArgument,
-    options: SetGetOptions & AsOrDefault<"text" | "plain", F>,
+    value: SetValue<F>,
+    options: SetGetOptions & AsOrDefault<"text", F>,
   ): Promise<string | undefined>;
   /** Sets a key, and returns its previous value as parsed JSON. */
   set<T = unknown>(
     key: CommandArgument,
-    value: CommandArgument,
+    value: SetValue<F>,
     options: SetGetOptions & AsOrDefault<"json", F>,
   ): Promise<T | undefined>;
+  /** Sets a key, and returns its previous value as UTF-8 text. */
+  set<G extends "text" | "plain">(
+    key: CommandArgument,
+    value: SetValue<F>,
+    options: SetGetOptions & AsOrDefault<"text" | "plain", F, G>,
+  ): Promise<string | undefined>;
+  /** The signature for a union of a client and a page, whose generic overloads must be identical. */
+  set<G extends "text" | "plain">(
+    key: CommandArgument,
+    value: SetValue<F>,
+    options: CommonSetGetOptions & AsOrDefault<"text" | "plain", F, G>,
+  ): Promise<string | undefined>;
   /** Sets a key, and returns its previous value, or undefined if the key did not exist. */
   set(
     key: CommandArgument,
-    value: CommandArgument,
+    value: SetValue<F>,
     options: SetGetOptions & AsOrDefault<"bytes", F>,
   ): Promise<Uint8Array | undefined>;
   /**
@@ -152,7 +175,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
    */
   set(
     key: CommandArgument,
-    value: CommandArgument,
+    value: SetValue<F>,
     options: SetOptions &
       SetConditions & { readonly get?: false } & (
         | { readonly nx: boolean }
@@ -160,22 +183,23 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
       ),
   ): Promise<boolean>;
   /**
-   * Sets a key to a string value, replacing any existing value. Rejects with the same errors as
+   * Sets a key to a string value, replacing any existing value. A client whose default format is
+   * "json" also stores a plain object or an array, as JSON. Rejects with the same errors as
    * {@link execute}.
    */
   set(
     key: CommandArgument,
-    value: CommandArgument,
+    value: SetValue<F>,
     options?: SetOptions & { readonly get?: false },
   ): Promise<void>;
-  set(key: CommandArgument, value: CommandArgument, options?: AnySetOptions): Promise<unknown> {
+  set(key: CommandArgument, value: unknown, options?: AnySetOptions): Promise<unknown> {
     try {
       const callOptions = readSetOptions(options);
-      const command = ["SET", key, value];
+      const command = ["SET", key, setValueOf(value, this.#format)];
       if (options !== undefined) command.push(...setArguments(callOptions));
       return this.#runShared(command, callOptions, resultOfSet(callOptions));
     } catch (error) {
-      return this.#refuse(error);
+      return this.#refuse(commandError(error, "SET"));
     }
   }
 
@@ -197,7 +221,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
       if (command.length === 1) return Promise.resolve(0);
       return this.#runShared(command, readExecuteOptions(ofCall(options, more)), "reply");
     } catch (error) {
-      return this.#refuse(error);
+      return this.#refuse(commandError(error, "DEL"));
     }
   }
 
@@ -219,7 +243,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
    * bigint beyond 2^53), nulls as null, arrays and sets as arrays, and maps as Map. The
    * type of the reply is inferred for common commands; see ReplyTo.
    *
-   * Rejects with a RingletError that has one of these codes:
+   * Rejects with a RingletError that has the name of the command in `command`, and one of these codes:
    * - The first word of an error reply, such as WRONGTYPE, OOM or ERR.
    * - NO_QUORUM: too few replicas replied.
    * - OUTCOME_UNKNOWN: the write may or may not have been applied.
@@ -266,7 +290,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
       if (way !== "shared") return this.#runDedicated(command, callOptions, way);
       return this.#send(this.connections.shared(callOptions), [command], callOptions, "reply");
     } catch (error) {
-      return this.#refuse(error);
+      return this.#refuse(commandError(error, command?.[0]));
     }
   }
 
@@ -328,9 +352,15 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
       const read = readOptions<AnyTransactionOptions>(options, TRANSACTION_OPTIONS);
       // Only the results of EXEC are parsed as JSON.
       const isJson = (read.as ?? this.#format) === "json";
-      const replies = await this.#transact(commands, isJson ? { ...read, as: "bytes" } : read);
-      const results = resultsOf(replies as Reply[]);
-      return checkResults(isJson ? formatReply(results, "json") : results, read.errors);
+      let built: Commands = [];
+      const enclose = (given: Commands) => {
+        built = given;
+        return enclosed(given);
+      };
+      const callOptions = isJson ? { ...read, as: "bytes" as const } : read;
+      const replies = await this.#transact(commands, callOptions, enclose);
+      const results = resultsOf(replies as Reply[], built);
+      return checkResults(isJson ? formatReply(results, "json") : results, read.errors, built);
     } catch (error) {
       return this.#refuse(error);
     }
@@ -340,17 +370,20 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
   #transact(
     commands: TransactionCommands,
     callOptions: Formatted<TransactionOptions>,
+    enclose: typeof enclosed,
   ): Promise<unknown> {
     const { watch = [] } = callOptions;
     const keys = Array.isArray(watch) ? watch : [watch];
     if (keys.length !== 0) {
-      if (typeof commands === "function") return this.#runWatched(keys, commands, callOptions);
+      if (typeof commands === "function") {
+        return this.#runWatched(keys, async () => enclose(await commands()), callOptions);
+      }
       throw badArgument(
         "with watch, pass a function that reads the keys and returns the commands, so that the keys are watched before they are read",
       );
     }
     const send = (built: Commands) => {
-      const all = enclosed(built);
+      const all = enclose(built);
       this.check(callOptions);
       return this.#send(this.connections.shared(callOptions), all, callOptions, "reply");
     };
@@ -395,10 +428,13 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
     );
   }
 
-  /** Runs a transaction on a dedicated connection, because WATCH applies to a whole connection. */
+  /**
+   * Runs a transaction on a dedicated connection, because WATCH applies to a whole connection.
+   * `build` returns the commands from MULTI to EXEC.
+   */
   async #runWatched(
     keys: readonly CommandArgument[],
-    build: () => Commands | Promise<Commands>,
+    build: () => Promise<Commands>,
     callOptions: Formatted<ExecuteOptions>,
   ): Promise<unknown> {
     this.check(callOptions);
@@ -415,7 +451,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
       await this.#send(connection, [["WATCH", ...keys]], callOptions, "reply", (isAnswered) => {
         if (isAnswered) connection.listen(WATCH_TOPIC, { pushed: () => {}, ended });
       });
-      const all = enclosed(await build());
+      const all = await build();
       this.check(callOptions);
       if (lost !== undefined) throw lost;
       const replies = (await this.#send(connection, all, callOptions, "reply")) as Reply[];
@@ -438,7 +474,7 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
   ): Promise<unknown> {
     const { signal, timeoutMs, as = this.#format } = callOptions;
     const { runtime } = this.parts;
-    const call = new Call(result, as, this.#yielder);
+    const call = new Call(commands, result, as, this.#yielder);
     if (signal !== undefined || timeoutMs !== undefined) call.limit(callOptions, runtime);
     call.send(connection, commands, ended);
     if (runtime.holdProcess !== undefined) call.holdWith(runtime.holdProcess);

@@ -44,13 +44,18 @@ export type PlainReply =
 const TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
 const JSON_TEXT = new TextDecoder();
 
-/** Converts the reply to one command. Throws RingletError BAD_JSON. */
-export function formatReply(reply: Reply, format: AnyFormat = "bytes"): unknown {
+/** The commands that reply with a name, an ID or a report, and never with a stored value. */
+const WITHOUT_VALUE =
+  /^(acl|client|cluster|digest|ft\.explain|function|json\.type|object|randomkey|script|xadd)$/i;
+
+/** Converts the reply to the command with the name `command`. Throws RingletError BAD_JSON. */
+export function formatReply(reply: Reply, format: AnyFormat = "bytes", command?: unknown): unknown {
   if (format === "plain") return serializable(reply);
   if (format !== "json" || !(reply instanceof Uint8Array)) return formatElements(reply, format);
   try {
     return JSON.parse(JSON_TEXT.decode(reply));
   } catch (cause) {
+    if (typeof command === "string" && WITHOUT_VALUE.test(command)) return TEXT.decode(reply);
     const message =
       'the command was run, but its reply is not valid JSON: store values with JSON.stringify(), or read them with as: "text". The `text` property of this error holds the reply';
     const error = new RingletError("BAD_JSON", message, { cause });

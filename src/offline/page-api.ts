@@ -3,12 +3,14 @@ import type { RingletError } from "../base/errors.ts";
 import type {
   As,
   AsOrDefault,
+  CommonSetGetOptions,
   ErrorMode,
   Errors,
   OptionsFor,
   ReadyOptions,
   SetConditions,
 } from "../client/call-options.ts";
+import type { SetValue } from "../client/json-values.ts";
 import type { LiveSource } from "../client/live/live-api.ts";
 import type { CommandArgument } from "../client/pipelined-client.ts";
 import type { Reply } from "../client/plain-reply.ts";
@@ -88,8 +90,9 @@ export interface OfflinePage<F extends AnyFormat = "bytes"> extends LiveSource, 
   readonly rejected: readonly RejectedWrite[];
 
   /** Returns the value of a string key, or undefined if the key does not exist. */
-  get(key: Key, options: As<"text" | "plain">): Promise<string | undefined>;
+  get(key: Key, options: As<"text">): Promise<string | undefined>;
   get<T = unknown>(key: Key, ...options: Options<"json", F>): Promise<T | undefined>;
+  get<G extends "text" | "plain">(key: Key, options: As<G>): Promise<string | undefined>;
   get(key: Key, options: As<"bytes">): Promise<Uint8Array | undefined>;
   get(key: Key, options?: Partial<As<F>>): Promise<StoredValue<F> | undefined>;
 
@@ -99,21 +102,26 @@ export interface OfflinePage<F extends AnyFormat = "bytes"> extends LiveSource, 
    */
   set(
     key: Key,
-    value: Key,
-    options: SetGet & AsOrDefault<"text" | "plain", F>,
+    value: SetValue<F>,
+    options: SetGet & AsOrDefault<"text", F>,
   ): Promise<string | undefined>;
   set<T = unknown>(
     key: Key,
-    value: Key,
+    value: SetValue<F>,
     options: SetGet & AsOrDefault<"json", F>,
   ): Promise<T | undefined>;
+  set<G extends "text" | "plain">(
+    key: Key,
+    value: SetValue<F>,
+    options: CommonSetGetOptions & AsOrDefault<"text" | "plain", F, G>,
+  ): Promise<string | undefined>;
   set(
     key: Key,
-    value: Key,
+    value: SetValue<F>,
     options: SetGet & AsOrDefault<"bytes", F>,
   ): Promise<Uint8Array | undefined>;
-  set(key: Key, value: Key, options: PageSetOptions & Conditional): Promise<boolean>;
-  set(key: Key, value: Key, options?: PageSetOptions): Promise<void>;
+  set(key: Key, value: SetValue<F>, options: PageSetOptions & Conditional): Promise<boolean>;
+  set(key: Key, value: SetValue<F>, options?: PageSetOptions): Promise<void>;
 
   /** Deletes one or more keys and returns how many existed in the page. */
   del(keys: Key | readonly Key[]): Promise<number>;

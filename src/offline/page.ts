@@ -18,6 +18,8 @@ import {
   setArguments,
   TRANSACTION_OPTIONS,
 } from "../client/call-options.ts";
+import { commandError } from "../client/command-error.ts";
+import { setValueOf } from "../client/json-values.ts";
 import { listen } from "../client/listen.ts";
 import type { LiveQuery } from "../client/live/live-api.ts";
 import { LiveQueries } from "../client/live/live-queries.ts";
@@ -200,9 +202,10 @@ class Page {
     return reply === null ? undefined : formatReply(reply, as);
   }
 
-  async set(key: CommandArgument, value: CommandArgument, options?: object): Promise<unknown> {
+  async set(key: CommandArgument, value: unknown, options?: object): Promise<unknown> {
     const read: AnySetOptions = readOptions(options, PAGE_SET_OPTIONS);
-    const reply = (await this.execute(["SET", key, value, ...setArguments(read)], BYTES)) as Reply;
+    const command = ["SET", key, setValueOf(value, this.#options.as), ...setArguments(read)];
+    const reply = (await this.execute(command, BYTES)) as Reply;
     if (read.get)
       return reply === null ? undefined : formatReply(reply, read.as ?? this.#options.as);
     return read.nx === undefined && read.xx === undefined ? undefined : reply !== null;
@@ -215,8 +218,12 @@ class Page {
 
   async execute(command: Command, options?: FormatOptions): Promise<unknown> {
     const { as = this.#options.as } = readOptions(options, FORMAT_OPTIONS);
-    const [reply] = await this.#run([this.#commands.accept(command)]);
-    return formatReply(unlessError(reply!), as);
+    try {
+      const [reply] = await this.#run([this.#commands.accept(command)]);
+      return formatReply(unlessError(reply!), as, command[0]);
+    } catch (error) {
+      throw this.#errorOf(command, error);
+    }
   }
 
   read(command: Command, options?: FormatOptions): unknown {
@@ -226,7 +233,16 @@ class Page {
       throw badArgument(`read() cannot run the write ${shown(accepted.words[0]!)}: use execute()`);
     }
     this.#checkReadable();
-    return formatReply(unlessError(this.#data.read([accepted])[0]!), as);
+    try {
+      return formatReply(unlessError(this.#data.read([accepted])[0]!), as);
+    } catch (error) {
+      throw this.#errorOf(command, error);
+    }
+  }
+
+  /** The error of a failed page stays the same object as its property `error`. */
+  #errorOf(command: Command, error: unknown): unknown {
+    return error === this.#error ? error : commandError(error, command?.[0]);
   }
 
   live(command: Command, options?: FormatOptions): LiveQuery<unknown> {
@@ -250,7 +266,7 @@ class Page {
       );
     }
     const accepted = commands.map((command) => this.#commands.accept(command));
-    return checkResults(formatReply(await this.#run(accepted), as), errors);
+    return checkResults(formatReply(await this.#run(accepted), as), errors, commands);
   }
 
   async #run(commands: readonly PageCommand[]): Promise<Reply[]> {

@@ -1,11 +1,11 @@
 // A program for types.test.ts. It states the types that calls infer, and uses the declarations in
 // the ways that applications did before replies had types.
 export const TYPED_REPLIES = `
-import { type CommandArgument, type Commands, createNode, type CreateNodeOptions, joinCluster, type Node, type PlainReply, type Reply, type RingletError, sharedNode, type TransactionOptions, type ReplyFormat, type ReplyTo, type SetOptions, type TextReply } from "ringlet/node";
+import { type CommandArgument, type Commands, createNode, type CreateNodeOptions, joinCluster, type Node, type PlainReply, type Reply, type RingletError, scanKeys, sharedNode, type TransactionOptions, type ReplyFormat, type ReplyTo, type SetOptions, type TextReply } from "ringlet/node";
 import { openLocal } from "ringlet/local";
 import { type OfflinePage, openPage } from "ringlet/offline";
 import { useRead } from "ringlet/react";
-import { type CreateClient, createClient, type NodeClient } from "ringlet/web";
+import { type CreateClient, createClient, createNode as createEdgeNode, type NodeClient } from "ringlet/web";
 import { memberObject, type NodeObject, nodeObject, objectClient, type RegionalClient, regionalObject, shardedClient } from "ringlet/workers";
 import { type StoreClient, storeClient } from "ringlet/workers/client";
 import { ioredisOptions } from "ringlet/adapters";
@@ -207,6 +207,30 @@ const labels: Record<ReplyFormat, number> = { bytes: 1, text: 2, json: 3 };
 const mockClient: CreateClient = (options) => [options.url.length] as unknown as NodeClient;
 const mockStore: typeof storeClient = (target, options) => storeClient(target, { password: options?.password });
 const mockNearest: typeof Regional.nearest = (request, env) => anything as RegionalClient;
+const wrappedClient: typeof createClient = (options) => createClient({ ...options, password: key });
+const wrappedEdge: typeof createEdgeNode = (options) => createEdgeNode({ ...options, password: key });
+const wrappedShared: typeof sharedNode = (options, name) => sharedNode({ ...options, listen: false }, name);
+const wrappedInstance: typeof joinCluster = (options) => joinCluster({ ...options, secret: key });
+const wrappedLocal: typeof openLocal = (options) => openLocal({ ...options, name: key });
+const wrappedPage: typeof openPage = (options) => openPage({ ...options });
+const wrappedStore: typeof storeClient = (target, options) => storeClient(target, { ...options, password: key });
+const wrappedShards: typeof shardedClient = (namespace, options) => shardedClient(namespace, { ...options });
+class Double implements Pick<Node, "get" | "set">, Pick<OfflinePage, "get" | "set"> {
+  async get(key: CommandArgument, options?: { as?: ReplyFormat }): Promise<any> {}
+  async set(key: CommandArgument, value: CommandArgument, options?: SetOptions & { as?: ReplyFormat; get?: boolean }): Promise<any> {}
+}
+typeOf(await node.get(key, { as: isSet ? "text" : "plain" })).is<string | undefined>();
+typeOf(await node.set(key, key, { get: true, as: "plain" })).is<string | undefined>();
+await (await createNode({ as: "json" })).set(key, { name: "Ada" });
+// @ts-expect-error: Only the default "json" stores objects.
+await node.set(key, { name: "Ada" });
+for (const scanned of [node, page, object, await openLocal({ as: "plain" }), storeClient(key)]) {
+  for await (const name of scanKeys(scanned, "user:*")) typeOf(name).is<string>();
+}
+for await (const name of scanKeys(node, { prefix: key, as: "bytes" })) typeOf(name).is<Uint8Array>();
+typeOf(await node.get<any>(key, { as: "json" })).is<any>();
+typeOf(await (isSet ? node : page).get(key, { as: "plain" })).is<string | undefined>();
+typeOf(await (isSet ? node : page).set(key, key, { get: true, as: "plain" })).is<string | undefined>();
 typeOf(await (isSet ? node : page).get(key)).is<Uint8Array | undefined>();
 typeOf(await (isSet ? node : page).get(key, text)).is<string | undefined>();
 class Overloaded implements Pick<Node, "get" | "transaction"> {

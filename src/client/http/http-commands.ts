@@ -13,6 +13,8 @@ import {
   TRANSACTION_OPTIONS,
 } from "../call-options.ts";
 import type { CommandMethods } from "../command-client.ts";
+import { commandError } from "../command-error.ts";
+import { setValueOf } from "../json-values.ts";
 import { badArgument, notSent } from "../not-sent.ts";
 import type { CommandArgument } from "../pipelined-client.ts";
 import type { AnyFormat } from "../reply-format.ts";
@@ -35,19 +37,25 @@ export function httpCommands(
   const pipelines = new Pipelines(post);
 
   /** Sends one command, or the commands of a transaction. */
-  const send = (commands: Commands, options: Options, result: Result, blocks = false) => {
+  const send = async (commands: Commands, options: Options, result: Result, blocks = false) => {
     check(options);
     const encoded = commands.map(encode);
-    const call = new Call(result, options.as ?? format, undefined);
+    const call = new Call(commands, result, options.as ?? format, undefined);
     call.limit(options, runtime);
     pipelines.add({
       commands: encoded,
       blocks,
       promise: call.promise,
-      answered: (replies) => call.made(replies.length === 1 ? replies[0]! : resultsOf(replies)),
+      answered: (replies) =>
+        call.made(replies.length === 1 ? replies[0]! : resultsOf(replies, commands.slice(1))),
       failed: (error) => call.failed(error),
     });
-    return call.promise;
+    try {
+      return await call.promise;
+    } catch (error) {
+      // The pipeline also waits for the promise, which hides the caller from the call itself.
+      throw commandError(error, undefined);
+    }
   };
 
   return {
@@ -56,7 +64,11 @@ export function httpCommands(
     },
     async set(key: CommandArgument, value: CommandArgument, options?: Options) {
       const read = readSetOptions(options);
-      return send([["SET", key, value, ...setArguments(read)]], read, resultOfSet(read));
+      return send(
+        [["SET", key, setValueOf(value, format), ...setArguments(read)]],
+        read,
+        resultOfSet(read),
+      );
     },
     async del(keys: CommandArgument | CommandArgument[], options?: Options, ...more: unknown[]) {
       const command = ["DEL", keys].flat();
@@ -72,7 +84,7 @@ export function httpCommands(
       const read = readOptions(options, TRANSACTION_OPTIONS);
       check(read);
       const built = typeof commands === "function" ? await commands() : commands;
-      return checkResults(await send(enclosed(built), read, "reply"), read.errors);
+      return checkResults(await send(enclosed(built), read, "reply"), read.errors, built);
     },
   } as CommandMethods;
 }
@@ -98,6 +110,6 @@ function encode(command: readonly CommandArgument[]): string {
     );
     return JSON.stringify(words);
   } catch (cause) {
-    throw notSent(cause);
+    throw commandError(notSent(cause), command[0]);
   }
 }

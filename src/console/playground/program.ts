@@ -5,7 +5,11 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import { type Bytes, bytesOf } from "../../client/text/bytes.ts";
 import { MAX_ENTRIES } from "../data/command-session.ts";
 
-const OPENING = ['import { openLocal } from "ringlet/local";', "", "const db = await openLocal();"];
+const OPENING = [
+  'import { openLocal } from "ringlet/local";',
+  "",
+  'const db = await openLocal({ as: "plain" });',
+];
 const ON_MESSAGE = "onMessage(({ message }) => console.log(new TextDecoder().decode(message)))";
 
 export class Program {
@@ -29,12 +33,12 @@ export class Program {
       this.#queued = [];
     } else if (name === "exec") {
       const commands = this.#queued.map((command) => `  ${command},\n`).join("");
-      this.#push(`await db.transaction([\n${commands}], ${optionsOf(database)});`);
+      this.#push(`await db.transaction([\n${commands}]${optionsOf(database)});`);
     } else if (name === "watch") {
       this.#push("// Instead of WATCH, give transaction() the option `watch` and a function.");
     } else if (!changesConnection(args)) {
       if (isInTransaction) this.#queued.push(arrayOf(args));
-      else this.#push(`await db.execute(${arrayOf(args)}, ${optionsOf(database)});`);
+      else this.#push(`await db.execute(${arrayOf(args)}${optionsOf(database)});`);
     }
   }
 
@@ -49,7 +53,7 @@ export class Program {
         `const ${variable} = db.subscribe(${to});\n${variable}.${ON_MESSAGE};\nawait ${variable}.ready;`,
       );
     } else if (!changesConnection(args)) {
-      this.#push(`db.execute(${arrayOf(args)}, ${optionsOf(database)}).then(console.log);`);
+      this.#push(`db.execute(${arrayOf(args)}${optionsOf(database)}).then(console.log);`);
     }
   }
 
@@ -62,8 +66,9 @@ export class Program {
 const changesConnection = ([name, subcommand]: readonly Bytes[]): boolean =>
   [name!, `${name} ${subcommand}`].some((one) => CONNECTION_COMMANDS.includes(one.toLowerCase()));
 
+/** Returns the last argument of a call, with its comma. */
 const optionsOf = (database: number): string =>
-  database === 0 ? '{ as: "text" }' : `{ as: "text", database: ${database} }`;
+  database === 0 ? "" : `, { database: ${database} }`;
 
 const arrayOf = (args: readonly Bytes[]): string => `[${args.map(literalOf).join(", ")}]`;
 

@@ -19,6 +19,7 @@ export type { CommandArgument, ExecuteOptions, SetOptions } from "../../client/n
 export type { Reply } from "../../client/plain-reply.ts";
 export type { PlainReply, ReplyFormat, TextReply } from "../../client/reply-format.ts";
 export type { ReplyTo } from "../../client/reply-types.ts";
+export { type ScanKeysOptions, scanKeys } from "../../client/scan-keys.ts";
 export type { Subscription } from "../../client/subscription.ts";
 export type { Commands, TransactionCommands } from "../../client/transaction.ts";
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";

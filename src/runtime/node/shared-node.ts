@@ -1,6 +1,6 @@
 /** Nodes that outlive the modules that create them, for development servers that reload code. */
 import { wrongOption } from "../../base/options/options.ts";
-import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../client/call-options.ts";
 import type { AnyFormat } from "../../client/reply-format.ts";
 import type { SharedNode } from "./background-node.ts";
 import { type Node, readCreateOptions, startWithOptions } from "./create-node.ts";
@@ -34,6 +34,11 @@ export function sharedNode<F extends AnyFormat = "bytes">(
  * @example
  * const node = await sharedNode({ listen: false, data: "./data" });
  */
+export function sharedNode<F extends AnyFormat = "bytes">(
+  options?: CreateNodeOptions & AsOrBytes<F>,
+  name?: string,
+): Promise<Node<DefaultFormat<F>>>;
+/** The signature for types that see only the last overload, such as Parameters. */
 export function sharedNode<_F extends AnyFormat = "bytes">(
   options?: CreateNodeOptions & AsBytes,
   name?: string,

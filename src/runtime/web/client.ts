@@ -3,7 +3,7 @@
 import { readOptions } from "../../base/options/options.ts";
 import { callable, choice, passwordOf, text } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
-import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../client/call-options.ts";
 import { NodeClient } from "../../client/node-client.ts";
 import { type AnyFormat, REPLY_FORMATS } from "../../client/reply-format.ts";
 import { StreamClient } from "../../client/stream-client.ts";
@@ -57,6 +57,9 @@ const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as co
 export type CreateClient = {
   <F extends AnyFormat = "bytes">(
     options: CreateClientOptions & As<F>,
+  ): NodeClient<DefaultFormat<F>>;
+  <F extends AnyFormat = "bytes">(
+    options: CreateClientOptions & AsOrBytes<F>,
   ): NodeClient<DefaultFormat<F>>;
   <_F extends AnyFormat = "bytes">(options: CreateClientOptions & AsBytes): NodeClient;
 };

@@ -1,6 +1,6 @@
 /** Implements createNode() for runtimes that support only edge nodes. */
 
-import type { As, AsBytes, DefaultFormat } from "../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../client/call-options.ts";
 import type { AnyFormat } from "../../client/reply-format.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { EdgeNode } from "../../edge/edge-node.ts";
@@ -30,6 +30,9 @@ export interface CreateEdgeNodeOptions extends EdgeNodeOptions {
 export type CreateEdgeNode = {
   <F extends AnyFormat = "bytes">(
     options: CreateEdgeNodeOptions & As<F>,
+  ): Promise<EdgeNode<DefaultFormat<F>>>;
+  <F extends AnyFormat = "bytes">(
+    options: CreateEdgeNodeOptions & AsOrBytes<F>,
   ): Promise<EdgeNode<DefaultFormat<F>>>;
   <_F extends AnyFormat = "bytes">(options: CreateEdgeNodeOptions & AsBytes): Promise<EdgeNode>;
 };

@@ -4,6 +4,7 @@
  * WebAssembly and nothing from Cloudflare, so that a development server on Node.js can load it.
  */
 export { RingletError } from "../../base/errors.ts";
+export { type ScanKeysOptions, scanKeys } from "../../client/scan-keys.ts";
 export type { RegionName } from "../../regions/places.ts";
 export type { NodeObject } from "./object-api.ts";
 export { type NodeStub, objectClient } from "./object-client.ts";

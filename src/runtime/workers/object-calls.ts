@@ -5,6 +5,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { CommandMethods } from "../../client/command-client.ts";
+import { commandError } from "../../client/command-error.ts";
 import type { Layout, ShardRecord } from "./shards/record.ts";
 
 export type Method = keyof CommandMethods;
@@ -41,6 +42,7 @@ export interface CallOutcome {
 interface ErrorFields {
   readonly code: string;
   readonly message: string;
+  readonly command?: string | undefined;
   /** The reply that caused a BAD_JSON error. */
   readonly text: string | undefined;
 }
@@ -58,9 +60,9 @@ export async function serveCall(callee: Callee, call: ObjectCall): Promise<CallO
   const errors = new Map<Error, ErrorFields>();
   const listed = (error: Error) => {
     if (!(error instanceof RingletError)) return error;
-    const { code, message, text } = error as RingletError & { text?: string };
+    const { code, message, command, text } = error as RingletError & { text?: string };
     const placeholder = new Error(message);
-    errors.set(placeholder, { code, message, text });
+    errors.set(placeholder, { code, message, command, text });
     return placeholder;
   };
   try {
@@ -92,7 +94,7 @@ export function resultOf({ isThrown, value, errors }: CallOutcome): unknown {
     if (fields === undefined) return placeholder;
     const error = new RingletError(fields.code, fields.message);
     if (fields.text !== undefined) Object.defineProperty(error, "text", { value: fields.text });
-    return error;
+    return commandError(error, fields.command) as Error;
   };
   const result = errors.size === 0 ? value : mapErrors(value, restored);
   if (isThrown) throw result;

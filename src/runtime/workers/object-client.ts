@@ -12,6 +12,7 @@ import {
   ofCall,
   readSignal,
 } from "../../client/call-options.ts";
+import { setValueOf } from "../../client/json-values.ts";
 import { badArgument } from "../../client/not-sent.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
 import type { Reply } from "../../client/plain-reply.ts";
@@ -101,6 +102,7 @@ export function clientOver(
   const method =
     (name: Method) =>
     async (...args: unknown[]) => {
+      if (name === "set") args[1] = setValueOf(args[1], format);
       const options = formattedOptions(name, args);
       const as = options && (options.as ?? format);
       if (as === undefined) return call(name, args) as never;

@@ -111,7 +111,7 @@ it("the JavaScript for a session stores the same data, and receives its messages
     [0, "JSON.GET", "user:1"],
     [2, "LRANGE", "odd", 0, -1],
   ] as const) {
-    expect(await copy.execute(command, { database })).toEqual(
+    expect(await copy.execute(command, { database, as: "bytes" })).toEqual(
       await db.execute(command, { database }),
     );
   }

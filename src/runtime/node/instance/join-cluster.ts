@@ -1,6 +1,6 @@
 /** The public joinCluster(). Its implementation is loaded on first use. */
 
-import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../../client/call-options.ts";
 import type { AnyFormat } from "../../../client/reply-format.ts";
 import { isNext } from "../next-process.ts";
 import type { ClusterInstance, JoinClusterOptions } from "./instance-api.ts";
@@ -32,6 +32,10 @@ export function joinCluster<F extends AnyFormat = "bytes">(
  * @example
  * const node = await joinCluster({ bucket: "s3://my-app/ringlet", secret });
  */
+export function joinCluster<F extends AnyFormat = "bytes">(
+  options: JoinClusterOptions & AsOrBytes<F>,
+): Promise<ClusterInstance<DefaultFormat<F>>>;
+/** The signature for types that see only the last overload, such as Parameters. */
 export function joinCluster<_F extends AnyFormat = "bytes">(
   options: JoinClusterOptions & AsBytes,
 ): Promise<ClusterInstance>;

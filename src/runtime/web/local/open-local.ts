@@ -1,6 +1,6 @@
 /** Assembles a local database from standard web APIs. */
 
-import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../../client/call-options.ts";
 import type { AnyFormat } from "../../../client/reply-format.ts";
 import { loaded } from "../../../local/loaded.ts";
 import { LocalDatabase } from "../../../local/local-database.ts";
@@ -26,6 +26,10 @@ export function openLocal<F extends AnyFormat = "bytes">(
  * const db = await openLocal();
  * await db.execute(["ZADD", "board", 42, "ada"]);
  */
+export function openLocal<F extends AnyFormat = "bytes">(
+  options?: LocalOptions & AsOrBytes<F>,
+): Promise<LocalDatabase<DefaultFormat<F>>>;
+/** The signature for types that see only the last overload, such as Parameters. */
 export function openLocal<_F extends AnyFormat = "bytes">(
   options?: LocalOptions & AsBytes,
 ): Promise<LocalDatabase>;

@@ -10,6 +10,7 @@ export type { CommandArgument } from "../../../client/pipelined-client.ts";
 export type { Reply } from "../../../client/plain-reply.ts";
 export type { PlainReply, TextReply } from "../../../client/reply-format.ts";
 export type { ReplyTo } from "../../../client/reply-types.ts";
+export { type ScanKeysOptions, scanKeys } from "../../../client/scan-keys.ts";
 export type { Commands } from "../../../client/transaction.ts";
 export type {
   OfflinePage,

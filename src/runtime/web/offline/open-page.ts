@@ -1,6 +1,6 @@
 /** Assembles an offline page from the browser's APIs. */
 import { RingletError } from "../../../base/errors.ts";
-import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../../client/call-options.ts";
 import type { AnyFormat } from "../../../client/reply-format.ts";
 import { openOfflinePage } from "../../../offline/page.ts";
 import type { OfflinePage } from "../../../offline/page-api.ts";
@@ -32,6 +32,10 @@ export function openPage<F extends AnyFormat = "bytes">(
  * page.onChange(() => render(page.read(["HGETALL", "todo:items"], { as: "text" })));
  * await page.execute(["HSET", "todo:items", crypto.randomUUID(), "Buy milk"]);
  */
+export function openPage<F extends AnyFormat = "bytes">(
+  options: OfflinePageOptions & AsOrBytes<F>,
+): Promise<OfflinePage<DefaultFormat<F>>>;
+/** The signature for types that see only the last overload, such as Parameters. */
 export function openPage<_F extends AnyFormat = "bytes">(
   options: OfflinePageOptions & AsBytes,
 ): Promise<OfflinePage>;

@@ -11,7 +11,7 @@ import {
 import { CLIENT_SETTINGS } from "../../../base/settings/client-settings.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { OPERATOR_HEADER } from "../../../base/shard-protocol.ts";
-import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../../client/call-options.ts";
 import type { CommandArgument } from "../../../client/pipelined-client.ts";
 import { type AnyFormat, REPLY_FORMATS } from "../../../client/reply-format.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
@@ -64,6 +64,11 @@ export function shardedClient<F extends AnyFormat = "bytes">(
  *
  * @param namespace The binding of a class from nodeObject().
  */
+export function shardedClient<F extends AnyFormat = "bytes">(
+  namespace: ObjectNamespace,
+  options: ShardOptions & AsOrBytes<F>,
+): ShardedClient<DefaultFormat<F>>;
+/** The signature for types that see only the last overload, such as Parameters. */
 export function shardedClient<_F extends AnyFormat = "bytes">(
   namespace: ObjectNamespace,
   options: ShardOptions & AsBytes,

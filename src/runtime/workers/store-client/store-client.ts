@@ -1,6 +1,6 @@
 /** Implements storeClient(), which reaches a store in another Worker through its HTTP API. */
 
-import type { As, AsBytes, DefaultFormat } from "../../../client/call-options.ts";
+import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../../client/call-options.ts";
 import { httpCommands } from "../../../client/http/http-commands.ts";
 import { FORMAT_HEADER } from "../../../client/http/protocol.ts";
 import type { AnyFormat } from "../../../client/reply-format.ts";
@@ -38,6 +38,11 @@ export function storeClient<F extends AnyFormat = "bytes">(
  * await store.set("session:1", "Ada", { expiresInMs: 60_000 });
  * ```
  */
+export function storeClient<F extends AnyFormat = "bytes">(
+  target: StoreTarget,
+  options?: StoreClientOptions & AsOrBytes<F>,
+): StoreClient<DefaultFormat<F>>;
+/** The signature for types that see only the last overload, such as Parameters. */
 export function storeClient<_F extends AnyFormat = "bytes">(
   target: StoreTarget,
   options?: StoreClientOptions & AsBytes,
