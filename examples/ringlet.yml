@@ -23,6 +23,8 @@ ringlet: # the pool name, which can be any word
   # members: "" # the number of member processes on this machine, or auto
   # member_port: 0 # with members: the first of their own client ports; 0 is the client port plus 100
   # answer_as: any # plain, cluster or sentinel: the only kind of server that clients detect
+  # redis_version: 7.4.0 # the version that INFO and HELLO report
+  # one_server: no # yes: a strict cluster behind a load balancer acts as one server
   # sentinel_port: 0 # with answer_as sentinel: the Sentinel's port; 0 is the client port plus 20000
   # open_sentinel: "" # a master name: the Sentinel lists only this name, and needs no password
   # cluster_enabled: no # yes: answer as a Redis Cluster node, for clients that add up the replies of all masters
@@ -79,6 +81,7 @@ ringlet: # the pool name, which can be any word
   # changes_buffer: 8mb
   # rewrite_min: 64mb
   # disk_reserve: 16mb
+  # databases: 16 # up to 256, on a standalone node or with strict: all
   # strict: "" # the databases to replicate with Raft: all, or a list such as 0,1
   # strict_shards: no # yes: divide the strict databases into shards, when the cluster is created
   # strict_clock: slew # step: follow a clock step on which a majority agrees

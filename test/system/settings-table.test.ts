@@ -29,6 +29,7 @@ const SAMPLES: Partial<Record<SettingName, string | number>> = {
   clientBytesPerSecond: 100_000_000,
   gossipJsonPeers: ",",
   webOrigins: "*",
+  redisVersion: "8.4.0",
 };
 
 /** The errors for the runtime settings that a standalone node refuses. */

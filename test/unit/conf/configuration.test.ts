@@ -241,10 +241,11 @@ describe("a configuration file", () => {
       if (key === undefined) continue;
       const integer = setting.type === "integer" ? String(Math.min(100, setting.max)) : "";
       const bytes = setting.type === "bytes" ? String(Math.min(16 * 1024 ** 2, setting.max)) : "";
+      const text = "form" in setting ? setting.default : "x";
       const value =
         setting.type === "choice"
           ? setting.choices.at(-1)
-          : { bytes, integer, boolean: "true", text: "x" }[setting.type];
+          : { bytes, integer, boolean: "true", text }[setting.type];
       expect(Object.keys(read(pool(`${key}: ${value}`)).settings)).toEqual([name]);
     }
     expect(read(pool("maxmemory: 1gb", "protected_mode: no")).settings).toEqual({

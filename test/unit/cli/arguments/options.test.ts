@@ -84,7 +84,8 @@ describe("ringlet serve", () => {
         setting.type === "bytes"
           ? String(Math.min(Math.max(2 * 1024 ** 2, setting.min), setting.max))
           : "";
-      const text = { bytes, integer, boolean: "no", text: "x", choice: "" }[setting.type];
+      const word = "form" in setting ? setting.default : "x";
+      const text = { bytes, integer, boolean: "no", text: word, choice: "" }[setting.type];
       const value = setting.type === "choice" ? setting.choices.at(-1)! : text;
       const byFlag = serve([`--${setting.flag}`, value]);
       const byVariable = serve([], { [variableOf(setting.flag)]: value });
