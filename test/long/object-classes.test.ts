@@ -347,6 +347,17 @@ describe("a standalone object", () => {
   });
 });
 
+it("a standalone object keeps the retry of a failed alarm, and then sets its own", async () => {
+  await create("standalone", "failsOnce");
+  await awaitingExpiry();
+  await idle();
+  await inObject("storage", "put", "runs", 0);
+  await inObject("ringAlarm");
+  await expect.poll(() => inObject("storage", "get", "runs")).toBe(2);
+  await expect.poll(alarm).toBeGreaterThan(Date.now() + 60_000);
+  await idle();
+});
+
 it("a region with invalid options renews its alarm, and delivers when they are valid", async () => {
   await create("region");
   await strandWrite();

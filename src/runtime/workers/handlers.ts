@@ -5,6 +5,7 @@
  * `super`.
  */
 import type { Logger } from "../../base/logger.ts";
+import { AlarmHandler } from "./alarm-handler.ts";
 import { visibleLog } from "./ineffective-settings.ts";
 import type { SharedAlarm } from "./shared-alarm.ts";
 
@@ -17,6 +18,7 @@ export type HandlerUse = "original" | "wrapped" | "replaced";
 type Instance = Partial<Record<HandlerName, unknown>>;
 
 export class Handlers {
+  readonly alarm = new AlarmHandler();
   readonly #class: object & { readonly callsSuper?: unknown };
   readonly #uses = new Map<HandlerName, () => HandlerUse>();
   readonly #warned: WeakSet<object>;
@@ -32,6 +34,7 @@ export class Handlers {
       if (!(name in original)) continue;
       const isInherited = instance[name] === original[name];
       this.#uses.set(name, isInherited ? watch(instance, name) : () => "replaced");
+      if (name === "alarm" && !isInherited) this.alarm.follow(instance);
     }
   }
 

@@ -7,6 +7,7 @@
  */
 import { ForwardingStream } from "../../transport/forwarding-stream.ts";
 import type { ByteStream } from "../../transport/stream.ts";
+import type { AlarmHandler } from "./alarm-handler.ts";
 import type { ObjectState, ObjectStorage, SqlStorage, SqlValue } from "./platform.ts";
 import { SharedAlarm } from "./shared-alarm.ts";
 import { hasTable } from "./sql.ts";
@@ -20,9 +21,13 @@ export interface NodeState extends ObjectState {
 }
 
 /** Returns a view of `state` with a new NodeStorage. */
-export const nodeState = (state: ObjectState, hasOwnHandler: () => boolean): NodeState => ({
+export const nodeState = (
+  state: ObjectState,
+  hasOwnHandler: () => boolean,
+  handler?: AlarmHandler,
+): NodeState => ({
   id: state.id,
-  storage: new NodeStorage(state.storage, hasOwnHandler),
+  storage: new NodeStorage(state.storage, hasOwnHandler, handler),
   acceptWebSocket: (socket, tags) => state.acceptWebSocket(socket, tags),
   getWebSockets: (tag) => state.getWebSockets(tag),
   setWebSocketAutoResponse: (pair) => state.setWebSocketAutoResponse(pair),
@@ -48,7 +53,7 @@ export class NodeStorage implements ObjectStorage {
   #polledSize = 0;
 
   /** `hasOwnHandler` returns true if the application wraps or overrides alarm(). */
-  constructor(inner: ObjectStorage, hasOwnHandler: () => boolean) {
+  constructor(inner: ObjectStorage, hasOwnHandler: () => boolean, handler?: AlarmHandler) {
     this.#inner = inner;
     this.sql = {
       exec: (query, ...values) => this.#exec(query, values),
@@ -58,7 +63,7 @@ export class NodeStorage implements ObjectStorage {
     };
     this.checkErased();
     const hadData = this.#hasData;
-    this.sharedAlarm = new SharedAlarm(inner, () => hadData && !hasOwnHandler());
+    this.sharedAlarm = new SharedAlarm(inner, () => hadData && !hasOwnHandler(), handler);
   }
 
   /** True if the tables of a node existed at the last check. */

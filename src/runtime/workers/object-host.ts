@@ -42,7 +42,7 @@ export class ObjectHost {
     defer: Defer,
     configure: () => ObjectParts,
   ) {
-    this.state = nodeState(platform, () => handlers.useOf("alarm") !== "original");
+    this.state = nodeState(platform, () => handlers.useOf("alarm") !== "original", handlers.alarm);
     this.#platform = platform;
     this.#handlers = handlers;
     this.#defer = defer;

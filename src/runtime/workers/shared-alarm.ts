@@ -3,6 +3,7 @@
  * that has the node in a field. An object has only one alarm, so a row records the time that Ringlet
  * has set. An alarm at any other time is never replaced or deleted.
  */
+import type { AlarmHandler } from "./alarm-handler.ts";
 import type { ObjectStorage } from "./platform.ts";
 import { hasTable, run } from "./sql.ts";
 
@@ -21,12 +22,14 @@ export class SharedAlarm {
   onDelayed: (() => void) | undefined;
   readonly #storage: ObjectStorage;
   readonly #mayInherit: () => boolean;
+  readonly #handler: AlarmHandler | undefined;
   /** The recorded times by row ID. Undefined until they are needed. */
   #times: Map<number, number> | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
   /** `mayInherit` returns true if an earlier release may have set an alarm without a record. */
-  constructor(storage: ObjectStorage, mayInherit: () => boolean) {
+  constructor(storage: ObjectStorage, mayInherit: () => boolean, handler?: AlarmHandler) {
+    this.#handler = handler;
     this.#storage = storage;
     this.#mayInherit = mayInherit;
   }
@@ -36,11 +39,16 @@ export class SharedAlarm {
     return this.#withAlarm(async (current, isOwn) => (isOwn ? current : null));
   }
 
-  /** Sets the alarm, unless another alarm is set. */
+  /** Sets the alarm, unless another alarm is set. While the application's alarm() runs, sets it later. */
   setAlarm(wanted: number): Promise<void> {
     const storage = this.#storage;
     return this.#withAlarm(async (current, isOwn) => {
       if (current !== null && !isOwn) return this.#yieldTo(current, wanted);
+      if (this.#handler?.isRunning) {
+        this.isTaken = true;
+        this.#handler.afterRun = () => this.setAlarm(wanted);
+        return;
+      }
       this.isTaken = false;
       if (current === wanted) return;
       // The platform moves a time in the past to the present, so the time is read back.
@@ -51,6 +59,7 @@ export class SharedAlarm {
 
   deleteAlarm(): Promise<void> {
     return this.#withAlarm(async (_, isOwn) => {
+      if (this.#handler !== undefined) this.#handler.afterRun = undefined;
       if (!isOwn) return;
       await this.#storage.deleteAlarm();
       // The application may choose the same time later, such as the expiry of a key.
@@ -61,6 +70,7 @@ export class SharedAlarm {
   /** Runs `erase`, after which only an alarm of the application is still set. */
   preserveDuring(erase: () => Promise<void>): Promise<void> {
     return this.#withAlarm(async (current, isOwn) => {
+      if (this.#handler !== undefined) this.#handler.afterRun = undefined;
       await erase();
       this.#times = undefined;
       if (isOwn) await this.#storage.deleteAlarm();

@@ -63,6 +63,20 @@ export const VARIANTS = {
         if (this.ctx.getTags(socket).includes("echo")) socket.send(message);
       }
     },
+  /** Counts the runs of its alarm once "runs" is stored, and fails the first one after a wait. */
+  failsOnce: (Base) =>
+    class extends Base {
+      static callsSuper = ["alarm"];
+      async alarm() {
+        await super.alarm();
+        const runs = await this.ctx.storage.get("runs");
+        if (runs === undefined) return;
+        await this.ctx.storage.put("runs", runs + 1);
+        if (runs !== 0) return;
+        await scheduler.wait(400);
+        throw new Error("the application's alarm has failed");
+      }
+    },
   ownMethods,
   wrappedOwnFields: (Base) => assigned(ownFields(Base)),
 };

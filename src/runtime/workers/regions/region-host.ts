@@ -31,7 +31,7 @@ export class RegionHost {
   #server: RegionServer | undefined;
 
   constructor(platform: ObjectState, handlers: Handlers, configure: () => RegionalConfig) {
-    this.state = nodeState(platform, () => handlers.useOf("alarm") !== "original");
+    this.state = nodeState(platform, () => handlers.useOf("alarm") !== "original", handlers.alarm);
     this.#handlers = handlers;
     this.#configure = configure;
   }
