@@ -1,9 +1,11 @@
 // Quotes a key in the messages of imports and exports.
 
+import { quotedText } from "./shown-text.ts";
+
 /** The maximum number of bytes of a key that an error message quotes. */
 const SHOWN = 60;
 
 export function shownKey(key: Uint8Array): string {
   const text = new TextDecoder().decode(key.subarray(0, SHOWN));
-  return JSON.stringify(key.length > SHOWN ? `${text}…` : text);
+  return quotedText(key.length > SHOWN ? `${text}…` : text);
 }

@@ -1,6 +1,7 @@
 // Runs a command line of `ringlet`: selects the subcommand, prints its result and chooses the exit
 // code.
 
+import { withoutPasswords } from "../base/shown-text.ts";
 import { RINGLET_VERSION } from "../base/version.ts";
 import { formatDiagnostic } from "../conf/diagnostic.ts";
 import { group } from "./admin/group.ts";
@@ -58,7 +59,7 @@ export async function run(args: readonly string[], host: Host): Promise<number> 
     return await runInvocation(invocation, host);
   } catch (error) {
     if (!isExpected(error)) throw error;
-    host.stderr.write(`ringlet: ${error.message}\n`);
+    host.stderr.write(`ringlet: ${withoutPasswordsOf(args, error.message)}\n`);
     // A refusal by the node is a failure (1), not a usage error (2).
     const isRefused = [CannotSnapshotError, CannotManageError, CannotMigrateError].some(
       (type) => error instanceof type,
@@ -66,6 +67,12 @@ export async function run(args: readonly string[], host: Host): Promise<number> 
     return isRefused ? 1 : 2;
   }
 }
+
+/** A message may repeat an argument that has a password, such as a URL in the place of a file. */
+const withoutPasswordsOf = (args: readonly string[], message: string): string =>
+  args
+    .map((arg) => arg.replace(/^--[\w-]+=/, ""))
+    .reduce((text, value) => text.replaceAll(value, () => withoutPasswords(value)), message);
 
 async function runInvocation(invocation: Invocation, host: Host): Promise<number> {
   const { env, stdout, stderr } = host;

@@ -1,6 +1,8 @@
 /** Parses `--advertise`, the address at which clients reach a node behind NAT. */
+
 import { type HostPort, isAnywhere, parseHostPort } from "../base/host-port.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import { shownText } from "../base/shown-text.ts";
 import type { Listener } from "../transport/stream.ts";
 
 /**
@@ -29,6 +31,6 @@ export function readAdvertised(setting: string): HostPort | undefined {
   if (found !== undefined && !isAnywhere(found.host)) return found;
   throw new SettingError(
     "clientAddress",
-    `${JSON.stringify(text)} is not an address that clients can connect to: give host:port, as in 203.0.113.5:6379, or only the host`,
+    `${shownText(text)} is not an address that clients can connect to: give host:port, as in 203.0.113.5:6379, or only the host`,
   );
 }

@@ -1,6 +1,8 @@
 /** Parses the setting `gossipJsonPeers`, a comma-separated list of addresses. */
+
 import { type HostPort, parseAddress } from "../base/host-port.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import { shownText } from "../base/shown-text.ts";
 
 /** Throws SettingError if an item is not an address that can be connected to. */
 export function readGossipPeers(text: string): readonly HostPort[] {
@@ -10,7 +12,7 @@ export function readGossipPeers(text: string): readonly HostPort[] {
     if (address !== undefined && address.port !== 0) return address;
     throw new SettingError(
       "gossipJsonPeers",
-      `${JSON.stringify(name)} is not an address: give host:port, as in 127.0.0.1:8103, and separate several by commas`,
+      `${shownText(name)} is not an address: give host:port, as in 127.0.0.1:8103, and separate several by commas`,
     );
   });
 }

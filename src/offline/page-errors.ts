@@ -1,6 +1,8 @@
 /** Errors that several parts of an offline page create, and their form in the store. */
+
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1 } from "../base/latin1.ts";
+import { quotedText } from "../base/shown-text.ts";
 
 /** An error in a form that structuredClone() preserves. */
 export interface PlainError {
@@ -15,7 +17,7 @@ export const revivedError = ({ code, message }: PlainError): RingletError =>
 
 /** Quotes the start of a key or word that has one character per byte. */
 export const shown = (word: string): string =>
-  JSON.stringify(UTF8.decode(fromLatin1(word.slice(0, 100))));
+  quotedText(UTF8.decode(fromLatin1(word.slice(0, 100))));
 
 const UTF8 = new TextDecoder();
 

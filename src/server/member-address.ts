@@ -2,6 +2,7 @@
 
 import { RingletError } from "../base/errors.ts";
 import { parseHostPort } from "../base/host-port.ts";
+import { shownText } from "../base/shown-text.ts";
 import type { JoinOptions } from "../ring/membership/plans.ts";
 import { checkName } from "../ring/placement/topology.ts";
 import { CommandError } from "../store/command.ts";
@@ -14,7 +15,7 @@ export function parseMemberAddress(text: string): JoinOptions {
   const address = host === undefined ? undefined : parseHostPort(`${host}:${port}`);
   if (address === undefined || address.port === 0) {
     throw new CommandError(
-      `ERR ${JSON.stringify(text)} is not a valid member address: use host:port, host:port:rack or host:port:rack:datacenter`,
+      `ERR ${shownText(text)} is not a valid member address: use host:port, host:port:rack or host:port:rack:datacenter`,
     );
   }
   return {

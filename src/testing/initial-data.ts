@@ -1,6 +1,8 @@
 /** Converts the `data` option, which ioredis-mock introduced, to commands. */
+
 import { types } from "node:util";
 import { RingletError } from "../base/errors.ts";
+import { quotedText } from "../base/shown-text.ts";
 import type { Words } from "./test-node.ts";
 
 /**
@@ -53,6 +55,6 @@ function storableValue(key: string, value: unknown): string | Uint8Array {
   if (["string", "number", "bigint", "boolean"].includes(typeof value)) return String(value);
   throw new RingletError(
     "BAD_ARGUMENT",
-    `the option data has a value for ${JSON.stringify(key)} that Redis cannot store, so no key was written: use strings, numbers or Buffers, alone or in an array, Set, Map or object`,
+    `the option data has a value for ${quotedText(key)} that Redis cannot store, so no key was written: use strings, numbers or Buffers, alone or in an array, Set, Map or object`,
   );
 }

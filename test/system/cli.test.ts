@@ -100,7 +100,7 @@ describe("ringlet serve", () => {
   it("prints that it is ready, and suggests a command", async () => {
     const node = await startNode();
     expect(node.stdout).toBe(
-      `ringlet ${RINGLET_VERSION} ready on 127.0.0.1:${node.port}, embedded store. Try: npx ringlet cli -h 127.0.0.1 -p ${node.port} ping\nReady to accept connections\n`,
+      `ringlet ${RINGLET_VERSION} ready on 127.0.0.1:${node.port}, embedded store, data in memory only. Try: npx ringlet cli -h 127.0.0.1 -p ${node.port} ping\nReady to accept connections\n`,
     );
     expect(await ask(node.port, "PING", "QUIT")).toBe("+PONG\r\n+OK\r\n");
   });

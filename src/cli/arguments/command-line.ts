@@ -3,6 +3,7 @@
 import { parseArgs } from "node:util";
 import { nearest } from "../../base/nearest.ts";
 import { type Flag, usageOf } from "../../base/settings/flag.ts";
+import { escapeHidden, withoutPasswords } from "../../base/shown-text.ts";
 import { CONF_FILE_NAME, DIRECTIVES, takeDirectives } from "../serve/redis-flags.ts";
 import { COMMAND_NAMES, COMMANDS, type Command, type CommandName } from "./commands.ts";
 import { UsageError } from "./given.ts";
@@ -112,8 +113,12 @@ export function readCommandLine(written: readonly string[]): CommandLine {
     }
     const mayBeFile =
       command === "serve" && !flags.has("conf-file") && before?.kind === "positional";
-    const hint = mayBeFile ? `. If it is a configuration file, write ./${unexpected}` : "";
-    throw new UsageError(`${unexpected} is not expected here: values follow their flags${hint}`);
+    const hint = mayBeFile
+      ? `. If it is a configuration file, write ./${shownWord(unexpected)}`
+      : "";
+    throw new UsageError(
+      `${shownWord(unexpected)} is not expected here: values follow their flags${hint}`,
+    );
   }
   const hasNoAction = runsWithoutAction === true && action === "";
   if (actions.length > 0 && !actions.includes(action) && !hasNoAction) {
@@ -168,7 +173,7 @@ function commandOf(word: string): CommandName {
   const withFile = CONF_FILE_NAME.test(word) ? `ringlet serve ${word}` : undefined;
   const near = called ?? withFile ?? nearest(word, COMMAND_NAMES);
   throw new UsageError(
-    `there is no command ${word}.${didYouMean(near)} There are ${COMMAND_NAMES.join(", ")} (see ringlet --help)`,
+    `there is no command ${shownWord(word)}.${didYouMean(near)} There are ${COMMAND_NAMES.join(", ")} (see ringlet --help)`,
   );
 }
 
@@ -177,8 +182,10 @@ function wrongAction(command: CommandName, actions: readonly string[], action: s
   if (action === "") return `ringlet ${command} needs one of ${all}`;
   const near = nearest(action, actions);
   const meant = didYouMean(near && `ringlet ${command} ${near}`);
-  return `there is no ringlet ${command} ${action}.${meant} There are ${all}`;
+  return `there is no ringlet ${command} ${shownWord(action)}.${meant} There are ${all}`;
 }
+
+const shownWord = (word: string): string => escapeHidden(withoutPasswords(word));
 
 const didYouMean = (near: string | undefined): string =>
   near === undefined ? "" : ` Did you mean ${near}?`;
@@ -215,7 +222,7 @@ function readOption(
  */
 function unknownFlag(written: string, name: string, command: CommandName): string {
   if (name === "bucket-key") {
-    return `there is no flag ${written}, because other users can read the arguments of a process: set RINGLET_BUCKET_KEY`;
+    return `there is no flag ${shownWord(written)}, because other users can read the arguments of a process: set RINGLET_BUCKET_KEY`;
   }
   const near = nearestFlag(name, COMMANDS[command].flags);
   const others = COMMAND_NAMES.filter((known) =>
@@ -225,9 +232,10 @@ function unknownFlag(written: string, name: string, command: CommandName): strin
   const other = others.find((known) => known !== "cli") ?? others[0];
   const isLong = "first" in COMMANDS[command];
   const list = `ringlet ${command} --help${isLong ? " all" : ""} lists all flags`;
-  if (near !== undefined) return `there is no flag ${written}. Did you mean --${near}? ${list}`;
+  if (near !== undefined)
+    return `there is no flag ${shownWord(written)}. Did you mean --${near}? ${list}`;
   const where = other === undefined ? "" : ` for ringlet ${command}, but for ringlet ${other}`;
-  return `there is no flag ${written}${where}. ${list}`;
+  return `there is no flag ${shownWord(written)}${where}. ${list}`;
 }
 
 /** Returns the flag that the user most likely meant, or undefined if no flag is close. */

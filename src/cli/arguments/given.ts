@@ -3,6 +3,7 @@
 import { type HostPort, parseAddress } from "../../base/host-port.ts";
 import { nearestOf } from "../../base/nearest.ts";
 import { type Flag, variableOf } from "../../base/settings/flag.ts";
+import { shownText } from "../../base/shown-text.ts";
 
 /**
  * Thrown for an invalid command line or environment variable. The message is one line that says
@@ -87,11 +88,5 @@ export function readNumber({ from, value }: Given, min: number, max: number): nu
   );
 }
 
-/**
- * Quotes a user's value for a one-line message, truncated to 80 characters and without the
- * credentials of a URL.
- */
-export function quote(value: string): string {
-  const shown = value.replace(/:\/\/.*@/s, "://***@");
-  return JSON.stringify(shown.length > 80 ? `${shown.slice(0, 80)}…` : shown);
-}
+/** Quotes the value of a flag or variable for a message. */
+export const quote = shownText;

@@ -187,10 +187,18 @@ const unquoted = (value: string): string => value.trim().replace(/^(["'])(.*)\1$
 const parseHostOrPort = (text: string, defaultPort: number): HostPort | undefined =>
   /^\d+$/.test(text) ? parseHost(`:${text}`, 0) : parseHost(text, defaultPort);
 
+/** Matches the form of StackExchange.Redis and Azure, which could pass for a host or a path. */
+const CONNECTION_STRING = /^(?![\w+]+:\/\/[^/]*@)(?:.*[,;]\s*)?(?:password|pwd|ssl)\s*=/is;
+
 function parseNode({ from, value }: Given, defaultPort: number): NamedNode {
   const text = unquoted(value);
   const refuse = (advice: string) =>
     new UsageError(`${from} cannot be ${quote(withoutSecrets(text))}: ${advice}`);
+  if (CONNECTION_STRING.test(text)) {
+    throw refuse(
+      "write a connection string as a URL: redis://:password@host:port, or rediss:// with TLS",
+    );
+  }
   const scheme = NODE_SCHEME.exec(text);
   if (scheme !== null) {
     return parseUrl(scheme[1]!.toLowerCase(), text.slice(scheme[0].length), refuse);
@@ -288,7 +296,8 @@ function parseHost(text: string, defaultPort: number): HostPort | undefined {
 }
 
 /** Hides the parts of an invalid address that may hold a password. */
-function withoutSecrets(text: string): string {
+function withoutSecrets(given: string): string {
+  const text = given.replace(/^([^,;@]*[,;]).*=.*/s, "$1***");
   const scheme = /^[\w+]+:\/\//.exec(text)?.[0] ?? "";
   const rest = text.slice(scheme.length);
   if (rest.includes("?")) return `${scheme}***`;

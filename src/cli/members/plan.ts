@@ -146,7 +146,7 @@ export class MachinePlan {
         members: String(this.machine.members),
         memberPort: this.#firstPort,
         ...(this.firstSentinelPort && { sentinelPort: this.firstSentinelPort + index }),
-        dataFolder: folder,
+        ...(folder !== "" && { dataFolder: folder }),
         clientAddress: this.#advertisedBy(index),
       },
       confFile: confFile && {

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import type { Logger as Pino } from "pino";
 import { LOG_LEVELS, type Logger, type LogLevel } from "../../base/logger.ts";
+import { escapeHidden } from "../../base/shown-text.ts";
 import { hasFreeDescriptors } from "../../runtime/node/descriptors/probe.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { CannotServeError } from "../refusals.ts";
@@ -40,15 +41,17 @@ export function openLog(level: LogLevel, file?: string, common: object | null = 
   let wanted = level;
   let opened: Pino | undefined;
   const output = outputTo(file ?? "/dev/stderr");
+  // JSON allows characters that control a terminal, and a key may contain them.
+  const write = (line: string) => output.write(`${escapeHidden(line.trimEnd())}\n`);
   const say =
     (kind: Exclude<LogLevel, "silent">): Logger["info"] =>
     (msg, fields = {}) => {
       if (LOG_LEVELS.indexOf(kind) < LOG_LEVELS.indexOf(wanted)) return;
       // Load pino with the first log line, so that a node that logs nothing starts faster.
-      opened ??= openPino(wanted, common, output);
+      opened ??= openPino(wanted, common, { write });
       if (opened !== undefined) return opened[kind](fields, msg);
       const line = { level: kind, time: new Date(), ...common, ...fields, msg };
-      output.write(`${JSON.stringify(line)}\n`);
+      write(JSON.stringify(line));
     };
   output.onDropped = (lines) =>
     say("warn")("Log lines were dropped, because the log could not be written.", { lines });
@@ -68,7 +71,11 @@ export function openLog(level: LogLevel, file?: string, common: object | null = 
 }
 
 /** Returns undefined if pino cannot be loaded now. */
-function openPino(level: LogLevel, base: object | null, output: Output): Pino | undefined {
+function openPino(
+  level: LogLevel,
+  base: object | null,
+  output: Pick<Output, "write">,
+): Pino | undefined {
   if (!hasFreeDescriptors()) return undefined;
   try {
     const { pino } = createRequire(import.meta.url)("pino") as typeof import("pino");

@@ -1,6 +1,8 @@
 // Formats the lines that `ringlet serve` prints when it accepts clients.
 
+import { resolve } from "node:path";
 import { formatHostPort, reachableHost } from "../../base/host-port.ts";
+import { escapeHidden, withoutPasswords } from "../../base/shown-text.ts";
 import { RINGLET_VERSION } from "../../base/version.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
 import type { Node } from "../../runtime/node/create-node.ts";
@@ -42,7 +44,7 @@ export function readyLine(
       : `, Sentinel on ${formatHostPort(node.sentinelAddress)}`;
   const socket = unixSocket && ports.length > 0 ? `, Unix socket ${unixSocket.path}` : "";
   const logFile = options.logFile === undefined ? "" : `, log in ${options.logFile}`;
-  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${store}${tlsPort}${sentinel}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n${REDIS_READY}\n`;
+  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${store}${placeOfData(options)}${tlsPort}${sentinel}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n${REDIS_READY}\n`;
 }
 
 /** Test launchers, such as Testcontainers, wait for these words of redis-server. */
@@ -72,6 +74,15 @@ function tlsFlagsOf({
   if (tlsCertFile === "") return "";
   const own = tlsAuthClients === "yes" ? " --cert <file> --key <file>" : "";
   return ` --tls --cacert <file>${own}`;
+}
+
+/** In proxy mode, the line already names the backend. */
+function placeOfData({ backend, settings: { dataFolder, bucket } }: ServeOptions): string {
+  if (backend !== undefined) return "";
+  // The query of the URL can hold the address of the store, with credentials.
+  const url = bucket && withoutPasswords(bucket.trim().replace(/\?.*/s, ""));
+  if (!dataFolder) return url ? `, data in ${escapeHidden(url)}` : ", data in memory only";
+  return escapeHidden(`, data in ${resolve(dataFolder)}${url ? `, backup in ${url}` : ""}`);
 }
 
 function storeOf({ backend }: ServeOptions): string {

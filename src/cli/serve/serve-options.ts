@@ -123,7 +123,8 @@ export function readServe(
   const bucketKey = given.variable(KEY_VARIABLE)?.value;
   const settings = {
     ...imageDefaults,
-    // The node warns of an empty URL.
+    // The node warns of an empty path or URL.
+    ...(given.hasEmptyVariable("data") && { dataFolder: "" }),
     ...(given.hasEmptyVariable("bucket") && { bucket: "" }),
     ...loaded.settings,
     ...(bucketKey !== undefined && { bucketKey }),

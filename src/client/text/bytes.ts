@@ -2,15 +2,13 @@
 // and `ringlet cli` hold bytes in strings with one character per byte.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { HIDDEN } from "../../base/shown-text.ts";
 
 export type Bytes = string;
 
 export const bytesOf = (text: string): Bytes => latin1(new TextEncoder().encode(text));
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-/** Control characters, invisible ones, and those that change the direction of text. */
-const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
 const ESCAPES: ReadonlyMap<string, string> = new Map([
   ["n", "\n"],

@@ -1,6 +1,7 @@
 // HTTP endpoints for the cluster-wide map: read the whole map, read one key, or delete a key.
 
 import { RingletError } from "../../base/errors.ts";
+import { quotedText } from "../../base/shown-text.ts";
 import type { MapEntry } from "../../gossip/map-entry.ts";
 import { DELETE, type Page, READ_METHODS, type StatsSource } from "./page.ts";
 import { json, text } from "./responses.ts";
@@ -55,11 +56,11 @@ function answerKey(
   if (key === undefined) return text(400, "The key is not text in UTF-8, encoded for a URL.\n");
   const entry = map.newest(key);
   const isThere = entry !== undefined && !entry.isDeleted;
-  if (!isThere) return text(404, `The map has no key ${JSON.stringify(key)} here.\n`);
+  if (!isThere) return text(404, `The map has no key ${quotedText(key)} here.\n`);
   if (method !== DELETE) return json(describeEntry(entry));
   try {
     map.delete(key);
-    return text(200, `Deleted ${JSON.stringify(key)}.\n`);
+    return text(200, `Deleted ${quotedText(key)}.\n`);
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
     return text(409, `${error.code}: ${error.message}\n`);

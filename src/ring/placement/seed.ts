@@ -3,7 +3,9 @@
  * IPv6 address is written in brackets, and tokens are separated by commas. An optional name after a
  * space is ignored.
  */
+
 import { RingletError } from "../../base/errors.ts";
+import { shownText } from "../../base/shown-text.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
 
 /** A member as described by its seed. */
@@ -58,7 +60,5 @@ export function splitSeeds(text: string): string[] {
   return seeds;
 }
 
-/** Formats a user's text for a message: quoted, on one line, and truncated. */
-export function shown(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
-}
+/** Formats a user's text for a message. */
+export const shown = shownText;

@@ -29,7 +29,7 @@ import { limitToContainer, loadBytesFor, warnOfContainerMemory } from "./contain
 import { fitMaxClients } from "./descriptors/max-clients.ts";
 import { declareNeeds } from "./descriptors/needs.ts";
 import { hasFreeDescriptors } from "./descriptors/probe.ts";
-import { warnOfEmptyBucket } from "./empty-bucket.ts";
+import { warnOfEmptyStorage } from "./empty-storage.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { withClientAddress } from "./net/client-address.ts";
@@ -84,7 +84,7 @@ export async function readCreateOptions(
     options?.confFile === undefined && !hasRedisOptions(options)
       ? { ...readNodeOptions(options), confFile, isCommand }
       : (await import("./files/conf-file-options.ts")).readWithConfFile(options);
-  warnOfEmptyBucket(options, given);
+  warnOfEmptyStorage(options, given);
   return given;
 }
 

@@ -14,7 +14,7 @@ import { certificateProblem } from "../../../server/certificate-status.ts";
 import type { ByteStream, Listener, RefusedStream } from "../../../transport/stream.ts";
 import { fitMaxClients } from "../descriptors/max-clients.ts";
 import { declareNeeds } from "../descriptors/needs.ts";
-import { warnOfEmptyBucket } from "../empty-bucket.ts";
+import { warnOfEmptyStorage } from "../empty-storage.ts";
 import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
 import { listenUnix } from "../net/unix-socket.ts";
@@ -58,7 +58,7 @@ export async function startInstance(
   isCommand = false,
 ): Promise<ClusterInstance> {
   const options = readInstanceOptions(given);
-  warnOfEmptyBucket(given, options.node);
+  warnOfEmptyStorage(given, options.node);
   return start({ ...options, node: { ...options.node, isCommand } });
 }
 
