@@ -51,7 +51,7 @@ const FIXED: readonly (readonly [name: string, value: string, why: string])[] = 
   ["daemonize", "no", "can't set immutable config: a node always runs in the foreground"],
   ["hz", "10", "background work runs 10 times a second while there is any"],
   ["maxmemory-samples", "10", "eviction always compares 10 keys"],
-  ["maxmemory-clients", "0", "limit clients with client-output-buffer-limit instead"],
+  ["maxmemory-clients", "0", "limit the memory of all clients with in-flight-budget instead"],
   ["activedefrag", "no", "memory is always compacted during writes, so there is nothing to enable"],
   [
     "lazyfree-lazy-eviction",
