@@ -41,8 +41,8 @@ const run = async (node: Node, ...lines: string[]) => {
   return node;
 };
 
-async function startRingOfOne(): Promise<Node> {
-  const node = (await startRing(places(1))).node(0);
+async function startSmallRing(): Promise<Node> {
+  const node = (await startRing(places(2))).node(0);
   await until(() => ask(node, "MDIGEST", "k").then(Boolean, () => false));
   return node;
 }
@@ -79,7 +79,7 @@ const RENAMED = join(
 );
 const TARGETS = {
   standalone: () => startNode(),
-  ring: startRingOfOne,
+  ring: startSmallRing,
   strict: () => startNode({ strict: "all" }),
 };
 
@@ -105,7 +105,7 @@ it.each(Object.entries(TARGETS).slice(0, breadth(2, 3)))(
 
 describe("an export", () => {
   it("fails for a merge state that has the right digest, but that a kernel refuses", async () => {
-    const node = await run(await startRingOfOne(), "SADD victim a b", "SET other 1");
+    const node = await run(await startSmallRing(), "SADD victim a b", "SET other 1");
     sendFrames((frame, key) => {
       if (key === "victim") view(decodeWrite(frame).value).setUint16(STATE_AT.reserved, 1);
       return [frame];
@@ -147,7 +147,7 @@ describe("a key that cannot be read", () => {
   const valueAt = 28 + "victim".length;
   const DAMAGES = {
     "an invalid merge state": [
-      startRingOfOne,
+      startSmallRing,
       ["SADD", "victim", "a"],
       editingFrames(
         "victim",
@@ -232,7 +232,7 @@ describe("a file without digests", () => {
 
   it.each([
     ["plain records", () => startNode()],
-    ["merge states", startRingOfOne],
+    ["merge states", startSmallRing],
     ["commands", () => startNode({ entropyFormat: "commands" })],
   ])("of %s is read back, with all types", async (_, start) => {
     const source = await start();
