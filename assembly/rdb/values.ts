@@ -2,7 +2,7 @@
 // a string, one element, or one packed string. Its functions return false if the step has failed.
 
 import { DIGEST_TAG } from "../generated/digests";
-import { writeDecimal } from "../kernel/decimal";
+import { DECIMAL, parseDecimal, parsedDecimal, READ_AS_VALUE, writeDecimal } from "../kernel/decimal";
 import {
   addBytes,
   beginElement,
@@ -165,8 +165,6 @@ function readElement(): bool {
 }
 
 function readPack(): bool {
-  // Only the host converts the text of a score to a number.
-  if (digests && adding == ZADD) return false;
   if (!readString(firstScratch) || !openPack(packKind, text, textLength)) return false;
   while (hasItem()) {
     if (!nextItem(firstDigits)) return false;
@@ -175,10 +173,23 @@ function readPack(): bool {
     if (adding != HSET && adding != ZADD) addElement(name, nameLength);
     else if (!nextItem(secondDigits)) return false;
     else if (adding == HSET) addField(name, nameLength, item, itemLength);
-    else if (isPlainScore(item, itemLength)) addMember(name, nameLength, item, itemLength);
-    else return false;
+    else if (!isPlainScore(item, itemLength)) return false;
+    else {
+      if (digests) digestName(DIGEST_TAG.scoredMember, scoreDetail(itemScore()), name, nameLength);
+      addMember(name, nameLength, item, itemLength);
+    }
   }
   return true;
+}
+
+// @ts-expect-error: decorator
+@external("host", "readScore")
+declare function readScoreInHost(at: u32, length: u32): f64;
+
+/** Converts the current item, which is a plain score. The host converts those with many digits. */
+function itemScore(): f64 {
+  const isParsed = parseDecimal(item, itemLength, READ_AS_VALUE) == DECIMAL;
+  return isParsed ? parsedDecimal : readScoreInHost(item, itemLength);
 }
 
 function digestName(tag: u32, detail: u64, name: u32, nameLength: u32): void {

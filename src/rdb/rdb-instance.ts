@@ -1,6 +1,7 @@
 // Creates instances of rdb.wasm (see assembly/rdb/), and describes the exports that writers use.
 
 import { RingletError } from "../base/errors.ts";
+import { latin1 } from "../base/latin1.ts";
 
 type Values = "input" | "output" | "key" | "MAX_KEY_BYTES" | "encodedIndex" | "readKeyList";
 
@@ -20,7 +21,13 @@ export interface EncoderExports extends Readonly<Record<Values, { readonly value
 export function newRdbInstance<Exports>(module: WebAssembly.Module): Exports {
   let cause: unknown;
   try {
-    const { exports } = new WebAssembly.Instance(module);
+    let bytes: Uint8Array | undefined;
+    const readScore = (at: number, length: number): number => {
+      // The memory does not grow after reserve().
+      bytes ??= new Uint8Array((exports.memory as WebAssembly.Memory).buffer);
+      return Number(latin1(bytes, at, length));
+    };
+    const { exports } = new WebAssembly.Instance(module, { host: { readScore } });
     if ((exports.reserve as () => number)() !== 0) return exports as Exports;
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;

@@ -10,6 +10,7 @@ import { concat } from "../../codec/concat.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { decodeDigest, isSameKey, type KeyDigest } from "../../digest/key-digest.ts";
 import type { Unverified } from "../../digest/verification.ts";
+import { view } from "../../link/frame.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { readLoggedCommands } from "../aof/logged-commands.ts";
@@ -148,7 +149,7 @@ export class ReadBack {
     const others: number[] = [];
     for (let index = 0; index < count; index++) {
       const item = items[index];
-      const isEqual = item?.type === "bulk" && matches(item.bytes, 0, entries, index);
+      const isEqual = item?.type === "bulk" && matches(view(item.bytes), 0, view(entries), index);
       if (!isEqual) others.push(index);
     }
     this.verified += count - others.length;
@@ -158,7 +159,7 @@ export class ReadBack {
   #suspect(request: Request, items: readonly RespValue[], indexes: readonly number[]): void {
     const { database, from, bytes, entries, fieldExpiries } = request;
     const { command } = [...readLoggedCommands(RdbInput.of(bytes))][0]!;
-    const view = new DataView(entries.buffer);
+    const data = view(entries);
     const found = items.map((item) => (item.type === "bulk" ? decodeDigest(item.bytes) : null));
     const differing = new Set(indexes);
     const keys = command.slice(1);
@@ -167,8 +168,8 @@ export class ReadBack {
     for (const index of indexes) {
       const at = index * READ_KEY_AT.next;
       const expected = {
-        digest: view.getBigUint64(at + READ_KEY_AT.digest, true),
-        expiry: view.getBigUint64(at + READ_KEY_AT.expiry, true),
+        digest: data.getBigUint64(at + READ_KEY_AT.digest, true),
+        expiry: data.getBigUint64(at + READ_KEY_AT.expiry, true),
         fieldExpiry: fieldExpiries.get(at) ?? 0,
       };
       const first = found[index];
@@ -187,10 +188,12 @@ function lengthIfEqual(bytes: Uint8Array, start: number, entries: Uint8Array): n
   const head = fromLatin1(`*${count}\r\n`);
   const length = head.length + count * ITEM_BYTES;
   if (start + length > bytes.length || !startsWith(bytes, start, head)) return 0;
+  const [found, expected] = [view(bytes), view(entries)];
+  // The first four bytes of an item have its length.
+  const itemHead = view(ITEM_HEAD).getInt32(0);
   for (let index = 0, at = start + head.length; index < count; index++, at += ITEM_BYTES) {
-    const isEqual =
-      startsWith(bytes, at, ITEM_HEAD) && matches(bytes, at + ITEM_HEAD.length, entries, index);
-    if (!isEqual) return 0;
+    if (found.getInt32(at) !== itemHead || !matches(found, at + ITEM_HEAD.length, expected, index))
+      return 0;
   }
   return length;
 }
@@ -201,9 +204,9 @@ function startsWith(bytes: Uint8Array, start: number, head: Uint8Array): boolean
 }
 
 /** Compares the item at the offset `item` with an entry. */
-function matches(bytes: Uint8Array, item: number, entries: Uint8Array, index: number): boolean {
+function matches(bytes: DataView, item: number, entries: DataView, index: number): boolean {
   const start = index * READ_KEY_AT.next;
-  for (let at = 0; at < COMPARED_BYTES; at++)
-    if (bytes[item + at] !== entries[start + at]) return false;
+  for (let at = 0; at < COMPARED_BYTES; at += 4)
+    if (bytes.getInt32(item + at, true) !== entries.getInt32(start + at, true)) return false;
   return true;
 }

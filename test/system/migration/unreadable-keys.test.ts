@@ -33,6 +33,18 @@ it("a file without digests is read back, and a key that arrives damaged is named
   );
 });
 
+it("the scores of a packed sorted set are read back exactly", async () => {
+  const scores = ["-0", "7", "0.1", "0.10000000000000001", "9007199254740993", "1.5e-07", "inf"];
+  const item = (value: string) =>
+    String.fromCharCode(0x80 | value.length) + value + String.fromCharCode(value.length + 1);
+  const sets = scores.map((score) => {
+    const items = `${item("m")}${item(score)}\xff`;
+    return `\x11${text(score)}${text(`${String.fromCharCode(6 + items.length)}\0\0\0\x02\0${items}`)}`;
+  });
+  const summary = await importInto(await startStandalone(), fileWith(sets.join("")));
+  expect(summary).toContain("; verified 9 keys against the file");
+});
+
 it.each([
   ["a listpack", `${EXPIRY}\x10${text("victim")}${text("no listpack")}`],
   ["a node of a list", `\x12${text("victim")}\x02\x02${text("no listpack")}\x01${text("plain")}`],
