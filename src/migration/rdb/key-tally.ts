@@ -11,7 +11,7 @@ export interface FileCounts {
 }
 
 /** The approximate maximum number of samples. */
-const MAX_SAMPLES = 5000;
+const MAX_SAMPLES = 2000;
 
 export class KeyTally {
   readonly databases = new Map<number, FileCounts>();

@@ -1,14 +1,17 @@
 // Checks that the records or commands of a stream decode to the keys that its digests describe.
 
 import { latin1 } from "../../base/latin1.ts";
+import { KIND } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
-import { FRAME_AT } from "../../base/layouts/frames.ts";
+import { FRAME_AT, FRAME_BYTES } from "../../base/layouts/frames.ts";
+import { u32At } from "../../base/little-endian.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
 import type { RespRequestFace } from "../../codec/resp-request.ts";
 import { isSameKey as isSameDigest, type KeyDigest } from "../../digest/key-digest.ts";
 import type { Verification } from "../../digest/verification.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
 import { isHeader, isStoredElement } from "../../store/bloom/elements.ts";
+import { hasElements } from "../../store/replication/element-frames.ts";
 import { kindOf } from "../any-snapshot.ts";
 import type { PlainElement } from "../collection-elements.ts";
 import { isSameKey, writeOf } from "../collection-slices.ts";
@@ -31,6 +34,7 @@ import {
   readFrames,
   readMarkedFrames,
 } from "../snapshot-body.ts";
+import { readingKey } from "../unreadable-key.ts";
 import { CommandDigest } from "./command-digest.ts";
 import { GroupSum } from "./group-sum.ts";
 import { elementsOf, RecordDigest } from "./record-digest.ts";
@@ -39,7 +43,7 @@ type Pause = () => Promise<void>;
 
 /** Sees the contents of a stream as they are checked. Its methods may throw EntropyError. */
 export interface StreamObserver {
-  /** `anyState` is hasMergeStates() of the stream. */
+  /** Sees each record that its digest does not validate fully. `anyState` is hasMergeStates(). */
   record(frame: Uint8Array, anyState: boolean): void;
   command(name: string, command: Command): void;
   digests(mark: DigestsMark): void;
@@ -170,7 +174,7 @@ class RecordCheck {
     let count = 0;
     for await (const frames of readMarkedFrames(this.#stream)) {
       for (const frame of observer ? frames : []) {
-        if (!isMark(frame)) observer!.record(frame, anyState);
+        if (hasKernelRules(frame)) observer!.record(frame, anyState);
       }
       if (this.#filterHeaders === undefined && checkingRecords(() => frames.some(isOfFilter)))
         this.#filterHeaders = await filterHeadersIn(this.#stream);
@@ -219,7 +223,7 @@ class RecordCheck {
     else if (value !== undefined) {
       const write = decodeWrite(frame);
       value.digest ??= this.#newDigest(write, value.time);
-      value.digest.add(frame, write);
+      readingKey(write, () => value.digest!.add(frame, write));
     } else if (this.#waiting.push(frame) >= MAX_WAITING_KEYS) this.#digestWaiting(0);
   }
 
@@ -232,7 +236,7 @@ class RecordCheck {
     let digest: RecordDigest | undefined;
     for (const [at, write] of writes.entries()) {
       digest ??= this.#newDigest(write, time);
-      digest.add(frames[at]!, write);
+      readingKey(write, () => digest!.add(frames[at]!, write));
       // A merge state with long tombstones can have several frames.
       if ((write.flags & FRAME_FLAG.object) !== 0 && isSameKey(write, writes[at + 1])) continue;
       keys.add(write.database, write.key, digest.finish());
@@ -246,6 +250,13 @@ class RecordCheck {
 }
 
 export const placeOf = ({ database, key }: WriteFrame): string => `${database} ${latin1(key)}`;
+
+/** Returns true for a merge state or a stream. A digest decodes other records as a receiver does. */
+const hasKernelRules = (frame: Uint8Array): boolean =>
+  frame[FRAME_AT.type] === FRAME.write &&
+  (frame[FRAME_AT.flags]! & FRAME_FLAG.object) !== 0 &&
+  (!hasElements(frame) ||
+    frame[FRAME_BYTES.key + u32At(frame, FRAME_AT.keyLength)] === KIND.stream);
 
 const isOfFilter = (frame: Uint8Array): boolean =>
   (frame[FRAME_AT.flags]! & FRAME_FLAG.object) !== 0 && writeOf(frame)?.value[0] === FILTER.kind;
