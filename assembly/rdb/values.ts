@@ -2,7 +2,13 @@
 // a string, one element, or one packed string. Its functions return false if the step has failed.
 
 import { DIGEST_TAG } from "../generated/digests";
-import { DECIMAL, parseDecimal, parsedDecimal, READ_AS_VALUE, writeDecimal } from "../kernel/decimal";
+import {
+  DECIMAL,
+  parseDecimal,
+  parsedDecimal,
+  READ_AS_VALUE,
+  writeDecimal,
+} from "../kernel/decimal";
 import {
   addBytes,
   beginElement,
