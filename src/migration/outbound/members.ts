@@ -61,6 +61,9 @@ export class Route {
     }
     const members = cluster?.members ?? [];
     this.#identities = new Set(members.map(identityOf));
-    this.#others = members.flatMap((member) => clientAddressOf(member) ?? []);
+    const given = this.address === undefined && cluster !== undefined && selfOf(cluster);
+    this.#others = members
+      .filter((member) => member !== given)
+      .flatMap((member) => clientAddressOf(member) ?? []);
   }
 }

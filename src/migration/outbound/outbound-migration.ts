@@ -174,6 +174,7 @@ export class OutboundMigration {
     }
     this.#parts.progress.show(() => this.#detail());
     if (this.#sourceLoss !== undefined) {
+      this.#targetOutages.end();
       const outcome = this.#serveWithoutSource(this.#sourceLoss);
       if (outcome !== undefined) return outcome;
       await this.#reconnectSource();
@@ -186,7 +187,7 @@ export class OutboundMigration {
       return undefined;
     }
     const outcome = await this.#serveRequest();
-    if (outcome === undefined && this.#lag < SCANNED_KEYS) await sleep(ROUND_MS);
+    if (outcome === undefined) await sleep(ROUND_MS);
     return outcome;
   }
 

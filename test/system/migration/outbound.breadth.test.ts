@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { randomBytes } from "../../unfriendly-data.ts";
 import { loadPackage } from "../adapters/nodes.ts";
 import { Authority, testDirectory } from "../certificates.ts";
@@ -265,3 +266,36 @@ it("a database that is flushed all the time does not prevent the cut-over", asyn
   expect(await askMigration("cutover", target)).toMatch(VERIFIED);
   await expectEqual(source, target);
 });
+
+it("the cut-over also pauses the application that embeds the source", async () => {
+  const node = await createNode({ listen: `${HOST}:0` });
+  onTestFinished(() => node.close());
+  const target = await startStandalone();
+  let acknowledged = 0;
+  void (async () => {
+    for (;;)
+      [acknowledged] = await Promise.all([node.execute(["INCR", "count"]).then(Number), sleep(1)]);
+  })().catch(() => {});
+  await follow(node.address, target);
+  expect(await askMigration("cutover", target)).toMatch(VERIFIED);
+  await expectEqual(connect(node.address.port), target);
+  expect(Number(await target.client.get("count"))).toBe(acknowledged);
+});
+
+it("a migration leaves a frozen member, and cuts over with --one-server", async () => {
+  const flags = [...STRICT, "--one-server", "yes"];
+  const cluster = await startInProcess({ places: places(3), flags, processes: [0] });
+  await cluster.ready();
+  const [first, second] = cluster.members;
+  const [source, target] = [connect(second!.port), await startStandalone()];
+  const run = await follow(first!, target);
+  first!.pause();
+  const acknowledged = await startCounting(source, "count");
+  await run.shows("reconnecting");
+  await run.shows("reconnected to the source");
+  first!.goOn();
+  await cluster.ready();
+  expect(await askMigration("cutover", target)).toMatch(VERIFIED);
+  await expectEqual(source, target);
+  expect(Number(await target.client.get("count"))).toBe(acknowledged());
+}, 120_000);

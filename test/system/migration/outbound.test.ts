@@ -56,7 +56,7 @@ describe.for(SERVERS.slice(0, breadth(1, 2)))("%s", ([name, server]) => {
     to.cut();
     await run.shows("the target is available again");
     await stopLoad();
-    expect(await askMigration("status", target)).toMatch(/^following .*: lag \d+ keys/);
+    await expect.poll(() => askMigration("status", target)).toMatch(/^following .*: lag \d+ keys/);
     const acknowledged = await startCounting(source, "count");
     await client.zadd("ranks", 0, "last");
     expect(await askMigration("cutover", target)).toMatch(VERIFIED);
