@@ -2,7 +2,7 @@
 // from the stream, and so describe the file, not its source. A key gets no digest if its records or
 // commands alone do not show what it will be.
 
-import { sameBytes } from "../../base/same-bytes.ts";
+import { latin1 } from "../../base/latin1.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { KeyDigest } from "../../digest/key-digest.ts";
 import { FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
@@ -181,7 +181,8 @@ async function irregularKeys(codec: Codec, stream: StreamBytes): Promise<NamedKe
   const irregular = new NamedKeys();
   const known = newKeySet();
   let previous: KeyInDatabase | undefined;
-  let lastFields: Command = [];
+  /** The fields of the last HSET, or the IDs of a stream's entries so far. */
+  let elements = new Set<string>();
   for await (const batch of keyedCommands(codec, stream)) {
     for (const { name, command, place } of batch) {
       const isNext = isSameKey(previous, place) && name !== "del" && name !== "set";
@@ -190,18 +191,22 @@ async function irregularKeys(codec: Codec, stream: StreamBytes): Promise<NamedKe
         if (name === "select" || DEFINES.test(name)) continue;
         return undefined;
       }
-      if (name === "hset") lastFields = command;
+      if (!isNext && elements.size > 0) elements = new Set();
+      if (name === "xadd") elements.add(latin1(command[2]!));
+      else if (name === "hset") elements = fieldsOf(command);
       const isRepeated = !isNext && !known.add(place.database, place.key);
-      // CommandDigest needs the expiry of a field before the next HSET.
-      const isLate = name === "hpexpireat" && !hasField(lastFields, command[5]!);
-      if (isRepeated || isLate || name === "restore") irregular.add(place);
+      // CommandDigest needs the expiry of a field before the next HSET. Release 0.7.0 also claims
+      // the pending entries that have been deleted, which has no effect.
+      const isStray =
+        (name === "hpexpireat" || name === "xclaim") && !elements.has(latin1(command[5]!));
+      if (isRepeated || isStray || name === "restore") irregular.add(place);
     }
   }
   return irregular;
 }
 
-const hasField = (hset: Command, field: Uint8Array): boolean =>
-  hset.some((word, at) => at >= 2 && at % 2 === 0 && sameBytes(word, field));
+const fieldsOf = (hset: Command): Set<string> =>
+  new Set(hset.filter((_, at) => at >= 2 && at % 2 === 0).map((field) => latin1(field)));
 
 /** Yields the commands with their keys. `place` is undefined unless a command surely writes only that key. */
 async function* keyedCommands(codec: Codec, stream: StreamBytes) {

@@ -101,6 +101,16 @@ describe.each(["standalone", "strict", "ring"] as const)("an export in %s", (mod
     expect(existsSync(path)).toBe(false);
   });
 
+  if (mode === "ring")
+    it("only warns if the replicas have different counts", async () => {
+      const replies = (text: string) => text.replace('"keys":3', '"keys":4');
+      const relay = await relayTo(await filled(), { replies });
+      loseInListing("victim");
+      expect(await exportFrom(relay, newPath())).toContain(
+        "the replicas may differ from each other",
+      );
+    });
+
   it("says that the count is not verified if a client of another member writes", async () => {
     const node = await filled();
     whileExporting(() => open(2).pexpireat("lease", Number(LATER) + 1));

@@ -244,10 +244,14 @@ describe("a file without digests", () => {
     expect(summary).toContain(`; verified ${keys} keys ${AGAINST_FILE}`);
   });
 
-  it("does not count a key as verified whose commands are apart", async () => {
-    const commands = logOf("RPUSH list a", "SET text 1", "RPUSH list b");
+  it("has no digest for a key whose commands are apart, or claim a deleted entry", async () => {
+    const commands = logOf(
+      ...["RPUSH list a", "SET text 1", "RPUSH list b"],
+      ...["XADD jobs 2-0 f v", "XSETID jobs 2-0", "XGROUP CREATE jobs g 2-0"],
+      "XCLAIM jobs g c 0 1-0 TIME 1 RETRYCOUNT 1 JUSTID FORCE",
+    );
     expect(await importTo(await startNode(), await fileOf([Buffer.from(commands)]))).toContain(
-      "; verified 1 key against the file, 1 not verified (1 without a digest)",
+      "; verified 1 key against the file, 2 not verified (2 without a digest)",
     );
   });
 
