@@ -134,7 +134,7 @@ describe("an export with a small budget", () => {
     const source = await startSource();
     spyOnPause().mockResolvedValue(false);
     await part(source, "0", 0);
-    expect(await importedCopy(source)).toMatch(/^imported 3 keys.*not verified/);
+    expect(await importedCopy(source)).toMatch(/^imported 3 keys.*the file has no digests/);
   });
 });
 
