@@ -82,10 +82,12 @@ describe.concurrent.for(Object.entries(RUNTIMES))("in %s", ([, runtimeOf]) => {
     },
   );
 
-  it("exits although a handler uses the node in every round", async (context) => {
+  it("exits although handlers use the node or are slow in every round", async (context) => {
     const site = new Site(context);
     const program = `await getNode();
-      process.on("beforeExit", async () => (await getNode()).set("last", "write"));`;
+      process.on("beforeExit", async () => (await getNode()).set("last", "write"));
+      const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+      process.prependListener("beforeExit", block);`;
     const data = site.path("data");
     const app = start(site, { data }, program, runtimeOf(context, site));
     context.expect(await outcomeOf(app)).toEqual({ code: 0, stdout: "", stderr: "" });

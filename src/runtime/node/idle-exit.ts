@@ -43,9 +43,15 @@ export class IdleExit {
       const isUnused = wasBrief && this.holds.taken === takenBefore;
       const isRepeating = this.#briefRounds >= MAX_BRIEF_ROUNDS && this.holds.isEmpty;
       if (isUnused || isRepeating) this.#runTasks();
-      else this.#turnedAt = performance.now();
+      else if (this.#tasks.size !== 0) this.#awaitRound();
     });
   };
+
+  /** The time of handlers that ran before this one would make every round look long. */
+  #awaitRound(): void {
+    process.off("beforeExit", this.#round).prependListener("beforeExit", this.#round);
+    this.#turnedAt = performance.now();
+  }
 
   #runTasks(): void {
     for (const task of [...this.#tasks]) {
