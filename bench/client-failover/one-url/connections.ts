@@ -23,7 +23,7 @@ export interface Connection {
   /** Runs a command. The previous call must have returned. */
   call(command: string, ...args: string[]): Promise<unknown>;
   close(): void;
-  /** The times at which the library has dropped its connection because another member leads. */
+  /** The times at which the library has dropped a connection that worked, as when another member leads. */
   readonly switches?: readonly number[];
 }
 
@@ -50,8 +50,20 @@ function ioredis(folder: string, route: Route): Connection {
     "url" in route
       ? new Redis(route.url, IOREDIS.plain)
       : new Redis({ ...route, sentinelPassword: route.password, ...IOREDIS.sentinel });
-  client.on("error", () => {});
+  // ioredis 5 does not stop the timer of socketTimeout when a connection closes. The timer then drops
+  // the next connection, which is too young to have timed out, and a running command is sent again.
+  const switches: number[] = [];
+  let connectedAt = 0;
+  client.on("connect", () => {
+    connectedAt = performance.now();
+  });
+  client.on("error", ({ message }) => {
+    const now = performance.now();
+    const isYoung = now - connectedAt < IOREDIS.sentinel.socketTimeout;
+    if (isYoung && message.startsWith("Socket timeout")) switches.push(now);
+  });
   return {
+    switches,
     call: (command, ...args) => client.call(command, ...args),
     close: () => client.disconnect(),
   };
