@@ -117,7 +117,10 @@ function takeCensus(options: SnapshotOptions, parts: Parts): Promise<Census | un
   return withConnection(options, parts, async (node) => {
     // The snapshot itself reports a cluster that is unavailable, and does not wait for it.
     node.outages.maxMs = 0;
-    return (await node.hasBackend()) ? undefined : await censusBefore(node);
+    if (await node.hasBackend()) return undefined;
+    const census = await censusBefore(node);
+    // A ring member sends only its own keys, which only INFO counts.
+    return [...census.databases.values()].every(({ stored }) => stored) ? census : undefined;
   }).catch((error: unknown) => {
     if (hasCode(error, "RDB_REFUSED")) return undefined;
     throw error;

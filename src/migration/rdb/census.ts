@@ -4,6 +4,7 @@
 import { stringOf } from "../../codec/resp-value.ts";
 import type { ActivityReport } from "../../server/commands/ringlet/activity.ts";
 import { errorOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 /** The counts of INFO keyspace. They include expired keys that have not been deleted yet. */
@@ -30,8 +31,6 @@ export interface Census {
   readonly mayLag: boolean;
 }
 
-/** A ring has this many databases. INFO lists the further ones of other servers. */
-const RING_DATABASES = 16;
 const NO_KEYS: StoredCounts = { keys: 0, expires: 0, withFields: 0 };
 const KEYSPACE_LINE = /^db(\d+):keys=(\d+),expires=(\d+)(?:.*keys_with_volatile_items=(\d+))?/gm;
 
@@ -39,12 +38,12 @@ const KEYSPACE_LINE = /^db(\d+):keys=(\d+),expires=(\d+)(?:.*keys_with_volatile_
 export async function censusBefore(node: NodeConnection): Promise<Census> {
   const activity = await readActivity(node);
   // In a ring, other members may have keys in a database that is empty on this member.
-  const sizes = await readSizes(node, range(0, RING_DATABASES));
+  const sizes = await readSizes(node, range(0, DATABASES));
   const stored = await readStored(node);
-  // If INFO is disabled or forbidden, only SELECT can find the last database.
+  // Only other servers have more databases. Without INFO, only SELECT can find the last one.
   const further = stored
-    ? [...stored.keys()].filter((database) => database >= RING_DATABASES)
-    : range(RING_DATABASES, Number.POSITIVE_INFINITY);
+    ? [...stored.keys()].filter((database) => database >= DATABASES)
+    : range(DATABASES, Number.POSITIVE_INFINITY);
   for (const [database, size] of await readSizes(node, further)) sizes.set(database, size);
   return { ...activity, databases: combined(sizes, stored) };
 }

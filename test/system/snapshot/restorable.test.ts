@@ -113,6 +113,14 @@ describe("an export", () => {
     await expectDiscarded(node, /^VERIFICATION_FAILED: the file could not be imported.*"victim"/);
   });
 
+  it("says that the keys are not counted if the user may not run INFO", async () => {
+    const node = await run(await startNode(), "SET key 1", "ACL SETUSER default -info");
+    const path = join(temporaryFolder(), "backup");
+    expect(
+      await runSnapshot("export", path, "--node", `${HOST}:${node.address.port}`, ...PLAIN),
+    ).toContain("; verified 1 key; the number of keys is not verified: the node has refused");
+  });
+
   it("fails for a command that no snapshot has", async () => {
     const node = await run(await startNode({ entropyFormat: "commands" }), "SET victim 1");
     const { translate } = RecordTranslator.prototype;
