@@ -19,6 +19,7 @@ fi
 
 part_quick() {
   step lint npm run --silent lint
+  step imports node tools/commit-imports.mjs "$PREVIOUS_RELEASE..HEAD"
   suite quick npm test --
 }
 
