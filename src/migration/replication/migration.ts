@@ -177,7 +177,7 @@ export class Migration implements Target {
       const what = marker.state === undefined ? "keys or functions" : "an earlier migration";
       throw new MigrationError(
         "MIGRATION_TARGET_NOT_EMPTY",
-        `the target at ${node.at} is not empty: it has ${what}. Nothing was changed. To delete all its data, add --replace`,
+        `the target at ${node.at} is not empty: it has ${what}. Nothing was changed. To delete all its data, add --replace. To copy out of this node instead, give it with --from`,
       );
     }
     await node.require("SELECT", 0);
