@@ -14,9 +14,9 @@ import { formatReply } from "./reply-format.ts";
 /** Options for scanKeys(). `timeoutMs` applies to each batch of keys. */
 export interface ScanKeysOptions extends ExecuteOptions {
   /** A glob-style pattern, as in SCAN. By default, all keys match. */
-  readonly match?: string | undefined;
+  readonly match?: string;
   /** Selects the keys that start with this text, in which no character has a special meaning. */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
   /** Selects the keys of one type, such as "hash", as TYPE names it. */
   readonly type?: string | undefined;
 }
@@ -59,6 +59,10 @@ export async function* scanKeys(
     given,
     readers,
   );
+  // A missing variable must not select all keys, because the caller's loop may delete them.
+  for (const [name, value] of Object.entries({ match, prefix })) {
+    if (Object.hasOwn(given, name)) readText(value, name);
+  }
   if (match !== undefined && prefix !== undefined) {
     throw badArgument("match and prefix exclude each other: put the prefix into the pattern");
   }
