@@ -30,7 +30,7 @@ export function limitDatabases(settings: Settings, mode: Mode, log: Logger): voi
   }
 }
 
-const afterRefusedSelect = (which: string): string =>
+export const afterRefusedSelect = (which: string): string =>
   `SELECT fails for a database ${which}. Clients such as ioredis then continue in database 0, where they share their keys, and where the FLUSHDB of one deletes the keys of all.`;
 
 function whyNoMore(settings: Settings, { isMember, hasBackend }: Mode): string | undefined {

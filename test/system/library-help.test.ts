@@ -1,6 +1,6 @@
 // The library and the command explain what went wrong, and print no secrets or control characters.
 import { inspect } from "node:util";
-import { describe, it, type TestContext } from "vitest";
+import { describe, it, type TestContext, vi } from "vitest";
 import { WebSocket } from "ws";
 import { shownKey } from "../../src/base/shown-key.ts";
 import { built, FREE, PACKAGE, Site } from "./bucket/nodes.ts";
@@ -68,7 +68,13 @@ describe.concurrent.for(Object.entries(CLIENTS))("%s", ([, open]) => {
     context.expect(await keysOf({ match: "??", as: "bytes" })).toContainEqual(binary);
     context.expect(await keysOf({ type: "hash" })).toEqual(new Set(["hash"]));
     context.expect((await keysOf()).size).toBe(names.length + 4);
-    for (const wrong of [{ match: "a", prefix: "a" }, { prefx: "a" }, { match: /a/ }, /a/]) {
+    for (const wrong of [
+      { match: "a", prefix: "a" },
+      { prefx: "a" },
+      { prefix: undefined },
+      { match: /a/ },
+      /a/,
+    ]) {
       await context.expect(keysOf(wrong)).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
     }
   });
@@ -91,6 +97,16 @@ it("gives each call its own error when their connection closes", async (context)
   const calls = [client.get("a"), client.del("b")].map((call) => call.catch((error) => error));
   await client.close();
   context.expect(await Promise.all(calls)).toMatchObject([{ command: "GET" }, { command: "DEL" }]);
+});
+
+it("warns without a logger if a node has fewer databases than its option", async (context) => {
+  const emit = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  for (const databases of [256, 1000])
+    await (await built.createNode({ listen: false, databases })).close();
+  const warnings = emit.mock.calls.map(([message]) => String(message));
+  context
+    .expect(warnings.filter((message) => message.includes("databases")))
+    .toEqual([context.expect.stringContaining("is 1000, but this node has 256")]);
 });
 
 describe.concurrent("an empty data directory setting", () => {
