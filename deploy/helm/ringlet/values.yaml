@@ -46,12 +46,23 @@ nodeSelector: {}
 tolerations: []
 # For the members.
 podAnnotations: {}
+# On OpenShift, which assigns the IDs, set fsGroup and the balancer's runAsUser to null.
+podSecurityContext:
+  runAsNonRoot: true
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
 
 balancer:
   image: haproxy:2.6
   replicas: 2
   resources:
     requests: { cpu: 50m, memory: 128Mi }
+  podSecurityContext:
+    runAsNonRoot: true
+    # The image's user "haproxy".
+    runAsUser: 99
+    seccompProfile: { type: RuntimeDefault }
 
 prometheus:
   # Creates a PodMonitor with these labels, for the Prometheus Operator.
@@ -59,3 +70,5 @@ prometheus:
   labels: {}
 
 clusterDomain: cluster.local
+# Listens on IPv6 too. Required if the Kubernetes cluster has only IPv6, or prefers it.
+ipv6: false

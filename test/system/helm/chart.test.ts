@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { RINGLET_VERSION } from "../../../src/base/version.ts";
-import { readDeployFile } from "../deploy-files.ts";
+import { type DeployedMember, readDeployFile } from "../deploy-files.ts";
 import { chartMembers, find, type Objects, render } from "./chart.ts";
 
 const SECRETS = { password: "password", cluster: "secret" };
@@ -18,6 +18,12 @@ function uninstalled(objects: Objects) {
   const isKept = ({ metadata }) => metadata.annotations?.["helm.sh/resource-policy"] === "keep";
   return [...objects.filter(isKept), ...claims];
 }
+
+/** Returns the security contexts of the members' pods and of the balancer's. */
+const securityContexts = (objects: Objects) =>
+  [find(objects, "StatefulSet"), find(objects, "Deployment", "ringlet-balancer")].map(
+    ({ spec }) => spec.template.spec.securityContext,
+  );
 
 it("has the version of the package", () => {
   const { version, appVersion } = parse(readDeployFile("helm/ringlet/Chart.yaml"));
@@ -48,6 +54,7 @@ it("installs three strict members behind the HAProxy of kubernetes.yaml", async 
   const { env: _, ...haproxy } = podOf(manifest).spec.containers[0];
   expect(podOf(objects).spec.containers).toEqual([haproxy]);
   expect(find(objects, "Service").spec.selector).toEqual(podOf(objects).metadata.labels);
+  expect(securityContexts(objects)).toMatchObject(securityContexts(manifest));
 });
 
 it("grows with one value, which restarts HAProxy and no member", async (context) => {
@@ -96,6 +103,7 @@ it("runs a standalone node with TLS, metrics, a given Secret and the user's sett
   const objects = await render(context, {
     mode: "standalone",
     existingSecret: "mine",
+    "image.tag": "20270104",
     "tls.existingSecret": "certificate",
     "tls.authClients": true,
     "prometheus.enabled": true,
@@ -108,6 +116,7 @@ it("runs a standalone node with TLS, metrics, a given Secret and the user's sett
   expect(find(objects, "Service").spec.selector).toEqual(metadata.labels);
   expect(find(objects, "PodMonitor").spec.selector.matchLabels).toEqual(metadata.labels);
   expect(spec.volumes).toContainEqual({ name: "tls", secret: { secretName: "certificate" } });
+  expect(spec.containers[0].image).toBe("ringlet:20270104");
   expect(spec.containers[0].resources.limits).toEqual({ memory: "1Gi" });
   expect(JSON.stringify(spec)).toContain('{"key":"password","name":"mine"}');
   expect(chartMembers(objects, SECRETS).map(({ env }) => env)).toMatchObject([
@@ -119,7 +128,47 @@ it("runs a standalone node with TLS, metrics, a given Secret and the user's sett
   ]);
 });
 
+it("lets the user change and remove the IDs of the pods", async (context) => {
+  const objects = await render(context, {
+    "podSecurityContext.runAsUser": 1234,
+    "podSecurityContext.fsGroup": null,
+    "balancer.podSecurityContext.runAsUser": null,
+  });
+  const restricted = { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } };
+  expect(securityContexts(objects)).toEqual([
+    { ...restricted, runAsUser: 1234, fsGroupChangePolicy: "OnRootMismatch" },
+    restricted,
+  ]);
+});
+
+it("opens every port on IPv6 too", async (context) => {
+  const objects = await render(context, { ipv6: true });
+  const [{ args, env }] = chartMembers(objects, SECRETS) as [DeployedMember];
+  expect(args).toContain("[::]:8101");
+  expect(env).toMatchObject({ RINGLET_BIND: "0.0.0.0 ::", RINGLET_STATS_LISTEN: "[::]:22222" });
+  const config = find(objects, "ConfigMap", "ringlet-balancer").data["haproxy.cfg"];
+  expect(config.match(/bind .*/g)).toEqual(["bind :::8100 v4v6", "bind :::8404 v4v6"]);
+});
+
+it("names each value that has a wrong type or form", async (context) => {
+  const values = {
+    "prometheus.enabled": "false",
+    "prometheus.labels.scrape": true,
+    "tls.authClients": "false",
+    "balancer.replicas": "two",
+    "image.pullPolicy": "always",
+    "storage.size": "10GB",
+    "resources.limits.memory": "1GB",
+    "nodeSelector.ssd": true,
+    "podAnnotations.build": 20270104,
+  };
+  const message = await render(context, values).catch(({ stderr }) => stderr);
+  // Helm's versions separate the parts of a name with dots or slashes.
+  for (const name of Object.keys(values)) expect(message).toMatch(new RegExp(name));
+});
+
 it.for([
+  [{ "image.tag": 20270104 }, "Quote it"],
   [{ replicas: 5 }, "replicas"],
   [{ members: 2 }, "at least 3 members"],
   [{ "env.RINGLET_STRICT": 0 }, "env cannot set RINGLET_STRICT"],

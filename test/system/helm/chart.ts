@@ -33,7 +33,9 @@ export async function render(context: TestContext, values: object = {}, installe
   const home = mkdtempSync(join(tmpdir(), "ringlet-helm-"));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const args = ["template", "ringlet", CHART, "--namespace", "shop"];
-  for (const [name, value] of Object.entries(values)) args.push("--set", `${name}=${value}`);
+  for (const [name, value] of Object.entries(values)) {
+    args.push(typeof value === "string" ? "--set-string" : "--set", `${name}=${value}`);
+  }
   if (installed !== undefined) {
     const url = await serveApi(installed);
     args.push("--dry-run=server", "--disable-openapi-validation", "--take-ownership");

@@ -28,9 +28,9 @@ defaults
   timeout connect 1s
   retries 3
   option redispatch 1
-  default-server resolvers dns resolve-prefer ipv4 init-addr none
+  default-server resolvers dns resolve-prefer {{ if .Values.ipv6 }}ipv6{{ else }}ipv4{{ end }} init-addr none
 listen ringlet
-  bind :8100
+  bind {{ if .Values.ipv6 }}:::8100 v4v6{{ else }}:8100{{ end }}
   balance roundrobin
   option httpchk
   http-check send meth GET uri-lf %[nbsrv(ready),iif(/readyz,/healthz)]
@@ -49,7 +49,7 @@ backend ready
   server member{{ add1 $i }} "{{ $host }}:8102" check port 22222
   {{- end }}
 listen probes
-  bind :8404
+  bind {{ if .Values.ipv6 }}:::8404 v4v6{{ else }}:8404{{ end }}
   mode http
   timeout client 5s
   timeout server 5s

@@ -18,8 +18,7 @@ spec:
       annotations: { checksum/config: {{ sha256sum $config | quote }} }
     spec:
       {{- include "ringlet.pod" (list . "balancer") | nindent 6 }}
-      # The image's user "haproxy".
-      securityContext: { runAsNonRoot: true, runAsUser: 99, seccompProfile: { type: RuntimeDefault } }
+      securityContext: {{ .Values.balancer.podSecurityContext | default dict | toJson }}
       containers:
         - name: haproxy
           image: {{ quote .Values.balancer.image }}

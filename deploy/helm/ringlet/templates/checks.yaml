@@ -41,6 +41,10 @@
 {{- end }}
 {{- end }}
 
+{{- if not (has (kindOf .Values.image.tag) (list "string" "invalid")) }}
+{{- fail "image.tag must be a string, because a number can lose digits. Quote it, as in tag: \"1.10\", or use --set-string image.tag=1.10." }}
+{{- end }}
+
 {{- if and .Values.tls.authClients (not .Values.tls.existingSecret) }}
 {{- fail "tls.authClients needs a certificate: set tls.existingSecret." }}
 {{- end }}

@@ -5,9 +5,11 @@
 {{- $isCluster := ne .Values.mode "standalone" }}
 {{- $secret := include "ringlet.secret" . }}
 {{- $tls := .Values.tls.existingSecret }}
+{{- $wildcard := ternary "[::]" "0.0.0.0" (.Values.ipv6 | default false) }}
 
-{{- $env := dict "RINGLET_STATS_LISTEN" "0.0.0.0:22222" }}
+{{- $env := dict "RINGLET_STATS_LISTEN" (print $wildcard ":22222") }}
 {{- $_ := set $env "RINGLET_REQUIREPASS" (dict "secretKeyRef" (dict "name" $secret "key" "password")) }}
+{{- if .Values.ipv6 }}{{ $_ = set $env "RINGLET_BIND" "0.0.0.0 ::" }}{{ end }}
 {{- if $isCluster }}
 {{- $_ = set $env "RINGLET_CLUSTER_SECRET" (dict "secretKeyRef" (dict "name" $secret "key" "cluster")) }}
 {{- $_ = set $env "RINGLET_CLUSTER_PREVIOUS_SECRET" (dict "secretKeyRef" (dict "name" $secret "key" "previous-cluster" "optional" true)) }}
@@ -60,11 +62,7 @@ spec:
       {{- include "ringlet.pod" (list . "member") | nindent 6 }}
       # Longer than --drain-timeout-ms.
       terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      securityContext: {{ .Values.podSecurityContext | default dict | toJson }}
       containers:
         - name: ringlet
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -79,7 +77,7 @@ spec:
             - --hash
             - slot
             - --dyn-listen
-            - 0.0.0.0:8101
+            - "{{ $wildcard }}:8101"
             - --dyn-advertise
             - $(POD_NAME):8101
             {{- end }}
