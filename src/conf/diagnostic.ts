@@ -25,6 +25,11 @@ export const BEGINNING: Position = { line: 1, column: 1 };
 /** The `file` of a directive that was given as a flag. */
 export const COMMAND_LINE = "command line";
 
+/** Returns a warning that refers to no place in a file. */
+export function warningOf(message: string): Diagnostic {
+  return { severity: "warning", file: COMMAND_LINE, line: 1, column: 1, key: undefined, message };
+}
+
 /** Collects diagnostics. */
 export class Findings {
   readonly #found: Diagnostic[] = [];

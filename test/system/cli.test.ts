@@ -125,6 +125,15 @@ describe("ringlet serve", () => {
     expect(node.stdout + node.stderr).not.toContain("sesame");
   });
 
+  it("warns of a password that ends in a line break, and leaves it unchanged", async () => {
+    const node = await startNode({ env: { RINGLET_REQUIREPASS: "sesame\n" } });
+    await until(() => node.stderr.includes("ends in a line break"));
+    expect(await ask(node.port, "AUTH sesame", 'AUTH "sesame\\n"', "QUIT")).toMatch(
+      /^-WRONGPASS .*\r\n\+OK\r\n\+OK\r\n$/,
+    );
+    expect(node.stdout + node.stderr).not.toContain("sesame");
+  });
+
   it("refuses clients above --maxclients, and keeps serving the others", async () => {
     const node = await serveInProcess({ flags: ["--maxclients", "1"] });
     const first = await dial(node.port);

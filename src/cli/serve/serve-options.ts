@@ -15,7 +15,7 @@ import {
 import { parseSetting, SettingError } from "../../base/settings/settings.ts";
 import type { ListenerChoice } from "../../conf/client-listeners.ts";
 import type { Configuration, ConfiguredEntry } from "../../conf/configuration.ts";
-import type { Diagnostic } from "../../conf/diagnostic.ts";
+import { type Diagnostic, warningOf } from "../../conf/diagnostic.ts";
 import { disabledByAny } from "../../conf/disabled-lists.ts";
 import { isFromFlag } from "../../conf/node-configuration.ts";
 import type { RedisFileNames } from "../../conf/redis/redis-configuration.ts";
@@ -58,7 +58,7 @@ export interface ServeOptions {
   readonly redisFiles: RedisFileNames | undefined;
   /** True if a standalone node writes the RDB file when it stops, as redis-server does. */
   readonly savesAtStop?: boolean;
-  /** The warnings about the configuration file and the flags of redis-server. */
+  /** The warnings about the configuration file, the flags of redis-server and the password. */
   readonly warnings: readonly Diagnostic[];
   /** The node's cluster. Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
@@ -158,7 +158,7 @@ export function readServe(
     logLevel,
     logFile: loaded.logFile,
     redisFiles: loaded.redisFiles,
-    warnings: loaded.diagnostics,
+    warnings: [...loaded.diagnostics, ...passwordWarnings(settings.password)],
     cluster,
     autopilot,
     backend: conf?.backend,
@@ -185,6 +185,16 @@ export function refuseOtherPassword(given: GivenFlags, password: string | undefi
   throw new UsageError(
     `${PASSWORD_VARIABLE} is for commands that connect to a node: unset it, or to require a password from clients, set RINGLET_REQUIREPASS`,
   );
+}
+
+/** Warns of a final line break. It stays part of the password, because clients may already send it. */
+function passwordWarnings(password: string | undefined): Diagnostic[] {
+  if (!/[\r\n]$/.test(password ?? "")) return [];
+  return [
+    warningOf(
+      "The password (--requirepass or RINGLET_REQUIREPASS) ends in a line break, so clients that omit the line break get WRONGPASS. If it comes from a file or a Secret, write it with printf %s instead of echo, and restart the node.",
+    ),
+  ];
 }
 
 /** Returns the configuration keys that flags or environment variables set. */
