@@ -3,7 +3,7 @@
 
 import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
 import { RINGLET_VERSION } from "../../base/version.ts";
-import { COMMAND_LINE, type Diagnostic } from "../../conf/diagnostic.ts";
+import { warningOf } from "../../conf/diagnostic.ts";
 import { readTextFile, whyNot } from "../../runtime/node/files/named-file.ts";
 import { readCommandLine } from "../arguments/command-line.ts";
 import { GivenFlags, UsageError } from "../arguments/given.ts";
@@ -14,7 +14,12 @@ import { DIRECTIVES } from "../serve/redis-flags.ts";
 import { serve } from "../serve/serve.ts";
 import { readServe, type ServeOptions } from "../serve/serve-options.ts";
 import { readServerArguments } from "./arguments.ts";
-import { becomeServerUser, giveFilesToServer, SERVER_ID } from "./server-user.ts";
+import {
+  becomeServerUser,
+  giveFilesToServer,
+  missingCapabilities,
+  SERVER_ID,
+} from "./server-user.ts";
 
 /** A file, a flag or a variable overrides these settings. */
 const DEFAULTS = { protectedMode: false, redisVersion: "8.4.0" } as const;
@@ -23,7 +28,7 @@ const DEFAULTS = { protectedMode: false, redisVersion: "8.4.0" } as const;
 const FOREIGN_VARIABLES = ["REDIS_PASSWORD", "VALKEY_PASSWORD", "REDIS_ARGS"];
 
 const GOING_BACK =
-  "This is Ringlet, in place of Redis or Valkey. Going back takes more than changing the image, because Ringlet never updates their append-only files: follow the steps in docs/operations/redis-image.md#going-back-to-redis.";
+  "This is Ringlet, in place of Redis or Valkey. Going back takes more than changing the image, because Ringlet never updates their append-only files. Also, a stop saves the RDB file in Redis's format unless rdb-target is valkey, so if a hash has an expiring field, Valkey refuses the file with: Can't handle RDB format version 12. Follow the steps in docs/operations/redis-image.md#going-back-to-redis.";
 
 /** Returns the exit code. Like redis-server, the program exits with 1 if it cannot start. */
 export async function redisServer(args: readonly string[]): Promise<number> {
@@ -34,9 +39,10 @@ export async function redisServer(args: readonly string[]): Promise<number> {
       process.stdout.write(read);
       return 0;
     }
+    const remedy = ownershipRemedy();
     // The configuration was read as root, because a script may have written it for root alone.
     if (process.getuid?.() === 0) leaveRoot(read, notes);
-    const options = withUsableFolder(read, notes);
+    const options = withUsableFolder(read, remedy, notes);
     const warnings = [...notes.map(warningOf), ...options.warnings];
     const savesAtStop = Boolean(options.settings.dataFolder);
     return await exitAfterOutput(await serve({ ...options, warnings, savesAtStop }));
@@ -80,6 +86,19 @@ function readOptions(args: readonly string[], notes: string[]): ServeOptions | s
   return options;
 }
 
+/**
+ * Returns the change to the container that would let the server take over `dir`, if there is one.
+ * Call it before the process stops being root.
+ */
+function ownershipRemedy(): string | undefined {
+  if (process.getuid?.() !== 0) return "start the container as root";
+  if (process.env.SKIP_FIX_PERMS) return "unset SKIP_FIX_PERMS";
+  const missing = missingCapabilities();
+  if (missing.length === 0) return undefined;
+  const noun = missing.length === 1 ? "capability" : "capabilities";
+  return `add the missing ${noun} ${missing.join(", ")} to the container`;
+}
+
 function leaveRoot(options: ServeOptions, notes: string[]): void {
   if (!process.env.SKIP_FIX_PERMS) giveFilesToServer(options);
   if (becomeServerUser()) return;
@@ -92,7 +111,11 @@ function leaveRoot(options: ServeOptions, notes: string[]): void {
  * Turns persistence off if it is only the default, and `dir` cannot be written. Redis also serves
  * in that case, and stores nothing. Throws CannotServeError if the user has asked for persistence.
  */
-function withUsableFolder(options: ServeOptions, notes: string[]): ServeOptions {
+function withUsableFolder(
+  options: ServeOptions,
+  remedy: string | undefined,
+  notes: string[],
+): ServeOptions {
   const { dir, save, appendonly } = options.redisFiles!;
   const { dataFolder, ...settings } = options.settings;
   if (!dataFolder?.startsWith(`${dir}/`)) return options;
@@ -101,7 +124,10 @@ function withUsableFolder(options: ServeOptions, notes: string[]): ServeOptions 
     accessSync(exists ? dataFolder : dir, constants.W_OK);
     return options;
   } catch (error) {
-    const problem = `cannot be written: ${whyNot(dataFolder, error)}. Give ${dir} to the user ${process.getuid!()} with chown -R, or start the container as root, which gives it to the user ${SERVER_ID}`;
+    const otherwise = remedy
+      ? `, or ${remedy}, so that the server gives it to the user ${SERVER_ID}`
+      : "";
+    const problem = `cannot be written: ${whyNot(dataFolder, error)}. Give ${dir} to the user ${process.getuid!()} with chown -R${otherwise}`;
     if (save || appendonly || exists || dataFolder !== `${dir}/ringlet`) {
       throw new CannotServeError(`the data directory ${problem}`, { cause: error });
     }
@@ -114,8 +140,4 @@ function withUsableFolder(options: ServeOptions, notes: string[]): ServeOptions 
 
 function isDirectory(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
-}
-
-function warningOf(message: string): Diagnostic {
-  return { severity: "warning", file: COMMAND_LINE, line: 1, column: 1, key: undefined, message };
 }

@@ -7,6 +7,7 @@ import {
   lstatSync,
   openSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   statSync,
 } from "node:fs";
@@ -19,6 +20,22 @@ export const SERVER_ID = 999;
 
 /** Lets everybody create files in a directory, as in /tmp. */
 const OPEN_TO_ALL = 0o003;
+
+/** The Linux capabilities that the functions of this file need, with their bit numbers. */
+const CAPABILITIES = { CHOWN: 0n, SETGID: 6n, SETUID: 7n };
+
+/** Returns the needed capabilities that the process lacks, or none if the system does not say. */
+export function missingCapabilities(): string[] {
+  try {
+    const status = readFileSync("/proc/self/status", "utf8");
+    const effective = BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(status)?.[1]}`);
+    return Object.entries(CAPABILITIES)
+      .filter(([, bit]) => ((effective >> bit) & 1n) === 0n)
+      .map(([name]) => name);
+  } catch {
+    return [];
+  }
+}
 
 /**
  * Changes the owner of `dir`, the server's files in it, and the log. Other files may belong to another

@@ -29,7 +29,11 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
     await exec("redis-cli shutdown nosave");
     expect(await second.code).toBe(0);
     expect(fs.readFileSync(join(data, "dump.rdb"))).toEqual(saved);
-    for (const { log } of [first, second]) expect(log()).toContain("#going-back-to-redis");
+    for (const { log } of [first, second]) {
+      expect(log()).toMatch(
+        /rdb-target.*expiring field.*RDB format version 12.*#going-back-to-redis/,
+      );
+    }
   });
 
   it("loads Redis's append-only files, and leaves a dump.rdb that Redis loads", async (context) => {
@@ -56,6 +60,7 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
     expect(await exec("valkey-cli set new 2", { VALKEYCLI_AUTH: "*" })).toBe("OK");
     expect(await server.stop()).toBe(0);
     expect(server.log()).toContain("no effect in Ringlet: io-threads");
+    expect(server.log()).not.toContain("line break");
     expect(contentsOf(join(data, "appendonlydir"))).toEqual(appendOnly);
     expect(await inRedis("no", "redis-cli mget old new")).toBe("1\n2");
   });
@@ -115,12 +120,25 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
     requireProgram(context, "redis-cli");
     const { run, exec } = await container();
     const refused = await run(["--appendonly", "yes"], { uid: 1234 });
-    expect(refused.log()).toMatch(/cannot be written.* to the user 1234/);
+    expect(refused.log()).toMatch(
+      /cannot be written.* to the user 1234.* start the container as root/,
+    );
     expect(await refused.code).toBe(1);
 
     const server = await run(["redis-server"], { uid: 1234 });
     expect(await exec("redis-cli set key value")).toBe("OK");
     expect(await server.stop()).toBe(0);
     expect(server.log()).toContain("Nothing is persisted");
+  });
+
+  it.runIf(IS_ROOT).for([
+    ["setpriv --bounding-set=-chown --inh-caps=-chown", "add the missing capability CHOWN to"],
+    ["env SKIP_FIX_PERMS=1", "unset SKIP_FIX_PERMS"],
+  ] as const)("says why root cannot take over the volume under %s", async ([prefix, remedy]) => {
+    const { run } = await container();
+    const refused = await run([...prefix.split(" "), "redis-server", "--appendonly", "yes"]);
+    expect(refused.log()).toContain(remedy);
+    expect(refused.log()).not.toContain("as root");
+    expect(await refused.code).toBe(1);
   });
 });
