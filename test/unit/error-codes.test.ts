@@ -16,6 +16,7 @@ const OTHER_NAMES = [
   // Environment variables
   /^(AWS|S3|DYNOMITE|PUBLIC|REDISCLI)_|_PROXY$|^(LOCAL_IPV4|NODE_OPTIONS|NODE_EXTRA_CA_CERTS)$/,
   /^RINGLET_\w*(KEY|PASSWORD|REQUIREPASS|SECRET)$/,
+  /^(REDIS|VALKEY)_(ARGS|PASSWORD)$/,
   // Codes of runtimes and libraries
   /^(ERR|EAI|HPE|WS_ERR|UNABLE_TO)_|^(ETIMEDOUT|PLUGIN_TIMINGS|RESOURCE_EXHAUSTION)$/,
   // The first words of error replies

@@ -571,6 +571,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
       "RINGLET_JOIN RINGLET_GROWTH RINGLET_ONE_COPY RINGLET_LEAVE",
       "Joining or leaving a cluster has an unexpected effect.",
     ],
+    ["RINGLET_DATA", "The path in `data` is empty, so nothing is stored. Set the path."],
     ["RINGLET_BUCKET RINGLET_CERTIFICATE", "The bucket or a certificate needs attention."],
     [
       "RINGLET_NEXT_SIGNALS",
