@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
 import { digestNow } from "../../../src/digest/stored-digest.ts";
+import { KeyTally } from "../../../src/migration/rdb/key-tally.ts";
 import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
 import { PartReader } from "../../../src/migration/rdb/part-reader.ts";
 import { PartWriter } from "../../../src/migration/rdb/part-writer.ts";
@@ -248,7 +249,7 @@ async function exportOf(
   for await (const some of new PartReader({ allowing } as never, undefined).read([
     bytesOf("key"),
   ])) {
-    for (const part of some) parts.add(0, part);
+    for (const part of some) parts.add(0, part, new KeyTally());
   }
   writer.finish();
   const bytes = file.read(0, file.size);

@@ -12,10 +12,14 @@ it("CLIENT PAUSE replies OK only after the earlier writes have finished", async 
   const host = node.served.dispatcher;
   host.wholeServer = new WholeServer({
     host,
-    machine: { maxMemoryBytes: 0, publicPort: 0 },
     member: 0,
-    members: 2,
-    processId: 0,
+    nameOf: String,
+    local: {
+      machine: { maxMemoryBytes: 0, publicPort: 0 },
+      members: 2,
+      processId: 0,
+      cluster: undefined,
+    },
     ask: async () => ({ results: [], missing: [] }),
   });
   const [admin, writer] = [
