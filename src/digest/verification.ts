@@ -60,6 +60,9 @@ export class Verification {
     this.#names.push(`${name}${where} (${how})`);
   }
 
+  /** Notes a key without a digest that may be a missing key under a damaged name. It is no failure. */
+  suspect(_database: number, _key: Uint8Array): void {}
+
   get hasFailed(): boolean {
     return this.#differing > 0;
   }

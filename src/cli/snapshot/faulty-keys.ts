@@ -32,22 +32,32 @@ import {
 import { hasMarks, readMarkedFrames } from "../../snapshot/snapshot-body.ts";
 import { UnreadableKey } from "../../snapshot/unreadable-key.ts";
 
+export const SKIP_ADVICE = "To import the other keys, add --skip-unreadable";
+
 export class FaultyKeys {
-  readonly #skipsUnreadable: boolean;
+  readonly skipsUnreadable: boolean;
   readonly #repaired = new NamedKeys();
   readonly #skipped = new NamedKeys();
 
   constructor(skipsUnreadable: boolean) {
-    this.#skipsUnreadable = skipsUnreadable;
+    this.skipsUnreadable = skipsUnreadable;
   }
 
   addRepaired(place: KeyInDatabase): void {
     this.#repaired.add(place);
   }
 
+  addSkipped(place: KeyInDatabase): void {
+    this.#skipped.add(place);
+  }
+
+  get skippedCount(): number {
+    return this.#skipped.size;
+  }
+
   /** Notes the key of an UnreadableKey if such keys are skipped. Throws any other error. */
   skip(error: unknown): void {
-    if (!(this.#skipsUnreadable && error instanceof UnreadableKey)) throw error;
+    if (!(this.skipsUnreadable && error instanceof UnreadableKey)) throw error;
     this.#skipped.add(error);
   }
 
@@ -68,7 +78,7 @@ export class FaultyKeys {
         if (!isRepeated) check(step, true);
       }
     };
-    if (!this.#skipsUnreadable) return parts;
+    if (!this.skipsUnreadable) return parts;
     return {
       count: () => parts.count(),
       countFrame: (frame) => check(() => parts.countFrame(frame)),

@@ -10,7 +10,7 @@ import {
   readMarkedCommands,
   selected,
 } from "../../snapshot/commands/read-commands.ts";
-import { decodeMark, digestsIn, isMark, type Mark } from "../../snapshot/marks.ts";
+import { decodeMark, isMark, type Mark } from "../../snapshot/marks.ts";
 import { beginningOf, type StreamBytes } from "../../snapshot/snapshot.ts";
 import {
   checkingRecords,
@@ -38,7 +38,7 @@ export class FileSurvey {
   hasMarks = false;
   /** False also for the commands of a backend, which have marks. */
   hasDigests = false;
-  /** The number of keys with a digest. */
+  /** The number of keys with a digest, once they have been compared with it. */
   digests = 0;
   /** The reason, if the file was salvaged from a member that may have lacked data. */
   incomplete: string | undefined;
@@ -106,10 +106,6 @@ export class FileSurvey {
   #noteMark(mark: Mark): void {
     this.hasMarks = true;
     if (mark.type === "incomplete") this.incomplete ??= mark.reason;
-    if (mark.type !== "digests") return;
-    this.hasDigests = true;
-    const { database } = mark;
-    for (const { key } of digestsIn(mark))
-      if (!this.faults.isSkipped({ database, key })) this.digests++;
+    if (mark.type === "digests") this.hasDigests = true;
   }
 }

@@ -4,7 +4,6 @@ import { RingletError } from "../../base/errors.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { Verification } from "../../digest/verification.ts";
 import type { AddedDigests } from "../../snapshot/check/added-digests.ts";
-import { checkDigests } from "../../snapshot/check/check-digests.ts";
 import { EntropyError } from "../../snapshot/entropy-error.ts";
 import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
 import type { FileSurvey } from "./file-survey.ts";
@@ -19,9 +18,6 @@ type Survey = Pick<FileSurvey, "digests" | "hasDigests">;
 export class ImportVerification {
   readonly #survey: Survey;
   readonly #codec: Codec;
-  /** The result of comparing the file with its own digests, and the indexes of the streams in it. */
-  readonly #ofFile = new Verification();
-  readonly #checked = new Set<number>();
   readonly #reports: string[] = [];
   /** The digests that were computed for the streams of a file without any, by index. */
   readonly #added = new Map<number, AddedDigests | undefined>();
@@ -46,38 +42,20 @@ export class ImportVerification {
   }
 
   /**
-   * Takes the verdict on the stream with an index, and resolves to undefined if keys differ. The other
-   * streams are still worth importing then. The file is compared with its own digests if the receiver
-   * cannot read keys back, or to tell where a difference comes from.
+   * Takes the verdict on a stream, and resolves to undefined if keys differ. The other streams are
+   * still worth importing then.
    */
-  async take(
-    index: number,
-    stream: StreamBytes,
-    verdict: Promise<TakenStream>,
-  ): Promise<TakenStream | undefined> {
-    const taken = await verdict.catch((error: unknown) => {
+  take(verdict: Promise<TakenStream>): Promise<TakenStream | undefined> {
+    return verdict.catch((error: unknown) => {
       const report = error instanceof EntropyError ? MISMATCH.exec(error.message) : null;
       if (report === null) throw error;
       this.#reports.push(report[1]!);
       return undefined;
     });
-    const { backend = 0, unsupported = 0 } = taken?.counts ?? {};
-    const isIntact = keysIn(taken?.counts) > 0 && backend + unsupported === 0;
-    if (this.#survey.digests > 0 && !isIntact && !this.#checked.has(index)) {
-      this.#checked.add(index);
-      await checkDigests(this.#codec, stream, this.#ofFile);
-    }
-    return taken;
   }
 
   /** Throws RingletError VERIFICATION_FAILED if keys have differed. */
   requireEqual(): void {
-    if (this.#ofFile.hasFailed) {
-      throw this.#ofFile.error(
-        "the file is damaged, because its data does not match its own digests",
-        "It was imported as it is, so these keys are wrong on the target. Import another backup into an empty node",
-      );
-    }
     if (this.#reports.length === 0) return;
     const more = this.#reports.length - MAX_REPORTS;
     const others = more > 0 ? `. Keys also differ in ${more} more streams` : "";

@@ -19,8 +19,9 @@ import {
 import { UnreadableKey } from "../../snapshot/unreadable-key.ts";
 import { CannotAskError } from "../refusals.ts";
 import { membersText, type Parts, streamsText } from "./channel-parts.ts";
-import { FaultyKeys } from "./faulty-keys.ts";
+import { FaultyKeys, SKIP_ADVICE } from "./faulty-keys.ts";
 import { SnapshotReader } from "./file.ts";
+import { checkFileDigests } from "./file-digests.ts";
 import { FileSurvey } from "./file-survey.ts";
 import { askChannels, importStream, streamOfFile } from "./import-channels.ts";
 import {
@@ -61,6 +62,7 @@ export async function importSnapshot(options: SnapshotOptions, parts: Parts): Pr
       (done, total) => parts.progress.count("checking the file", done, total, "bytes"),
       (stream) => survey.read(stream).catch(withSkipAdvice),
     );
+    if (survey.hasDigests) survey.digests = await checkFileDigests(source, survey.faults, codec);
     const mended = survey.faults.mended(source, codec);
     return await importChecked({ source: mended, bytes, survey }, options, parts);
   } finally {
@@ -70,7 +72,7 @@ export async function importSnapshot(options: SnapshotOptions, parts: Parts): Pr
 
 function withSkipAdvice(error: unknown): never {
   if (!(error instanceof EntropyError && error.cause instanceof UnreadableKey)) throw error;
-  const advice = "nothing was imported. To import the other keys, add --skip-unreadable";
+  const advice = `nothing was imported. ${SKIP_ADVICE}`;
   throw new EntropyError("ENTROPY_BAD_RECORD", `${error.cause.message}; ${advice}`, {
     cause: error,
   });
@@ -98,7 +100,7 @@ async function importChecked(
       const adapted = await adaptedFor(to, stream, flushes, parts);
       const send = (marked: StreamBytes) => importStream(to, count(marked, stream.size), parts);
       const verdict = verification.send(sent.streams, adapted, !flushes.older.has(to), send);
-      const taken = await verification.take(sent.streams, stream, verdict);
+      const taken = await verification.take(verdict);
       sent = { streams: sent.streams + 1, taken: addTaken(sent.taken, taken ?? NOTHING_TAKEN) };
     }
     results.push(requireAccepted(sent, to));
@@ -207,7 +209,7 @@ async function sendCommands(
   const [answer] = isResult ? await askChannels([to], [FLUSH_QUESTION_HEAD], parts) : [];
   const send = (marked: StreamBytes) => importStream(to, count(marked, file.size), parts);
   const verdict = verification.send(0, stream, answer !== undefined, send);
-  const taken = (await verification.take(0, stream, verdict)) ?? NOTHING_TAKEN;
+  const taken = (await verification.take(verdict)) ?? NOTHING_TAKEN;
   verification.requireEqual();
   const sent = requireAccepted({ streams: 1, taken }, to);
   return lineOfOne(sent, to) + verification.note(taken.counts, {});

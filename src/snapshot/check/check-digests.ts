@@ -1,6 +1,6 @@
 // Checks that the records or commands of a stream decode to the keys that its digests describe.
 
-import { latin1 } from "../../base/latin1.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { KIND } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";
 import { FRAME_AT, FRAME_BYTES } from "../../base/layouts/frames.ts";
@@ -97,14 +97,23 @@ class DecodedKeys {
     const { verification } = this;
     if (mark.database !== this.#database) this.end();
     let unlisted = this.#digests.size;
+    let hasMissing = false;
     for (const entry of digestsIn(mark)) {
       const decoded = this.#digests.get(latin1(entry.key));
       if (decoded !== undefined) unlisted--;
+      else hasMissing = true;
       if (decoded !== undefined && isSameDigest(decoded, entry)) verification.verified++;
       else verification.differs(mark.database, entry.key, decoded ? "different" : "missing");
     }
     verification.skip("no digest", unlisted);
+    if (hasMissing) this.#suspectUnlisted(mark);
     this.#digests.clear();
+  }
+
+  #suspectUnlisted(mark: DigestsMark): void {
+    for (const { key } of digestsIn(mark)) this.#digests.delete(latin1(key));
+    for (const name of this.#digests.keys())
+      this.verification.suspect(this.#database, fromLatin1(name));
   }
 
   end(): void {

@@ -203,6 +203,28 @@ describe("a key that cannot be read", () => {
   );
 });
 
+it.each([
+  ["native", "value-1", "valud-1", '1 unreadable key ("victim")'],
+  ["commands", "value-1", "valud-1", '1 unreadable key ("victim")'],
+  ["native", "victim", "wictim", '2 unreadable keys ("victim", "wictim")'],
+] as const)(
+  "a key that fails its digest is never written, and skipped on request: %s, %s",
+  async (format, intact, damaged, skipped) => {
+    const source = await startNode(format === "commands" ? { entropyFormat: format } : {});
+    const target = await run(await startNode(), "SET victim kept");
+    const path = await exported(await run(source, "SET victim value-1", "SET other 1"));
+    editSnapshot(path, (contents) => contents.replace(intact, damaged));
+    await expect(importTo(target, path)).rejects.toThrow(
+      /1 key differs: "victim".*Nothing was imported\. To import the other keys, add --skip-unreadable/,
+    );
+    expect(await ask(target, "MGET", "victim", "other")).toEqual(["kept", null]);
+    expect(await importTo(target, path, "--skip-unreadable")).toContain(
+      `; verified 1 key; the import is INCOMPLETE: skipped ${skipped}`,
+    );
+    expect(await ask(target, "MGET", "victim", "other", "wictim")).toEqual(["kept", "1", null]);
+  },
+);
+
 it("a command snapshot restores released entries without an owner, in their order", async () => {
   const source = await run(
     await startNode({ entropyFormat: "commands" }),
