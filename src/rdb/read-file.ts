@@ -41,6 +41,7 @@ export const ARRAY_TYPE_NAME = "array";
 export const HEAD_BYTES = 9;
 /** The first RDB version with a checksum. */
 const FIRST_WITH_SUM = 5;
+export const hasChecksum = (version: number): boolean => version >= FIRST_WITH_SUM;
 
 /** The auxiliary fields that mark the RDB part of an append-only file, before and since Redis 7. */
 const AOF_MARKS: ReadonlySet<string> = new Set(["aof-preamble", "aof-base"]);
@@ -178,7 +179,7 @@ export function* readFile<Run = never>(
       }
       case PART.end: {
         const summedBytes = input.position;
-        const checksum = version < FIRST_WITH_SUM ? 0n : input.view(8).getBigUint64(0, true);
+        const checksum = hasChecksum(version) ? input.view(8).getBigUint64(0, true) : 0n;
         return { version, isOfAof, checksum, summedBytes };
       }
       default: {

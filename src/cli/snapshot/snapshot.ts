@@ -9,7 +9,6 @@ import { NoAnswerError, type NodeConnection } from "../../migration/rdb/node-con
 import { clocksFrom } from "../../migration/rdb/target-clock.ts";
 import type { ReadableCopy } from "../../migration/rdb/unreadable-keys.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { UnreadableValueError } from "../../rdb/read-file.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { looksLikeTicket } from "../../server/tickets/tickets.ts";
@@ -130,18 +129,11 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
         `--flush is for native and command snapshots. ${options.file} is a file of Redis, whose import never flushes the target`,
       );
     }
-    const checked = await checkRdb(source, progress).catch(async (error: unknown) => {
-      if (!(error instanceof UnreadableValueError) || source.hasManifest) throw error;
-      if (!options.skipsUnreadable) throw new RdbError(error.code, error.message + SKIP_ADVICE);
-      const { withoutUnreadable } = await import("../../migration/rdb/unreadable-keys.ts");
-      copy = await withoutUnreadable(source.parts[0]!.file);
-      const parts = [{ ...source.parts[0]!, file: copy.file }];
-      const rest = await checkRdb({ ...source, parts }, progress);
-      if (rest !== undefined) return rest;
-      throw new RdbError(
-        error.code,
-        `${error.message}. The keys of an append-only file cannot be skipped`,
-      );
+    const unreadable = () => import("../../migration/rdb/unreadable-keys.ts");
+    if (options.skipsUnreadable) copy = await (await unreadable()).withoutUnreadable(source);
+    const checked = await checkRdb(copy?.source ?? source, progress).catch(async (error) => {
+      if (options.skipsUnreadable) throw error;
+      throw await (await unreadable()).withSkipAdvice(error, source);
     });
     const isRdb = checked !== undefined && !source.hasManifest;
     if (options.prefersChannel && !isRdb)
@@ -150,7 +142,7 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
       await enableFailover(node, options, codec);
       const functions = options.skipsFunctions ? "skipped" : "optional";
       const { skipsUnsupported, web } = options;
-      const how = { codec, functions, skipsUnsupported, removedKeys: copy?.skipped } as const;
+      const how = { codec, functions, skipsUnsupported } as const;
       if (web !== undefined) await requireMemoryReport(node);
       const summary = await importRdb(source, checked, node, how);
       return summary + (copy?.note ?? "") + (web === undefined ? "" : LEFT_OUT);
@@ -158,12 +150,9 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
   } catch (error) {
     throw withAdvice(error, source.path, options.prefersChannel ? undefined : "--skip-unsupported");
   } finally {
-    for (const { file } of source.parts) file.close();
-    copy?.file.close();
+    for (const { file } of [...source.parts, ...(copy?.source.parts ?? [])]) file.close();
   }
 }
-
-const SKIP_ADVICE = ". To import the other keys, add --skip-unreadable";
 
 /** Without these fields of INFO, an import could not tell whether the data fits. */
 async function requireMemoryReport(first: NodeConnection): Promise<void> {

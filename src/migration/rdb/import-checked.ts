@@ -27,8 +27,6 @@ export interface CheckedOptions {
   readonly needsDefinitions?: boolean;
   /** If true, keys of types that Ringlet does not have are left out instead of refusing the file. */
   readonly skipsUnsupported?: boolean | undefined;
-  /** The number of keys that were removed from the file, although it may have their digests. */
-  readonly removedKeys?: number | undefined;
   readonly loadKernel: LoadKernel;
   /** Called if the summary reports skipped keys. */
   readonly onSkipped?: (() => void) | undefined;
@@ -47,7 +45,7 @@ const MAX_PADDING_BYTES = 1024 * 1024;
 const SEARCH_MODULES: ReadonlySet<string> = new Set(["ft_index0", "Vk-Search"]);
 
 /** Returns true if commands follow the RDB data, as in an append-only file. Throws RdbError. */
-export function hasCommands({ file, end }: CheckedFile): boolean {
+export function hasCommands({ file, end }: Pick<CheckedFile, "file" | "end">): boolean {
   const input = file.input(end);
   const rest = latin1(input.take(Math.min(input.left, MAX_PADDING_BYTES)));
   if (/^[*#]/.test(rest)) return true;
@@ -92,7 +90,7 @@ export async function importChecked(
   if (functions !== "skipped") await loadInEach(nodes, contents.functions, functions);
   const verification = new Verification();
   const sealSum = await writeVerified(checked, node, placement, verification);
-  const fileDifferences = await differencesOfFile(checked, sealSum, options.removedKeys);
+  const fileDifferences = await differencesOfFile(checked, sealSum);
   for (const difference of fileDifferences) verification.differs(...difference);
   onWritten?.(contents);
   const counts = await Promise.all(watches.map((count) => count())).catch(uncheckedImport);
@@ -151,15 +149,12 @@ async function writeVerified(
 async function differencesOfFile(
   { file, module, contents, digests }: CheckedFile,
   sealSum: bigint,
-  removedKeys = 0,
 ): Promise<FileDigests["differences"]> {
   const keys = contents.keys + contents.expired + contents.unsupported.total;
   if (!digests.isPresent || digests.describe(keys, sealSum)) return [];
   const check = new SealCheck(file, module);
   while ((await check.step()) === undefined);
-  const { differences } = (await check.finish())!;
-  const others = differences.filter(([, , how]) => how !== "missing");
-  return differences.length - others.length <= removedKeys ? others : differences;
+  return (await check.finish())!.differences;
 }
 
 function notVerified(verification: Verification, isFileDamaged: boolean): ImportError {

@@ -33,7 +33,7 @@ interface DamagedKeys {
 }
 
 /** No writer puts more keys before a list. */
-const MAX_LISTED_KEYS = 65536;
+export const MAX_LISTED_KEYS = 65536;
 /** The comparison ends after this many lists that do not match, and this many differences. */
 const MAX_DAMAGED_LISTS = 100;
 const MAX_DIFFERENCES = 100_000;
@@ -129,8 +129,7 @@ export class SealCheck {
   /** Reads damaged keys again with the host's reader, to find their names. */
   async #name(damaged: DamagedKeys, differences: FileDifference[]): Promise<void> {
     const { from, count, stated, names } = damaged;
-    const unmatched = new Set(Array.from({ length: stated.length }, (_, at) => stated.at(at)));
-    unmatched.delete(NO_SEAL);
+    const unmatched = sealsIn(stated);
     const reader = new KeyReader(this.#file, { module: this.#module, now: 0, yieldsEachKey: true });
     const found: FileDifference[] = [];
     const how = count > stated.length ? "extra" : "different";
@@ -162,13 +161,20 @@ export class SealCheck {
   }
 }
 
-const groupOf = (seal: bigint): number => NameParity.groupOf(Number(seal & 0xffn));
+/** Returns the seals of a list, without NO_SEAL. */
+export function sealsIn(list: SealList): Set<bigint> {
+  const seals = new Set(Array.from({ length: list.length }, (_, at) => list.at(at)));
+  seals.delete(NO_SEAL);
+  return seals;
+}
+
+export const groupOf = (seal: bigint): number => NameParity.groupOf(Number(seal & 0xffn));
 
 /** Names the keys whose seal is the only unmatched one of its group, except for those in `present`. */
-function missingKeys(
+export function missingKeys(
   names: NameParity,
   unmatched: ReadonlySet<bigint>,
-  present: readonly FileDifference[],
+  present: readonly Readonly<FileDifference>[],
 ): FileDifference[] {
   const shown = new Set(present.map(([database, key]) => `${database} ${shownKey(key!)}`));
   const sizes = new Map<number, number>();
