@@ -129,8 +129,9 @@ class DamageSurvey {
     const rest = await unlessBroken(() =>
       hasCommands({ file, end: after }) ? "commands" : "none",
     );
-    // A damaged length can make the reader take any byte for the end of the file.
-    if (!isSummed && rest !== "none" && !end.isOfAof) {
+    // A damaged length can make the reader take any byte for the end of the file, or pass a list.
+    const isAstray = (rest !== "none" && !end.isOfAof) || this.#nextList() !== undefined;
+    if (!isSummed && isAstray) {
       const cause = broken("a part before it is damaged");
       return this.#endAtBreak({ position: this.#boundary.position, cause });
     }
