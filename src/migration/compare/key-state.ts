@@ -1,4 +1,4 @@
-// What a comparison knows about a key on one side, and how two such states differ.
+// Describes the state of a key on one side of a comparison, and finds how two states differ.
 
 import { type Clocks, judge, type Verdict, type Writes } from "../../digest/difference-rules.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";

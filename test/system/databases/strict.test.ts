@@ -1,4 +1,4 @@
-// How the members of a strict cluster agree on the number of databases.
+// Tests how the members of a strict cluster agree on the number of databases.
 import { expect, it, onTestFinished } from "vitest";
 import { places, planMembers } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
