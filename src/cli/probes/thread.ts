@@ -5,6 +5,7 @@
 // answers the probes, and relays all other requests to the main thread.
 
 import { createServer, type Socket } from "node:net";
+import { setImmediate as immediate } from "node:timers/promises";
 import { MessageChannel, parentPort, workerData } from "node:worker_threads";
 import { answerWhileBusy, MainThreadWatch, PROBE_PATHS, SAMPLE_MS } from "./busy.ts";
 import { PortStream } from "./port-stream.ts";
@@ -40,9 +41,13 @@ class ProbeThread {
     this.#shared = shared;
     this.#maxConnections = maxConnections;
     const server = createServer({ allowHalfOpen: true }, (socket) => this.#accept(socket));
-    server.listen({ fd }, () => {
+    server.listen({ fd }, async () => {
       // An exit of this thread would close the main thread's socket too.
       process.on("uncaughtException", () => {});
+      // libuv registers the socket at its next poll, which is certain only between two immediates.
+      // If that waited until the shutdown, it would find the main thread's placeholder, and abort.
+      await immediate();
+      await immediate();
       post("listening");
       this.#tick();
     });

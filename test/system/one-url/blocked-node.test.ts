@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { startNode } from "../harness.ts";
 import { until } from "../until.ts";
 
@@ -95,4 +96,12 @@ it("keeps a server with --members ready while a member computes, but not while i
   await release();
   await block("wait");
   await expect.poll(() => ask("/readyz")).toMatch(/^503 .*member \d does not respond/s);
+});
+
+// The fault depends on a race, which is lost in about every tenth stop.
+it("exits with code 0 although the thread has slept since its start", async () => {
+  for (let round = 0; round < breadth(2, 40); round++) {
+    const { node } = await start();
+    expect(await node.stop()).toMatchObject({ code: 0, signal: null });
+  }
 });
