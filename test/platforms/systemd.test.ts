@@ -78,10 +78,14 @@ it("serves a strict cluster through a rolling restart, a reload, a crash and a f
 
   await load.survives("a stop of all units", async () => {
     await run(`systemctl stop ${ALL_UNITS}`);
-    for (const unit of UNITS) expect(await property(unit, "Result")).toBe("success");
     await run(`systemctl start ${ALL_UNITS}`);
     for (const unit of UNITS) await ready(unit);
   });
+  // All other exits were clean.
+  const failures = await run(
+    "journalctl --output cat --unit 'ringlet*' --grep 'Main process exited'",
+  );
+  expect(failures).toBe("ringlet.service: Main process exited, code=killed, status=9/KILL");
 });
 
 it("restarts a standalone node with its data", async () => {
