@@ -4,6 +4,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import type { RespValue } from "../codec/resp-value.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
 import type { ExecuteOptions } from "./call-options.ts";
 import type { FreshConnection, NodeConnection } from "./pipelined-client.ts";
 import { replyError } from "./plain-reply.ts";
@@ -136,7 +137,10 @@ export class ClientConnections {
     // Hold back commands until these succeed, so that none runs in the wrong database or at a
     // weaker consistency level.
     const selected = (value: RespValue) => {
-      if (value.type !== "error" || value.text !== NO_DATABASE) return requireSuccess(value);
+      // The refusal of a lower database comes from a backend, and stays an error reply.
+      const isMissing =
+        database >= DATABASES && value.type === "error" && value.text === NO_DATABASE;
+      if (!isMissing) return requireSuccess(value);
       const reason = `invalid database ${database}: the node does not have it; nothing was run. Raise its setting databases`;
       fail(new RingletError("BAD_ARGUMENT", reason));
     };
