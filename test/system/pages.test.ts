@@ -116,7 +116,12 @@ it("docs/interop/from-redis.md: data moves from redis-server and back", async (c
   await shell.run(blocks("Migrate without downtime").replace("--scan", "--raw --scan"));
   expect(await at(6379, "DBSIZE")).toBe("(integer) 0\n");
   expect(await at(8102, "LRANGE 'a list' 0 -1")).toBe('1) "a"\n2) "b"\n');
-  await shell.run(blocks("Migrate back to Redis"));
+  const [migrate, cutOver] = blocks("Migrate back to Redis").split("\n");
+  const output = await shell.start(migrate!);
+  await until(() => output().includes("following the source"), output);
+  await shell.run(cutOver!);
+  expect(await at(6379, "LRANGE 'a list' 0 -1")).toBe('1) "a"\n2) "b"\n');
+  await shell.run(blocks("Going back with a file"));
   expect(await shell.run("head -c 5 back.rdb")).toBe("REDIS");
 });
 
