@@ -10,8 +10,8 @@
 #   ring    The default. Eventually consistent, and not for BullMQ or locks.
 name: ringlet
 
+# For clients that detect the kind of server: plain, cluster, or sentinel, which opens port 28102.
 x-defaults: &defaults
-  # For clients that detect the kind of server: plain, cluster, or sentinel, which opens port 28102.
   RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-any}
 
 x-member: &member
