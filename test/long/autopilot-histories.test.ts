@@ -61,5 +61,10 @@ it("detects the writes that are lost if successors copy nothing", async () => {
   const sabotage: NodeSabotage = {
     ring: ({ keeper }) => Object.defineProperty(keeper.copies, "hasNewRanges", { value: true }),
   };
-  expect(await failingCheckers({ seed: "2", episodes, override: { sabotage } })).toContain("loss");
+  // About one seed in ten loses no write.
+  let found: string[] = [];
+  for (let seed = 1; seed <= 4 && !found.includes("loss"); seed++) {
+    found = await failingCheckers({ seed: String(seed), episodes, override: { sabotage } });
+  }
+  expect(found).toContain("loss");
 });
