@@ -162,9 +162,9 @@ function takeAll(from: u32, end: u32): i32 {
       if (!setElement(at + 9, length, value, bytes)) return TAKEN_NO_MEMORY;
       at = value + bytes + behind;
     } else if (what == ELEMENT_GONE && left >= 5 && <u64>5 + length <= left) {
-      // A stream cannot lose its metadata.
-      if (kind == STREAM && (length < ID_BYTES || (length == ID_BYTES && !isEntryName(at + 5)))) return TAKEN_BROKEN;
-      removeElement(at + 5, length);
+      if (kind == STREAM && length < ID_BYTES) return TAKEN_BROKEN;
+      // A stream cannot lose its metadata. Releases up to 0.8.0 record a removal when they replace it.
+      if (kind != STREAM || length != ID_BYTES || isEntryName(at + 5)) removeElement(at + 5, length);
       at += 5 + length;
     } else if (what == ELEMENT_RUN && left >= 21 && kind == LIST) {
       const next = runEnd(at, end);

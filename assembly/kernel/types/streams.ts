@@ -236,7 +236,8 @@ function removeFound(count: u32): void {
   }
   for (let i = index; i < index + count; i++) {
     openElement(elementAt(at, end, i), true);
-    noteGoneElement(nameAt, nameLength);
+    // The metadata is removed only to be replaced, and earlier releases cannot load its removal.
+    if (nameLength != ID_BYTES || isEntryName(nameAt)) noteGoneElement(nameAt, nameLength);
   }
   elementsGo(index, count);
   removeSeveral(tree, STREAM, index, count);
