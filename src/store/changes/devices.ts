@@ -80,9 +80,9 @@ interface Owner {
 }
 
 export class DeviceTable {
-  /** Ordered from least to most recently written. */
   /** The highest database that a device has ever had. */
   lastDatabase = 0;
+  /** Ordered from least to most recently written. */
   readonly #devices = new Map<string, Device>();
   readonly #owners = new Map<string, Owner>();
   readonly #watchers = new Map<string, Set<() => void>>();
