@@ -140,6 +140,8 @@ export class MemberStreams {
       },
       canRelay: (session) => this.#canRelay(session),
       mayBeRunning: () => {
+        // After its own outage, this node considers the member dead until their link opens again.
+        if (this.#incoming.get(to)?.relayedAt !== undefined) return true;
         const member = this.#memberAt(to);
         return member !== undefined && relay?.mayBeRunning(member) === true;
       },

@@ -17,7 +17,7 @@ export interface OutgoingParts {
   link(): LinkSession | undefined;
   /** Returns true if both ends of a session number their frames and relay packets. */
   canRelay(session: LinkSession): boolean;
-  /** Returns true if the member may be running, according to the failure detector. */
+  /** Returns true if the member may be running, according to the failure detector or its packets. */
   mayBeRunning(): boolean;
   /** Sends a packet for the member on its own link. */
   sendOn(session: LinkSession, packet: Packet): void;

@@ -77,6 +77,22 @@ it.each([
   },
 );
 
+it("a member that returns from an outage relays to one that it had found dead", async () => {
+  const { ring, from, third, to, subscriber, sent, publishFor, link } = await start();
+  const toThird = (how: "block" | "unblock") => {
+    ring.network[how](from.host, third.host);
+    ring.network[how](third.host, from.host);
+  };
+  link("block");
+  toThird("block");
+  await ring.settle(13_000);
+  toThird("unblock");
+  await ring.until(() => isRelayed(to, from));
+  await ring.settle(2000);
+  await publishFor(1000);
+  expect(textsAt(subscriber)).toEqual(sent);
+});
+
 it("messages pass around a cut link between the members of two strict shards", async () => {
   const { subscriber, sent, publishFor, link } = await start(SIX, "shards");
   link("block");
