@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { stringOf } from "../../codec/resp-value.ts";
+import { CLOCK_SLACK_MS } from "../../digest/difference-rules.ts";
 import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { MigrationError } from "../replication/errors.ts";
 import { awaitWritable, MARKER_KEY, requireNotRunning } from "../replication/marker.ts";
@@ -9,9 +10,6 @@ import { identityOf } from "./members.ts";
 import type { SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";
 import type { CopyTarget } from "./target.ts";
-
-/** A larger difference between the clocks of the two sides is reported. */
-const CLOCK_SLACK_MS = 2000;
 
 /** Resolves to true if the target has data to delete. Rejects with MigrationError or Unavailable. */
 export async function checkSides(
