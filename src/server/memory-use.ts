@@ -35,7 +35,7 @@ export interface MemoryUse {
 
 export function memoryUse({ store, strict, settings }: StoringNode): MemoryUse {
   const policy = settings.get("maxMemoryPolicy");
-  const isAllStrict = store.databases.every(({ index }) => strict?.covers(index));
+  const isAllStrict = areAllStrict(store, strict);
   // The node's own table is empty then, and stands in for a strict table that does not exist yet.
   const tables = isAllStrict ? [strict?.store ?? store] : [store, strict?.store ?? []].flat();
   const usedBy = (table: EmbeddedStore) => table.counter("usedBytes") + table.searchBytes;
@@ -107,3 +107,9 @@ export function limitText({ settings, store }: StoringNode, limit: MemoryUse["li
       : settings.get(limit === "maxmemory" ? "maxMemoryBytes" : "ceilingBytes");
   return `${limitName(limit, store.advice)} (${bytesText(setBytes)})`;
 }
+
+/** Returns true if every database is strict, so that the node's own table stays empty. */
+export const areAllStrict = (
+  store: EmbeddedStore,
+  strict: { covers(database: number): boolean } | undefined,
+): boolean => store.databases.every(({ index }) => strict?.covers(index));

@@ -6,6 +6,7 @@ import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import { guardClients } from "../../server/host-only.ts";
+import { areAllStrict } from "../../server/memory-use.ts";
 import { ContainerLimit } from "../../store/container-limit.ts";
 import { OOM_ERROR } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
@@ -104,7 +105,7 @@ export function limitToContainer(
     },
     guardChanged: () => guardClients(store, clients),
     heap: new HeapPacing(),
-    isOwnTableUsed: () => !store.databases.every(({ index }) => dispatcher.strict?.covers(index)),
+    isOwnTableUsed: () => !areAllStrict(store, dispatcher.strict),
   });
   store.containerLimit = limit;
   dispatcher.onStrict((strict) => {
