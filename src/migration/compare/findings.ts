@@ -47,7 +47,7 @@ class Tally<Kind extends string> {
 
 export class Findings {
   equalKeys = 0;
-  /** The keys that a scan listed, and that were deleted or had expired when they were read. */
+  /** The number of keys that were deleted or expired between the scan and their comparison. */
   goneKeys = 0;
   /** The databases in which a scan has listed a key. */
   readonly databases = new Set<number>();

@@ -22,7 +22,7 @@ const REVERSALS: Readonly<Record<string, (definition: Definition) => Definition>
   "FT.DICTADD": ([, ...rest]) => ["FT.DICTDEL", ...rest],
 };
 
-/** All methods reject with Unavailable or MigrationError. */
+/** Methods reject with Unavailable if a side is unreachable, and otherwise with MigrationError. */
 export class Definitions {
   readonly #source: RingletSource;
   readonly #target: CopyTarget;

@@ -37,7 +37,7 @@ export interface CopierParts {
   requireRunning(): void;
 }
 
-/** All methods reject with Unavailable or MigrationError. */
+/** Methods reject with Unavailable if a side is unreachable, and otherwise with MigrationError. */
 export class KeyCopier {
   /** The number of keys that have been written or deleted, with repetitions. */
   copies = 0;

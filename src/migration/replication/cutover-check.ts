@@ -32,7 +32,7 @@ export type OpenSides = (opened: Server[], primary?: readonly HostPort[]) => Pro
 export interface CutoverParts {
   readonly openSides: OpenSides;
   readonly progress: Progress;
-  /** Set if the target's expiry times are shifted until the cut-over. */
+  /** Set if the target stores postponed expiry times until the cut-over. See deferred-expiry.ts. */
   readonly shift?: CommandShift;
 }
 

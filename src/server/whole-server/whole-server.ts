@@ -300,7 +300,7 @@ export class WholeServer {
     return this.#merge(message, this.#inOrder(own, answers), scope, words);
   }
 
-  /** Applications count their workers with CLIENT LIST, so it must work while a member is down. */
+  /** Merges CLIENT LIST of the members that answer, so that BullMQ finds workers while one is down. */
   async #listReachable(
     message: CommandMessage,
     own: CommandResult,

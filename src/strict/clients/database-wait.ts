@@ -36,7 +36,7 @@ export class DatabaseWait {
       : machine.databaseCount;
   }
 
-  /** Like `count`, but includes the databases that only wait for members to start. */
+  /** The number of databases that the cluster will have once all its members have started. */
   get expected(): number {
     return this.#isWithheld ? this.count : this.#parts.requests.highest;
   }
