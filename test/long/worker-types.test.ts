@@ -189,12 +189,12 @@ it("the classes and their stubs have the types that wrangler generates", async (
   await wrangler(context, folder, ["types"]);
   const files = ["worker-configuration.d.ts", "worker.ts", "earlier.ts"];
   expect(errorsOf(context, "newest", folder, files)).toBe("");
-  for (const compiler of breadth<Compiler[]>(["own"], ["own", "oldest"])) {
+  for (const compiler of breadth<Compiler[]>(["7.0"], ["7.0", "oldest"])) {
     expect(errorsOf(context, compiler, folder, [...files, "outside.ts"])).toBe("");
   }
 });
 
-it.for<Compiler>(["own", "newest"])(
+it.for<Compiler>(["7.0", "newest"])(
   "subclasses compile without Cloudflare's types, with the %s compiler",
   (compiler, context) => {
     const source = `${EARLIER_WORKER} export const fake: InstanceType<typeof Base> = double;`;

@@ -1,4 +1,4 @@
-// The oldest and the newest supported TypeScript compilers, which tools/compilers pins.
+// The supported TypeScript compilers, which tools/compilers pins.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import type { TestContext } from "vitest";
@@ -8,8 +8,8 @@ import { TSC } from "./tsc.ts";
 
 export const COMPILERS = ["oldest", "newest"] as const;
 
-/** "own" is the compiler that builds this checkout. */
-export type Compiler = (typeof COMPILERS)[number] | "own";
+/** Version 7.0 is the last one that uses src/runtime/workers/inherited-before-7-1.ts. */
+export type Compiler = (typeof COMPILERS)[number] | "7.0";
 
 /** Returns the folder of a package in tools/compilers. */
 export function compilersPackage(context: TestContext, name: string): string {
@@ -23,9 +23,8 @@ export function typeErrors(
   cwd: string,
   args: readonly string[],
 ): string {
-  const [own, ...nativeFlags] = TSC;
-  const tsc =
-    compiler === "own" ? own : compilersPackage(context, `typescript-${compiler}/bin/tsc`);
+  const [, ...nativeFlags] = TSC;
+  const tsc = compilersPackage(context, `typescript-${compiler}/bin/tsc`);
   const start = compiler === "oldest" ? [...WORKER_FLAGS, tsc] : [tsc, ...nativeFlags];
   // This skips only the declarations that come with the compiler.
   const flags = ["--noEmit", "--strict", "--skipDefaultLibCheck"];
