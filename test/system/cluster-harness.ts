@@ -12,6 +12,7 @@ import {
   type RunOptions,
   startNode,
 } from "./harness.ts";
+import { unsettled } from "./settled.ts";
 import { until } from "./until.ts";
 
 export { freePorts };
@@ -128,14 +129,15 @@ export class Cluster {
 
   /**
    * Waits until every running member is ready, sees all running members as up, which they are after
-   * their first catch-up, and has switched to the ring format that they allow. A test that needs
-   * only a quorum calls ClusterMember.ready().
+   * their first catch-up, has switched to the ring format that they allow, and reports the best
+   * verdict that the layout allows. A test that needs only a quorum calls ClusterMember.ready().
    */
   async ready(): Promise<void> {
     const running = this.members.filter(({ runs }) => runs);
     for (const member of running) await member.ready();
     for (const member of running) await member.linkedTo(running);
     for (const member of running) await member.switchedFormat();
+    for (const member of running) await member.settled(running.length);
   }
 
   /**
@@ -261,6 +263,18 @@ export class ClusterMember {
         return !format || format.current === format.latest || format.blockers.length > 0;
       },
       () => `a member did not switch its ring format; its log:\n${this.log}`,
+    );
+  }
+
+  /** Waits until the member reports the best verdict for a ring in which `running` members run. */
+  async settled(running: number): Promise<void> {
+    let reason: string | undefined;
+    await until(
+      async () => {
+        reason = unsettled(JSON.parse(await this.page("/ring")), running);
+        return reason === undefined;
+      },
+      () => `a member still reports ${reason}; its log:\n${this.log}`,
     );
   }
 

@@ -1,12 +1,15 @@
 /** Waits for the links of a cluster whose members run in this process. */
 import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
+import { RingReport } from "../../src/ring/report/report.ts";
+import { describeRing } from "../../src/ring/report/view.ts";
 import type { Node } from "../../src/runtime/node/create-node.ts";
+import { unsettled } from "./settled.ts";
 import { until } from "./until.ts";
 
 /**
- * Waits until every node sees all members as up, and has switched to the ring format that they
- * allow. Node.ready() needs only a quorum, so a write or a message that is sent right after it can
- * miss a member.
+ * Waits until every node sees all members as up, has switched to the ring format that they allow,
+ * and reports the best verdict that the layout allows. Node.ready() needs only a quorum, so a write or
+ * a message that is sent right after it can miss a member.
  */
 export async function linked(nodes: readonly Pick<Node, "members" | "served">[]): Promise<void> {
   const states = () => nodes.map((node) => node.members().map(({ state }) => state));
@@ -20,4 +23,12 @@ export async function linked(nodes: readonly Pick<Node, "members" | "served">[])
       (format) => !format || format.current === LATEST_RING_FORMAT || format.blockers.length > 0,
     ),
   );
+  for (const { served } of nodes) {
+    const { ring, store } = served.node;
+    const reason = () => ring && unsettled(describeRing(new RingReport(ring, store)), nodes.length);
+    await until(
+      () => reason() === undefined,
+      () => `a member still reports ${reason()}`,
+    );
+  }
 }

@@ -1,0 +1,22 @@
+// Decides when a cluster has reached the best verdict that its layout allows.
+import { clusterHealth } from "../../src/ring/report/health.ts";
+import type { RingDescription } from "../../src/ring/report/view.ts";
+
+/**
+ * Returns the reason why a member's view has not settled, or undefined once it has: the verdict is
+ * then "Healthy", or "At risk" in a layout that survives no failure. A slow member counts as settled,
+ * because a busy machine can keep it slow. A ring of which not all members run has nothing to reach.
+ */
+export function unsettled(ring: RingDescription, running: number): string | undefined {
+  const { members, format, tolerance } = ring;
+  if (members.length !== running || tolerance === undefined) return undefined;
+  const spare = tolerance.availability.members;
+  // Older releases and Dynomite nodes send no health reports.
+  if (spare === null && format?.blockers.length !== 0) return undefined;
+  const [verdict, explanation] = clusterHealth(ring);
+  const faults = tolerance.faults.filter(({ kind }) => kind !== "slow");
+  if (spare !== null && spare >= 0 && faults.length === 0 && verdict !== "Catching up") {
+    return undefined;
+  }
+  return `${verdict}: ${explanation} ${JSON.stringify(faults)}`;
+}
