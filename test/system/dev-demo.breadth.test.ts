@@ -1,13 +1,19 @@
 // Tests the repair demonstration of `ringlet dev`. It takes a minute, mostly in the demonstration's
 // own pauses.
 import { expect, it, onTestFinished } from "vitest";
+import { claimBlocks, withDevPorts } from "./free-ports.ts";
 import { startRinglet } from "./harness.ts";
+import { until } from "./until.ts";
 
 it("ringlet dev --demo repair shows a killed node catching up, with its disk and with an empty one", async () => {
-  // dev takes others where these are in use.
-  const port = String(10_000 + Math.floor(Math.random() * 2000));
-  const demo = startRinglet(["dev", "--demo", "repair", "--port", port]);
-  onTestFinished(() => void demo.process.kill());
+  const { first, release } = await claimBlocks(1);
+  onTestFinished(release);
+  const demo = await withDevPorts(async () => {
+    const started = startRinglet(["dev", "--demo", "repair", "--port", `${first}`]);
+    onTestFinished(() => void started.process.kill());
+    await until(() => started.stdout.includes("new keys per second") || started.stderr !== "");
+    return started;
+  });
   const { code, stdout, stderr } = await demo.ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   const rounds = stdout.split(/^Node 3 is restarted (with .*)\.$/m);

@@ -9,6 +9,7 @@ import { Redis } from "ioredis";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { postCommands } from "./console-request.ts";
 import { RawClient } from "./differential/raw-client.ts";
+import { claimBlocks, withDevPorts } from "./free-ports.ts";
 import { runRinglet, startNode } from "./harness.ts";
 import { serveInProcess } from "./in-process.ts";
 import { freePort } from "./other-servers.ts";
@@ -39,7 +40,9 @@ interface Dev {
 }
 
 /** Starts `ringlet dev` and waits for its table. `onEnd` is given the function that kills it. */
-async function startDev(
+const startDev: typeof spawnDev = (...args) => withDevPorts(() => spawnDev(...args));
+
+async function spawnDev(
   args: readonly string[],
   stdin: "pipe" | "ignore",
   onEnd: (kill: () => void) => void = onTestFinished,
@@ -119,8 +122,9 @@ async function ready(stats: string): Promise<void> {
   );
 }
 
-/** A port in a range that systems do not hand out, so that several tests can begin at it. */
-const FIRST_PORT = 9400;
+/** Each test begins at its own multiple of 100 above this port. */
+const { first: FIRST_PORT, release } = await claimBlocks(6);
+afterAll(release);
 
 describe("ringlet dev", () => {
   let shared: Promise<Dev> | undefined;
@@ -225,8 +229,11 @@ describe("ringlet dev", () => {
 
   it("prints the summary of the status in a terminal", async (context) => {
     const args = ["dev", "--port", FIRST_PORT + 500, "--nodes", 1];
-    const dev = inTerminal(context, [process.execPath, join(ROOT, MAIN), ...args]);
-    await dev.shows("Ctrl-C stops all nodes.");
+    const dev = await withDevPorts(async () => {
+      const started = inTerminal(context, [process.execPath, join(ROOT, MAIN), ...args]);
+      await started.shows("Ctrl-C stops all nodes.");
+      return started;
+    });
     const shown = await dev.type("status\n", "--verbose");
     expect(shown).toContain("(this)");
     expect(shown).not.toContain("LIFE");

@@ -12,7 +12,8 @@ import { until } from "./until.ts";
 
 const text = (bytes: unknown) => new TextDecoder().decode(bytes as Uint8Array);
 
-async function startMember(port = 0) {
+async function startMember(given?: number) {
+  const port = given ?? (await freePorts(1))[0];
   const member = await createNode({ listen: "127.0.0.1:0", webListen: `127.0.0.1:${port}` });
   onTestFinished(() => member.close());
   return member;

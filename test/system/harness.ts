@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished } from "vitest";
 import { CHILD_FLAGS } from "../v8-flags.ts";
+import { claimBlocks } from "./free-ports.ts";
 import { HAS_STALLS, stallAtRandom } from "./stalls.ts";
 
 const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
@@ -128,13 +129,20 @@ export interface NodeOptions extends RunOptions {
 
 const READY = /^ringlet \S+ ready on (\S+):(\d+)[^\n]*\n/;
 const STATS = /stats on (http:\/\/\S+?)[,.]? /;
+/** Each member of `--members` has a client port, a peer port and a Sentinel port, 100 apart. */
+const BLOCKS_OF_MEMBERS = 3;
 
 /** Starts a node and waits for its `ready on` line. */
 export async function startNode(options: NodeOptions = {}): Promise<RunningNode> {
   const flags = options.flags ?? [];
   const listens = flags.includes("--listen") || options.env?.RINGLET_LISTEN !== undefined;
   const listen = listens ? [] : ["--listen", "127.0.0.1:0"];
-  const started = startRinglet(["serve", ...listen, ...flags], options);
+  // With port 0, a server chooses its members' ports at random, and they bind them a second later.
+  const needsPorts = !listens && flags.includes("--members") && !flags.includes("--member-port");
+  const ports = needsPorts ? await claimBlocks(BLOCKS_OF_MEMBERS) : undefined;
+  const ofMembers = ports === undefined ? [] : ["--member-port", `${ports.first}`];
+  const started = startRinglet(["serve", ...listen, ...flags, ...ofMembers], options);
+  started.process.once("close", () => ports?.release());
   const kill = () => started.process.kill("SIGKILL");
   if (options.keep !== true) {
     // Wait for the exit, because Windows cannot delete a data directory whose files are open.

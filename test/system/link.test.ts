@@ -3,7 +3,7 @@
  * from other programs.
  */
 import { spawn } from "node:child_process";
-import { createServer, connect as dialPlain, type Server, type Socket } from "node:net";
+import { createServer, connect as dialPlain, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
 import type { LinkCrypto } from "../../src/link/crypto.ts";
@@ -19,6 +19,7 @@ import { tcpTransport } from "../../src/runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";
 import type { ByteStream, StreamHandler } from "../../src/transport/stream.ts";
 import type { PeerAddress } from "../../src/transport/transport.ts";
+import { freePorts } from "./free-ports.ts";
 
 const HOST = "127.0.0.1";
 const SECRET = "a secret of this test alone";
@@ -156,9 +157,7 @@ function pattern(at: number): number {
 }
 
 /** A program that listens on a port of its own; closed with the test. */
-async function plainServer(
-  accept: (socket: Socket) => void,
-): Promise<{ server: Server; address: PeerAddress }> {
+async function plainServer(accept: (socket: Socket) => void): Promise<{ address: PeerAddress }> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
@@ -172,7 +171,7 @@ async function plainServer(
   });
   const address = server.address();
   if (address === null || typeof address === "string") throw new Error("no port");
-  return { server, address: { host: HOST, port: address.port } };
+  return { address: { host: HOST, port: address.port } };
 }
 
 test.each([
@@ -376,8 +375,7 @@ test("the handshake fails with a peer that is not a node or stays silent", async
 });
 
 test("a failed dial reports its cause in the error code", async () => {
-  const { server, address } = await plainServer(() => {});
-  await new Promise((resolve) => server.close(resolve));
+  const address = { host: HOST, port: (await freePorts(1))[0]! };
   const transport = tcpTransport();
   await expect(transport.dial(address, 5000)).rejects.toMatchObject({
     code: "DIAL_REFUSED",

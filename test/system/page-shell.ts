@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { onTestFinished } from "vitest";
-import { claimTenPorts, type TenPorts } from "./free-ports.ts";
+import { claimTenPorts, type TenPorts, withDevPorts } from "./free-ports.ts";
 import { until } from "./until.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -98,6 +98,15 @@ export class PageShell {
     const output = outputOf(shell);
     this.#outputs.push(output);
     return output;
+  }
+
+  /** Like start(), for `ringlet dev` with these arguments. Resolves when its nodes are running. */
+  startDev(args: string): Promise<() => string> {
+    return withDevPorts(async () => {
+      const output = await this.start(`npx ringlet dev ${args}`);
+      await until(() => output().includes("Connect:"), output);
+      return output;
+    });
   }
 
   /** Runs commands and returns their output. Rejects if the last one fails. */

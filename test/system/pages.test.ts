@@ -8,8 +8,7 @@ import { until } from "./until.ts";
 
 /** Starts `ringlet dev` on the ports of the page, and lets `ringlet status` and `ring` ask it. */
 async function startDev(shell: PageShell): Promise<void> {
-  const output = await shell.start("npx ringlet dev --port $PORT");
-  await until(() => output().includes("Connect:"), output);
+  const output = await shell.startDev("--port $PORT");
   shell.set("RINGLET_STATS", /http:\/\/(127\.0\.0\.1:\d+)/.exec(output())![1]!);
 }
 

@@ -24,7 +24,8 @@ describe.concurrent("a home", () => {
   it("is handed to a new deployment, and taken back when that crashes", async (context) => {
     const { expect } = context;
     const site = new Site(context);
-    const old = await site.node({ listen: FREE, statsListen: FREE, webListen: FREE });
+    const address = `127.0.0.1:${await freePorts(1)}`;
+    const old = await site.node({ listen: address, statsListen: FREE, webListen: FREE });
     const adapter = site.keep(new Redis({ ...ioredisOptions(old), maxRetriesPerRequest: null }));
     const news = old.subscribe("news");
     await news.ready;
@@ -35,7 +36,7 @@ describe.concurrent("a home", () => {
     })().catch((error) => error.code);
 
     // The new process needs the old one's port.
-    const listen = ["--listen", `127.0.0.1:${old.address.port}`];
+    const listen = ["--listen", address];
     const next = site.serve([...listen, ...ALWAYS, "--bucket-takeover", "yes"]);
     const client = await next.client();
     expect(await writing).toMatch(/^(CLOSED|NOT_READY)$/);

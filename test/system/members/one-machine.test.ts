@@ -35,7 +35,9 @@ describe("a server with --members", () => {
   it("serves plain and Cluster clients on one port, and stops with one signal", async () => {
     const socket = join(testDirectory(), "redis.sock");
     const flags = ["--members", "2", "--maxmemory", "64mb", "--unixsocket", socket];
-    const machine = await startMachine([...flags, "--web-listen", "127.0.0.1:0"]);
+    // Only this test lets the server choose the ports of its members.
+    const anyPorts = ["--member-port", "0", "--web-listen", "127.0.0.1:0"];
+    const machine = await startMachine([...flags, ...anyPorts]);
     const [one, other] = [clientOf(machine), clientOf(machine)];
     await writeKeys(one);
     await expectKeys(other);

@@ -158,8 +158,7 @@ it("a Redis Cluster gets each key at its primary, also after a resharding", asyn
 });
 
 it("a target with --members gets all keys", async () => {
-  const ports = ["--member-port", `${await freePort()}`];
-  const node = await startNode({ flags: ["--members", "2", ...ports] });
+  const node = await startNode({ flags: ["--members", "2"] });
   const [source, target] = [await startStandalone(), connect(node.port)];
   const stopLoad = startLoad(source, 9, RELEASES);
   await follow(source, target);
