@@ -173,6 +173,8 @@ describe("operators", () => {
     await until(async () =>
       (await one!.send(recover))[0]!.startsWith("-MAYLOSE nothing was changed"),
     );
+    // The clients of earlier tests may have got the same errors during an election.
+    await one!.send(["CONFIG", "RESETSTAT"]);
     expect((await one!.send(["SET", "kept", 2]))[0]).toMatch(/^-(CLUSTERDOWN|UNKNOWN) /);
     expect((await one!.send(["INFO", "errorstats"]))[0]).toMatch(
       /errorstat_(CLUSTERDOWN|UNKNOWN):count=1\r/,
