@@ -62,6 +62,8 @@ export interface Loading {
 /** Whether a member has stepped aside. See src/doors/verdict/. */
 export interface ServingVerdict {
   readonly isAside: boolean;
+  /** Tests whether a member that has just started completes a command. Takes at most a second. */
+  testFirstCommand(): Promise<void>;
   /** Returns why the member has stepped aside, if that concerns `databases`, or by default any. */
   reason(databases?: "ring" | "strict"): string | undefined;
 }

@@ -66,6 +66,7 @@ export async function whyNotReady(
 ): Promise<string | undefined> {
   const says = await source.askServer?.();
   if (says !== undefined) return `refusing: the backend refuses commands: ${says}`;
+  await source.state.verdict?.testFirstCommand();
   return (
     whyNotReadyLocally(source) ?? (ignoresMembers ? undefined : whyNotReadyInCluster(source, true))
   );

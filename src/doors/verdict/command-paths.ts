@@ -4,7 +4,7 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { RingletNode } from "../../node/node.ts";
 import type { ReplicaSet } from "../../ring/placement/topology.ts";
-import { isDiskOutdone } from "../../ring/report/tolerance.ts";
+import { canStoreAt, isDiskOutdone } from "../../ring/report/tolerance.ts";
 import type { RingView } from "../../ring/report/view.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { CHEAP_READ } from "../../server/shards/all-shards.ts";
@@ -55,7 +55,7 @@ export class CommandPaths {
   }
 
   /** True if this member refuses the ring's writes before it routes them, and others store them. */
-  get refusesWrites(): boolean {
+  get #isDiskOutdone(): boolean {
     const view = this.#view;
     return view.writeRefusal !== undefined && isDiskOutdone(view, view.members());
   }
@@ -94,11 +94,19 @@ export class CommandPaths {
     const client = { ...NOBODY, database: this.#ringDatabase, readLevel: read, writeLevel: write };
     return this.#keysOfRanges().map((key) =>
       this.#path(`${ring!.topology.self.datacenter} ${read} ${write} ${key}`, "ring", async () => {
-        if (this.refusesWrites) return "failed";
+        if (this.#isDiskOutdone) return "failed";
         const args = [name, key].map(fromLatin1);
-        return resultOf(await keyspace.commands.probe({ name, args, client }));
+        const result = resultOf(await keyspace.commands.probe({ name, args, client }));
+        return result === "completed" && !this.#canStore(key) ? "read-only" : result;
       }),
     );
+  }
+
+  /** A probe stores nothing, so it does not notice a disk that accepts no writes. */
+  #canStore(key: string): boolean {
+    const view = this.#view;
+    const { local } = this.#node.ring!.replicasOf(fromLatin1(key));
+    return view.writeRefusal === undefined && canStoreAt(view, view.members(), local);
   }
 
   get #ringDatabase(): number {

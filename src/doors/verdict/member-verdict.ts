@@ -9,6 +9,7 @@ import { addVerdictMetrics } from "../metrics/verdict-metrics.ts";
 import type { ServedNode } from "../served-node.ts";
 import type { SteppingAside } from "../watch/cut-off-clients.ts";
 import { CommandPaths } from "./command-paths.ts";
+import { FirstCommand } from "./first-command.ts";
 import { type CommandPath, PROMPT_MS } from "./probes.ts";
 import { Reports } from "./reports.ts";
 import { RunningClock } from "./running-clock.ts";
@@ -31,6 +32,8 @@ const OVERDUE_MS = 1000;
 const UNREADY_STALL_MS = 5000;
 /** A member whose ping takes this many ms is too far away for any command. */
 const UNANSWERED_MS = 4000;
+const STARTING =
+  "starting: no command has completed at this member since it started. It is ready as soon as one completes";
 const STALLED =
   "stalled: no command has completed at this member for seconds, and it was not ready or could not reach a majority in time. It is ready again when a command completes";
 
@@ -49,6 +52,7 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   readonly #served: ServedNode;
   readonly #clock: RunningClock;
   readonly #paths: CommandPaths;
+  readonly #firstCommand: FirstCommand;
   readonly #waiting: WaitingClients;
   readonly #reports: Reports;
   readonly #verdict: Verdict;
@@ -63,6 +67,13 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     this.#served = served;
     this.#clock = new RunningClock(node, dispatcher);
     this.#paths = new CommandPaths(node, dispatcher, served.ring!);
+    this.#firstCommand = new FirstCommand({
+      runtime: node.runtime,
+      limitMs: UNREADY_STALL_MS + PROMPT_MS,
+      paths: () => this.#paths.list(),
+      isReady: () => this.#isReady(),
+      isHeldUp: () => this.#clock.isHeldUp,
+    });
     this.#waiting = new WaitingClients(connections, dispatcher.clients);
     this.#reports = new Reports(node.ring!, node.runtime, (member, report) =>
       this.#verdict.heard(member, report),
@@ -89,8 +100,13 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     return this.#verdict.count;
   }
 
+  testFirstCommand(): Promise<void> {
+    return this.#firstCommand.test();
+  }
+
   reason(databases?: "ring" | "strict"): string | undefined {
     if (!this.isAside) {
+      if (concerns(this.#firstCommand.unproven, databases)) return STARTING;
       // A saturated link brings a leader or a majority back for moments, in which nothing completes.
       const stalled = this.#unserved.filter((path) => !this.#verdict.failsEverywhere(path));
       return concerns(stalled, databases) ? STALLED : undefined;
@@ -117,6 +133,7 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     const verdict = this.#verdict;
     const now = this.#served.node.runtime.monotonic();
     const isWanted = this.#reports.areWanted();
+    this.#firstCommand.tick();
     if (this.#hasTrouble()) this.#troubledAt = now;
     // A member that probes only for others must not ask them in turn, or none would ever stop.
     const calmMs = now - this.#troubledAt;
@@ -164,7 +181,10 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   /** Returns true if commands wait or fail here, or would if a client sent any. */
   #hasTrouble(): boolean {
     const { node, ring } = this.#served;
-    const isOut = this.#paths.areStrictOut() || this.#paths.refusesWrites;
+    const isOut =
+      this.#paths.areStrictOut() ||
+      ring!.writeRefusal !== undefined ||
+      this.#firstCommand.unproven.length !== 0;
     if (node.ring!.rest.isOn && this.#waiting.longestMs === 0) return isOut;
     this.#waiting.sample(node.pauses.runningMs(MAX_TICK_MS));
     const failures = ring!.counter("quorumsRefused") + ring!.counter("slotsFailed");

@@ -4,8 +4,11 @@
  * blocks, and has no client that could read slowly.
  */
 
-/** "declined" stands for replies such as BUSY and OOM, which are neither failures nor progress. */
-export type ProbeResult = "completed" | "failed" | "declined";
+/**
+ * "declined" stands for replies such as BUSY and OOM, which are neither failures nor progress.
+ * "read-only" means that the probe has completed, although a write could not have been stored.
+ */
+export type ProbeResult = "completed" | "failed" | "declined" | "read-only";
 
 /** A way on which commands run: a Raft log, or the replicas of a range. */
 export interface CommandPath {
@@ -39,15 +42,23 @@ export class PathProbes {
   /** The real start times of the first and the last probe in the current series of prompt ones. */
   prompt: { readonly first: number; readonly last: number } | undefined;
   readonly #now: () => Moment;
+  readonly #isServedElsewhere: () => boolean;
+  #isReadOnly = false;
   /** The starts of the pending probes, oldest first. */
   readonly #pending = new Set<Moment>();
   /** The real start time of the latest probe, and of the latest one that has ended. */
   #startedAt = Number.NEGATIVE_INFINITY;
   #decidedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(path: CommandPath, now: () => Moment) {
+  constructor(path: CommandPath, now: () => Moment, isServedElsewhere: () => boolean) {
     this.path = path;
     this.#now = now;
+    this.#isServedElsewhere = isServedElsewhere;
+  }
+
+  /** True if writes complete promptly on the path. */
+  get isServed(): boolean {
+    return this.prompt !== undefined && !this.#isReadOnly;
   }
 
   /** Starts a probe if one is due. */
@@ -86,11 +97,14 @@ export class PathProbes {
     // A probe that was lost may time out long after later ones have completed.
     if (start.real < this.#decidedAt) return;
     this.#decidedAt = start.real;
-    const isPrompt = result === "completed" && now.real - start.real <= PROMPT_MS;
+    this.#isReadOnly = result === "read-only";
+    // A member that stores nothing still serves reads, which is enough if no other member stores.
+    const hasFailed = result === "failed" || (this.#isReadOnly && this.#isServedElsewhere());
+    const isPrompt = !hasFailed && result !== "declined" && now.real - start.real <= PROMPT_MS;
     this.prompt = isPrompt
       ? { first: this.prompt?.first ?? start.real, last: start.real }
       : undefined;
-    if (result === "failed" || now.running - start.running > LATE_MS) return;
+    if (hasFailed || now.running - start.running > LATE_MS) return;
     this.unansweredSince = [...this.#pending].find(({ real }) => real > start.real);
   }
 }

@@ -45,12 +45,15 @@ export class RunningClock {
       this.#transferEndsAt = Math.max(this.#transferEndsAt, now + transferMs);
     }
     if (pauses.gapMs > PAUSE_MS) this.resumedAt = now;
-    if (!isProbing || this.#isHeldUp) return;
+    if (!isProbing || this.isHeldUp) return;
     this.#runningMs += Math.min(pauses.runningMs(PAUSE_MS), sinceTransferMs);
   }
 
-  /** The long commands of other members need no exception, because they delay every member. */
-  get #isHeldUp(): boolean {
+  /**
+   * True during a pause of the clients or a long command. The long commands of other members need no
+   * exception, because they delay every member.
+   */
+  get isHeldUp(): boolean {
     const { strict, pause, state } = this.#host;
     return (
       pause.mode !== undefined || state.busyText !== undefined || strict?.group.isHeldUp === true

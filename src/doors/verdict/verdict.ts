@@ -90,7 +90,7 @@ export class Verdict {
     this.#probes = paths.map(
       (path) =>
         this.#probes.find((probes) => probes.path.name === path.name) ??
-        new PathProbes(path, this.#parts.now),
+        new PathProbes(path, this.#parts.now, () => this.#isServedElsewhere(path)),
     );
     for (const probes of this.#probes) probes.tick();
     for (const [member, { heardAt }] of this.#witnesses) {
@@ -111,7 +111,7 @@ export class Verdict {
   report(isReady: boolean): Report | undefined {
     const probes = this.#probes;
     if (probes.some(({ isUndecided }) => isUndecided)) return undefined;
-    const served = probes.filter(({ prompt }) => isReady && !this.aside && prompt !== undefined);
+    const served = probes.filter(({ isServed }) => isReady && !this.aside && isServed);
     return {
       served: served.map(nameOf),
       unserved: probes.filter((one) => !served.includes(one)).map(nameOf),
@@ -126,10 +126,14 @@ export class Verdict {
     this.#witnesses.set(member, { report, since, heardAt: first.arrival.real });
   }
 
+  #isServedElsewhere({ name }: CommandPath): boolean {
+    return [...this.#witnesses.values()].some(({ report }) => report.served.includes(name));
+  }
+
   #stepAsideIfOutdone(): void {
     const stalled = this.#probes.filter(({ stalledMs }) => stalledMs >= STALLED_MS);
     if (stalled.length === 0) return;
-    const failing = this.#probes.filter(({ prompt }) => prompt === undefined).map(nameOf);
+    const failing = this.#probes.filter(({ isServed }) => !isServed).map(nameOf);
     for (const [member, witness] of this.#witnesses) {
       // Two members that each fail where the other one serves must not both step aside.
       if (!witness.report.unserved.every((name) => failing.includes(name))) continue;

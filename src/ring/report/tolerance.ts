@@ -1,6 +1,7 @@
 /** Computes how many more members and machines can fail, and what limits that. */
 
 import { isLoopback } from "../../base/host-port.ts";
+import type { Member } from "../placement/member.ts";
 import { majority } from "../quorum/levels.ts";
 import { badLinksAmong, despiteBadLinks } from "./bad-links.ts";
 import {
@@ -79,18 +80,38 @@ export function isDiskOutdone(ring: QuorumSource, views: readonly SeenMember[]):
   const { index, datacenter } = ring.placement.topology.self;
   const self = members.find(({ member }) => member.index === index)!;
   if (self.condition?.hasDiskFailure !== true) return false;
-  // Replicas on loopback are separate servers that stand for machines, each with its own readiness.
-  const storesElsewhere = ({ machine, fault }: Participant) =>
-    (machine !== machineOf(self) || isLoopback(machine)) && responds(fault);
   return quorumsOf(ring, members)
     .filter((quorum) =>
       self.condition!.levels.length > 0 ? quorum.datacenter === datacenter : quorum.data,
     )
-    .every(
-      ({ participants, needed }) =>
-        participants.filter(storesElsewhere).length >=
-        Math.max(needed, majority(participants.length)),
-    );
+    .every((quorum) => storesWithout(quorum, [self]));
+}
+
+/** Returns false if a disk has failed, and the replicas on other machines are too few for a quorum. */
+export function canStoreAt(
+  ring: QuorumSource,
+  views: readonly SeenMember[],
+  replicas: readonly Member[],
+): boolean {
+  const members = withMachines(ring, views);
+  const failed = members.filter((view) => isReachable(view) && view.condition?.hasDiskFailure);
+  if (failed.length === 0) return true;
+  const isOfReplicas = ({ datacenter, participants }: Quorum) =>
+    datacenter !== undefined &&
+    replicas.every(({ index }) => participants.some((one) => one.index === index));
+  return quorumsOf(ring, members)
+    .filter(isOfReplicas)
+    .every((quorum) => storesWithout(quorum, failed));
+}
+
+/** Returns true if a majority of a quorum responds without the machines of the `failed` members. */
+function storesWithout({ participants, needed }: Quorum, failed: readonly SeenMember[]): boolean {
+  // Replicas on loopback are separate servers that stand for machines, each with its own readiness.
+  const machines = failed.map(machineOf).filter((machine) => !isLoopback(machine));
+  const storing = participants.filter(
+    ({ machine, fault }) => !machines.includes(machine) && responds(fault),
+  );
+  return storing.length >= Math.max(needed, majority(participants.length));
 }
 
 const withMachines = ({ autopilot }: QuorumSource, views: readonly SeenMember[]): SeenMember[] =>

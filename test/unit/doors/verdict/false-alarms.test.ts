@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { totalOf } from "../../../../src/doors/metrics/totals.ts";
 import { slowDisk } from "../../../../src/sim/faults/degrade.ts";
 import { FAULTS } from "./faults.ts";
-import { Scene } from "./scene.ts";
+import { fillDisk, Scene, whyNotReady } from "./scene.ts";
 
 const MODES = ["strict", "ring"] as const;
 
@@ -50,6 +50,17 @@ it.each([
   await scene.write();
   scene.onLinks(scene.nodes, scene.nodes, { delayMs });
   expect(await scene.run(9000, scene.nodes[2])).toMatch(/^r+$/);
+});
+
+it("ring members stay ready if the disks of two of the three are full", async () => {
+  const scene = await Scene.start("ring", { diskReserveBytes: 65_536 });
+  const [sound, first, second] = scene.nodes;
+  await scene.write(scene.nodes, 20_000);
+  for (const node of [first, second]) fillDisk(node);
+  await scene.run(7000, sound);
+  expect([first, second].map(({ served }) => served!.ring!.writeRefusal)).not.toContain(undefined);
+  expect(scene.steppedAside.size).toBe(0);
+  expect(scene.nodes.map(whyNotReady)).toEqual([undefined, undefined, undefined]);
 });
 
 it("the silence of older members is no confirmation that they serve", async () => {

@@ -1,6 +1,6 @@
 // A cluster in virtual time whose members have verdicts, and a record of what a load balancer sees.
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
-import { whyNotReadyNow } from "../../../../src/doors/http/readiness.ts";
+import { reportReadiness, whyNotReadyNow } from "../../../../src/doors/http/readiness.ts";
 import { watchVerdict } from "../../../../src/doors/verdict/member-verdict.ts";
 import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
@@ -12,12 +12,20 @@ const STEP_MS = 250;
 export const isAside = ({ served }: SimNode): boolean =>
   served?.dispatcher.state.verdict?.isAside === true;
 
-export function whyNotReady({ served }: SimNode): string | undefined {
+function readinessSourceOf({ served }: SimNode) {
   const { node, dispatcher, ring } = served!;
   const { state, access, strict } = dispatcher;
   const { settings, groups } = node;
   const source = { settings, groups, ring, state, access, strict: strict?.group };
-  return whyNotReadyNow({ ...source, isDraining: () => false });
+  return { ...source, isDraining: () => false };
+}
+
+export const whyNotReady = (node: SimNode): string | undefined =>
+  whyNotReadyNow(readinessSourceOf(node));
+
+/** Fills the disk of a member, so that deleting its own files frees no space either. */
+export function fillDisk({ disk }: SimNode): void {
+  disk!.maxBytes = 0;
 }
 
 export class Scene {
@@ -82,6 +90,16 @@ export class Scene {
       states += isAside(watched) ? "a" : whyNotReady(watched) === undefined ? "r" : "u";
     }
     return states;
+  }
+
+  /** Returns the body of /readyz, and waits for it in virtual time. */
+  async readyz(node: SimNode): Promise<string> {
+    let response: Response | undefined;
+    void reportReadiness(readinessSourceOf(node) as never).then((answer) => {
+      response = answer;
+    });
+    while (response === undefined) await this.ring.settle(50);
+    return (await response.text()).trim();
   }
 
   others(node: SimNode): SimNode[] {

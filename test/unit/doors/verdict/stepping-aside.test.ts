@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { totalOf } from "../../../../src/doors/metrics/totals.ts";
 import { breadth } from "../../../breadth.ts";
 import { bothWays, FAULTS } from "./faults.ts";
-import { isAside, Scene, whyNotReady } from "./scene.ts";
+import { fillDisk, isAside, Scene, whyNotReady } from "./scene.ts";
 
 const DC_ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" } as const;
 
@@ -80,9 +80,22 @@ it("a ring member that refuses writes for a full disk closes its subscribers", a
   const victim = scene.nodes[2];
   const subscriber = await scene.connect(victim, "SUBSCRIBE news");
   await scene.write(scene.others(victim), 20_000);
-  victim.disk!.maxBytes = victim.disk!.usedBytes;
+  fillDisk(victim);
   await scene.run(8000, victim, () => subscriber.isClosed);
   expect(whyNotReady(victim)).toMatch(/^disk: /);
+  expect([subscriber.isClosed, scene.steppedAside]).toEqual([true, new Set([victim])]);
+});
+
+it("a ring member with a full disk steps aside although it cannot reach one of the others", async () => {
+  const scene = await Scene.start("ring", { diskReserveBytes: 65_536 });
+  const [, apart, victim] = scene.nodes;
+  await scene.write(scene.nodes, 20_000);
+  scene.onLinks([victim], [apart], "block");
+  await scene.run(3500, victim);
+  const subscriber = await scene.connect(victim, "SUBSCRIBE news");
+  fillDisk(victim);
+  await scene.run(8000, victim, () => isAside(victim));
+  expect(await scene.run(3000, victim)).toMatch(/^a+$/);
   expect([subscriber.isClosed, scene.steppedAside]).toEqual([true, new Set([victim])]);
 });
 
