@@ -1,5 +1,6 @@
 // Tests in virtual time that a member that has just started is ready only if a command completes.
 import { expect, it } from "vitest";
+import { FirstCommand } from "../../../../src/doors/verdict/first-command.ts";
 import { watchVerdict } from "../../../../src/doors/verdict/member-verdict.ts";
 import type { Mode } from "../watch/watched-cluster.ts";
 import { FAULTS } from "./faults.ts";
@@ -26,12 +27,21 @@ it.each(["strict", "ring"] as const)(
   },
 );
 
-it("a sound member is ready at the first request, also during a pause of the clients", async () => {
+it("a sound member is ready at the first request", async () => {
   const { scene, member } = await afterStart("strict");
   expect(await scene.readyz(member)).toBe("ready");
-  await scene.connect(scene.nodes[0], "CLIENT PAUSE 4000");
-  await scene.run(250, member);
-  expect(await scene.readyz(scene.nodes[0])).toBe("ready");
+});
+
+it("a member that is held up by a long command needs no first command", async () => {
+  const firstCommand = new FirstCommand({
+    runtime: { monotonic: () => 0, after: () => ({ cancel() {} }) },
+    limitMs: 6000,
+    paths: () => [{ name: "strict", databases: "strict", probe: async () => "failed" }],
+    isReady: () => true,
+    isHeldUp: () => true,
+  });
+  await firstCommand.test();
+  expect(firstCommand.unproven).toEqual([]);
 });
 
 it("a member that starts while all links are slow becomes ready after a few seconds", async () => {

@@ -108,3 +108,12 @@ it("returns if its only failing path has since failed at a ready member too", as
   member.report = { served: ["b"], unserved: ["a"] };
   expect(await member.run(500)).toBe(false);
 });
+
+it("counts a path that stores nothing as failed only while another member serves it", async () => {
+  const member = new Member();
+  member.results.a = "read-only";
+  expect(await member.run(5000)).toBe(true);
+  member.report = { served: [], unserved: ["a", "b"] };
+  expect(await member.run(4000)).toBe(false);
+  expect(member.verdict.report(true)).toMatchObject({ served: ["b"], unserved: ["a"] });
+});
