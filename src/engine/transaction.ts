@@ -17,6 +17,7 @@ import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import type { CommandRow } from "./command-table.ts";
+import { selectedBy } from "./connection-commands.ts";
 import { encodeRequest, type LateWrite } from "./kernel-driver.ts";
 
 /** A queued command on keys, with the database that is selected when it runs. */
@@ -87,13 +88,14 @@ const ENTRY_BYTES = { command: 16, key: 256 } as const;
 export class Transaction {
   /** The queued requests, one after the other, and the offset at which each ends. */
   #requests: GrowingBytes;
-  #databases: number = DATABASES;
   readonly #ends: number[] = [];
   readonly #commands: Uint8Array[][] = [];
   /** The full name of each command, in lower case. */
   readonly names: string[] = [];
   /** The database of each queued SELECT that will succeed. */
   readonly selected: number[] = [];
+  /** The position of each of these SELECT commands in the queue. */
+  readonly #selectedAt: number[] = [];
   /** Undefined until a ring has seen the first key. */
   owner: KeyOwner | undefined;
   /** In a ring, the hash tag that the keys share so far. */
@@ -141,14 +143,21 @@ export class Transaction {
     if (this.broken) return;
     this.#append(args);
     this.names.push(row.fullName);
-    this.#databases = databases;
-    const isSelect = row.fullName === "select";
-    const selected = isSelect ? selectedBy("select", args.views(), databases) : undefined;
-    if (selected !== undefined) this.selected.push(selected);
+    if (row.fullName === "select") this.#addSelect(args, databases);
     this.bytes += args.totalBytes;
     if (row.write) this.writes = true;
     if (row.denyOom) this.denyOom = true;
     if (row.facts.group === "scripting") this.runsScripts = true;
+  }
+
+  #addSelect(args: Arguments, databases: number): void {
+    try {
+      this.selected.push(selectedBy(args, databases));
+      this.#selectedAt.push(this.names.length - 1);
+    } catch (error) {
+      // EXEC runs the command, and replies with this error.
+      if (!(error instanceof CommandError)) throw error;
+    }
   }
 
   #append(args: Arguments): void {
@@ -169,9 +178,10 @@ export class Transaction {
     isOnKeys: (name: string, args: readonly Uint8Array[]) => boolean,
   ): SplitTransaction {
     const onKeys: QueuedCommand[] = [];
+    let selects = 0;
     const places = this.commands.map((args, index) => {
       const name = this.names[index]!;
-      database = selectedBy(name, args, this.#databases) ?? database;
+      if (this.#selectedAt[selects] === index) database = this.selected[selects++]!;
       return isOnKeys(name, args) ? onKeys.push({ database, args }) - 1 : undefined;
     });
     const merge: SplitTransaction["merge"] = (replies, runQueued) => (reply) => {
@@ -192,15 +202,9 @@ export class Transaction {
     this.#commands.length = 0;
     this.names.length = 0;
     this.selected.length = 0;
+    this.#selectedAt.length = 0;
     this.bytes = 0;
   }
-}
-
-/** Returns the database that a command selects. Undefined if it is not a valid SELECT. */
-function selectedBy(name: string, args: readonly Uint8Array[], count: number): number | undefined {
-  if (name !== "select") return undefined;
-  const text = latin1(args[1]!);
-  return /^(?:0|[1-9]\d*)$/.test(text) && Number(text) < count ? Number(text) : undefined;
 }
 
 /**
