@@ -2,7 +2,7 @@
 
 import { type Flag, usageOf, variableOf } from "../../base/settings/flag.ts";
 import { RINGLET_VERSION } from "../../base/version.ts";
-import { wrap } from "../output/wrap.ts";
+import { wrapAlways } from "../output/wrap.ts";
 import { COMMAND_NAMES, COMMANDS, type Command, type CommandName } from "./commands.ts";
 
 /** Returns the output of `ringlet --help`. */
@@ -51,7 +51,7 @@ export function commandHelp(name: CommandName, isWhole: boolean): string {
     ...examples.map((example) => `  ${example}`),
     "\nFlags:",
     ...shown.map(flagText),
-    ...(notes.length === 0 ? [] : [`${notes.map((note) => wrap(note)).join("\n")}\n`]),
+    ...(notes.length === 0 ? [] : [`${notes.map((note) => wrapAlways(note)).join("\n")}\n`]),
   ].join("\n");
 }
 
@@ -60,5 +60,5 @@ const INDENT = "      ";
 function flagText(flag: Flag): string {
   const variable = flag.flagOnly === true ? "" : ` Variable: ${variableOf(flag.name)}.`;
   const details = `${flag.description} Default: ${flag.default}.${variable}`;
-  return `  ${usageOf(flag)}\n${wrap(INDENT + details, INDENT)}\n`;
+  return `  ${usageOf(flag)}\n${wrapAlways(INDENT + details, INDENT)}\n`;
 }

@@ -64,7 +64,7 @@ export async function dev(options: DevOptions): Promise<number> {
       new DevNode(plan, (line) => {
         // In a cut, each node warns several times about each node on the other side.
         const isExpected = link.isCut && options.logLevel === "warn" && line.startsWith("warn:");
-        if (!isQuiet && !isExpected) print(wrapForTerminal(`[${plan.number}] ${line}`));
+        if (!isQuiet && !isExpected) print(wrap(`[${plan.number}] ${line}`, "    "));
       }),
   );
   // Kill the nodes however this process exits.
@@ -236,10 +236,6 @@ async function report(what: "ring" | "status", nodes: readonly DevNode[]): Promi
   }
   return "no node is responding";
 }
-
-/** Wraps a log line on a terminal, and leaves it unchanged for other programs. */
-const wrapForTerminal = (line: string): string =>
-  process.stdout.isTTY ? wrap(line, "    ") : line;
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);

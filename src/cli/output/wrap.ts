@@ -1,13 +1,20 @@
 // Wraps text to the width of a terminal.
 
-/** The width of all human-readable output, in columns. */
+/** The width of human-readable output, in columns. */
 export const WIDTH = 80;
+
+/**
+ * Wraps a text if the standard output is a terminal. A pipe or a file gets whole lines, so that a
+ * search finds a phrase wherever it stands.
+ */
+export const wrap = (text: string, indent = ""): string =>
+  globalThis.process?.stdout?.isTTY ? wrapAlways(text, indent) : text;
 
 /**
  * Wraps each line at WIDTH columns, and starts continuation lines with `indent`. Long words are not
  * split.
  */
-export function wrap(text: string, indent = ""): string {
+export function wrapAlways(text: string, indent = ""): string {
   return text
     .split("\n")
     .map((line) => wrapLine(line, indent))

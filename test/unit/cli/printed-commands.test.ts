@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { shellWord } from "../../../src/base/shell-word.ts";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
-import { wrap } from "../../../src/cli/output/wrap.ts";
+import { wrapAlways } from "../../../src/cli/output/wrap.ts";
 import { readyLine } from "../../../src/cli/serve/ready-line.ts";
 import type { ServeOptions } from "../../../src/cli/serve/serve-options.ts";
 import { commandLines, killCommand, secretCommand } from "../../../src/runtime/node/local-shell.ts";
@@ -73,5 +73,5 @@ it("the ready line of a memcached proxy on Windows needs only Node.js", async ()
 
 it("a command in a wrapped text stays on one line", () => {
   const command = "`ringlet group recover --group orders`";
-  expect(wrap(`${"word ".repeat(12)}run ${command}.`)).toContain(`\n${command}.`);
+  expect(wrapAlways(`${"word ".repeat(12)}run ${command}.`)).toContain(`\n${command}.`);
 });

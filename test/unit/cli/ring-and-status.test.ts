@@ -1,5 +1,5 @@
 // Tests the output of `ringlet ring` and `ringlet status` for a ring.
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { PLAIN, paintOf } from "../../../src/cli/output/colours.ts";
 import { ringText } from "../../../src/cli/status/ring.ts";
 import { standaloneText } from "../../../src/cli/status/standalone.ts";
@@ -9,6 +9,13 @@ import type { DescribedGroup } from "../../../src/group/status/described-group.t
 import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";
 
 const NOW = 1_700_000_000_000;
+
+// Only a terminal gets wrapped lines.
+beforeEach(() => {
+  const { isTTY } = process.stdout;
+  process.stdout.isTTY = true;
+  return () => Object.assign(process.stdout, { isTTY });
+});
 
 function member(index: number, changes: Partial<MemberDescription> = {}): MemberDescription {
   return {
@@ -203,6 +210,14 @@ RING SHARE  LAST IN SYNC  REPLICAS
     );
     expect(text).toContain("fenced: the member has lost its latest state.");
     expect(statusText(RING, NOW)).not.toContain("lacks");
+  });
+
+  it("does not wrap the sentences that it writes to a pipe", () => {
+    const wrapped = statusText(RING, NOW);
+    process.stdout.isTTY = false;
+    const piped = statusText(RING, NOW);
+    expect(piped.split("\n").some((line) => line.length > 80)).toBe(true);
+    expect(piped.split(/\s+/)).toEqual(wrapped.split(/\s+/));
   });
 
   it("fits 80 columns even with long member names", () => {
