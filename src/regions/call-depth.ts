@@ -18,8 +18,12 @@ export interface CallDepthParts {
 export const CLIENT_DEPTH = 2;
 /** The remaining levels are for the service bindings and objects that a client has passed through. */
 const MAX_DEPTH = 10;
+/** Cloudflare refuses every call from an object at this level. */
+const LAST_LEVEL = 16;
 /** If the alarm is later than this, in ms, a call that may be refused is better than no call. */
 const ALARM_MS = 2000;
+/** The further time that a call at the last level waits, in ms. An alarm can be a minute late. */
+const LAST_LEVEL_MS = 60_000;
 
 export class CallDepth {
   readonly #parts: CallDepthParts;
@@ -52,9 +56,15 @@ export class CallDepth {
     if (this.#depth < MAX_DEPTH) return send(this.#depth + 1);
     if (!this.awaitsAlarm) {
       this.#parts.requestAlarm();
-      this.#timer = this.#parts.runtime.after(ALARM_MS, () => this.#release());
+      this.#timer = this.#parts.runtime.after(ALARM_MS, () => this.#noteLateAlarm());
     }
     return new Promise((resolve) => this.#waiting.push(() => resolve(send(this.#depth + 1))));
+  }
+
+  /** A release cancels the alarm, so with late alarms each call would be deeper than the last. */
+  #noteLateAlarm(): void {
+    if (this.#depth < LAST_LEVEL) this.#release();
+    else this.#timer = this.#parts.runtime.after(LAST_LEVEL_MS, () => this.#release());
   }
 
   #release(): void {

@@ -16,7 +16,7 @@ let rig: Rig;
 
 beforeEach(async (context) => {
   context.onTestFailed(async () => console.log((await rig.counters()).log.slice(-40).join("\n")));
-  if (rig !== undefined) return void (await rig.set({ cut: [], hangs: false }));
+  if (rig !== undefined) return void (await rig.set({ cut: [], hangs: false, alarmDelayMs: 0 }));
   rig = await startRegions(context, { options });
   await rig.formed();
 });
@@ -63,15 +63,16 @@ it("publishes without contacting a replica", async () => {
   expect((await rig.counters()).calls).toBe(0);
 });
 
-it("calls other regions from an alarm after a deeply nested call", async () => {
+it("calls other regions from an alarm after a deeply nested call, even if the alarm is late", async () => {
   await rig.at("enam", "MSET", "price", "good", "session", "open");
   await asleep(rig);
   await rig.zero();
+  await rig.set({ alarmDelayMs: 2500 });
   await rig.control("deepCall", "enam");
+  await expect.poll(async () => (await rig.counters()).reached).toHaveProperty("weur");
+  await rig.set({ alarmDelayMs: 0 });
   await asleep(rig);
-  const { depth, reached } = await rig.counters();
-  expect(reached).toHaveProperty("weur");
-  expect(depth).toBeLessThanOrEqual(16);
+  expect((await rig.counters()).depth).toBeLessThanOrEqual(16);
 });
 
 it("replaces the data of a restored replica after a read, and reports that", async () => {

@@ -18,6 +18,8 @@ export const REGIONS = ["enam", "weur", "apac"] as const;
 export interface Conditions {
   /** The one-way delay between two places. Default: 50. */
   delayMs: number;
+  /** The time by which every alarm is late. Default: 0. */
+  alarmDelayMs: number;
   /** The places that reach no other place. Their own clients still reach them. */
   cut: readonly string[];
   /** True if calls and messages across a cut get no answer, instead of failing at once. */

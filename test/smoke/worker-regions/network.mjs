@@ -4,6 +4,7 @@ import { advanceClock } from "./clock.mjs";
 
 export const state = {
   delayMs: 50,
+  alarmDelayMs: 0,
   cut: [],
   hangs: false,
   options: {},
@@ -116,6 +117,12 @@ function relay(far, from, to) {
   pass(near, far);
   pass(far, near);
   return theirs;
+}
+
+/** Makes the alarms of an object late, as they are on a busy platform. */
+export function delayAlarms(storage) {
+  const setAlarm = storage.setAlarm.bind(storage);
+  storage.setAlarm = (time) => setAlarm(Number(time) + state.alarmDelayMs);
 }
 
 /** Counts the rows that an object writes. Cloudflare bills a change of the alarm as one row. */

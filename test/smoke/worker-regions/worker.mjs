@@ -3,7 +3,7 @@ import { env as variables } from "cloudflare:workers";
 import { search } from "ringlet/search";
 import { nodeObject, regionalObject } from "ringlet/workers";
 import { advanceClock, freezeClock } from "./clock.mjs";
-import { countRows, DEPTH_HEADER, depths, seenFrom, state } from "./network.mjs";
+import { countRows, DEPTH_HEADER, delayAlarms, depths, seenFrom, state } from "./network.mjs";
 
 Object.assign(state, JSON.parse(variables.STATE));
 if (state.freezesClock) freezeClock();
@@ -38,6 +38,7 @@ const Regional = regionalObject(({ STORE, place, isObject }) => ({
 export class Store extends (state.isStandalone ? Single : Regional) {
   constructor(ctx, env) {
     countRows(ctx.storage);
+    delayAlarms(ctx.storage);
     super(ctx, { ...env, place: ctx.id.name, isObject: true });
   }
 

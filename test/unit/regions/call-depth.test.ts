@@ -21,3 +21,20 @@ it("makes a deep call from the alarm, or without it if the alarm is late", async
   expect(await late).toBe(11);
   expect(releaseAlarm).toHaveBeenCalledTimes(2);
 });
+
+it("waits for a late alarm if Cloudflare would refuse the call", async () => {
+  const after = vi.fn((_ms: number, _task: () => void) => ({ cancel() {} }));
+  const depth = new CallDepth({ runtime: { after }, requestAlarm() {}, releaseAlarm() {} });
+  depth.noteEvent(16);
+  const late = depth.call(async (level) => level);
+  after.mock.lastCall![1]();
+  depth.noteAlarm();
+  expect(await late).toBe(2);
+
+  // A lost alarm must not block the ledger's alarms for good.
+  depth.noteEvent(16);
+  void depth.call(async () => {});
+  after.mock.lastCall![1]();
+  after.mock.lastCall![1]();
+  expect(depth.awaitsAlarm).toBe(false);
+});

@@ -38,3 +38,17 @@ it("a ticket opens one link, for the region that has asked for it", () => {
   }
   expect(accepted).toEqual(["weur:1", "apac:1"]);
 });
+
+it("records the depth of a request for a link that it refuses", () => {
+  const [unused, noteEvent] = [() => expect.unreachable(), vi.fn()];
+  const depth = { call: unused, noteEvent };
+  const links = new RegionLinks("enam", { stub: unused, marksFor: unused, compare: unused, depth });
+  for (const level of ["10", "-5", "deep"]) {
+    const headers = {
+      "ringlet-link-ticket": links.issueTicket("weur"),
+      "ringlet-call-depth": level,
+    };
+    expect(links.answer(new Request("http://region/", { headers }), undefined)).toBeUndefined();
+  }
+  expect(noteEvent.mock.calls).toEqual([[10], [2], [2]]);
+});

@@ -106,13 +106,18 @@ export class RegionLinks {
     return ticket;
   }
 
-  /** Answers a request for a link. Returns undefined if the request has no valid ticket. */
-  answer(request: Request, accept: (stream: ByteStream) => void): Response | undefined {
+  /** Answers a request for a link. Returns undefined without a valid ticket, or without `accept`. */
+  answer(
+    request: Request,
+    accept: ((stream: ByteStream) => void) | undefined,
+  ): Response | undefined {
+    // A refused request is an event too, and later calls are nested in it.
+    const depth = Number(request.headers.get(DEPTH_HEADER)) || CLIENT_DEPTH;
+    this.#parts.depth.noteEvent(Math.max(depth, CLIENT_DEPTH));
     const ticket = request.headers.get(TICKET_HEADER) ?? "";
     const from = this.#tickets.get(ticket);
-    if (from === undefined) return undefined;
+    if (from === undefined || accept === undefined) return undefined;
     this.#tickets.delete(ticket);
-    this.#parts.depth.noteEvent(Number(request.headers.get(DEPTH_HEADER) ?? CLIENT_DEPTH));
     const { 0: theirs, 1: ours } = new WebSocketPair();
     accept(opened(ours, memberNameOf(from)));
     return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);

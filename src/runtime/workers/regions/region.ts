@@ -197,8 +197,7 @@ export class Region {
 
   /** Accepts the link of another region. Returns undefined for any other request. */
   link(request: Request): Response | undefined {
-    const member = this.#awake?.running.member;
-    return member && this.#links.answer(request, member.accept);
+    return this.#links.answer(request, this.#awake?.running.member?.accept);
   }
 
   /** Answers the call of another region. */
