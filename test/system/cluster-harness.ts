@@ -284,6 +284,22 @@ export class ClusterMember {
     await until(has, () => `the log of a member lacks ${text}:\n${this.log}`);
   }
 
+  /**
+   * Runs `work` with a short request timeout. Only the commands that must time out get it, because the
+   * others would fail on a busy machine.
+   */
+  async withRequestTimeout<T>(ms: number, work: () => Promise<T>): Promise<T> {
+    const [before] = await this.send(["CONFIG", "GET", "request-timeout-ms"]);
+    const set = async (value: Argument) => {
+      const [reply] = await this.send(["CONFIG", "SET", "request-timeout-ms", value]);
+      if (reply !== "+OK\r\n") throw new Error(`CONFIG SET answered ${reply}`);
+    };
+    await set(ms);
+    const result = await work();
+    await set((decodeReply(before!) as string[])[1]!);
+    return result;
+  }
+
   /** Sends commands on a new connection and returns the raw replies, one character per byte. */
   async send(...commands: (readonly Argument[])[]): Promise<string[]> {
     const client = await RawClient.connect({ host: HOST, port: this.port, noDelay: true });

@@ -8,6 +8,7 @@ import { decodeReply } from "../unit/store/decode-reply.ts";
 import { RawClient } from "./differential/raw-client.ts";
 import { startNode } from "./harness.ts";
 import { type ServedNode, serveInProcess } from "./in-process.ts";
+import { until } from "./until.ts";
 
 const connect = ({ port }: ServedNode) =>
   RawClient.connect({ host: "127.0.0.1", port, noDelay: true });
@@ -42,18 +43,17 @@ it("a script's writes are atomic after kill -9 under load", async () => {
     expect(last).toBeGreaterThanOrEqual(answered);
     expect(rounds.map(Number)).toEqual(Array.from({ length: last }, (_, i) => i + 1));
     if (life === 3) break;
-    const written = (async () => {
-      for (let round = last + 1; ; round++) {
-        try {
-          await client.send([["EVAL", SCRIPT, KEYS.length, ...KEYS, round]]);
-        } catch {
-          return round - 1;
-        }
+    answered = last;
+    const writing = (async () => {
+      for (; ; answered++) {
+        await client.send([["EVAL", SCRIPT, KEYS.length, ...KEYS, answered + 1]]);
       }
-    })();
+    })().catch(() => {});
+    await until(() => answered > last);
+    // The kill should hit a node that has written for a while.
     await new Promise((done) => setTimeout(done, 500));
     await node.stop("SIGKILL");
-    answered = await written;
+    await writing;
     expect(answered).toBeGreaterThan(last);
   }
 });

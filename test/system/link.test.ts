@@ -350,22 +350,21 @@ test("a link works if its bytes arrive one at a time", async () => {
 });
 
 test("the handshake fails with a peer that is not a node or stays silent", async () => {
-  const limits = { advertisementTimeoutMs: 100 };
   const redis = await plainServer((socket) =>
     socket.on("data", () => socket.write("-ERR unknown\r\n")),
   );
-  const one = new Linked(0, { limits });
+  const one = new Linked(0);
   one.dial(1, redis.address);
   await until("words", () => one.warnings.length > 0);
   expect(one.warnings[0]).toMatch(/it sent something that is not a frame between nodes/);
 
   const silent = await plainServer((socket) => socket.resume());
-  const two = new Linked(0, { limits });
+  const two = new Linked(0, { limits: { advertisementTimeoutMs: 100 } });
   two.dial(1, silent.address);
   await until("retries", () => (two.hub.counters.handshakeFailures.SILENT ?? 0) > 2);
   expect(two.warnings).toEqual([expect.stringContaining("(SILENT)")]);
 
-  const listening = await new Linked(1, { limits }).listen();
+  const listening = await new Linked(1).listen();
   const stranger = dialPlain(listening.address.port, HOST);
   stranger.on("error", () => {});
   const closed = new Promise((resolve) => stranger.on("close", resolve));

@@ -175,7 +175,6 @@ it("a group admits only members with valid tickets", async () => {
   const optionsOf = (i: number) => ({
     groupTicket: files[i]!,
     groupTicketKeys: keys,
-    groupTimeout: 1000,
   });
   const { nodes } = await cluster(3, optionsOf);
   const cell = cellIn({ name: "vault", tickets: true, members: ["dc"], voters: 1 });
@@ -183,6 +182,10 @@ it("a group admits only members with valid tickets", async () => {
   await writer.set(7);
   const reader: CellReader<number> = await cell.reader(nodes[1]!);
   expect(await reader.read({ consistency: "linearizable" })).toBe(7);
+  // Only the refusal waits for the timeout.
+  const { settings } = nodes[2]!.served.node;
+  const timeoutMs = settings.get("groupTimeoutMs");
+  settings.set("groupTimeoutMs", 3000);
   await expect(cell.reader(nodes[2]!)).rejects.toThrow(
     expect.objectContaining({
       code: "COLLECTION_GROUP",
@@ -192,6 +195,7 @@ it("a group admits only members with valid tickets", async () => {
     }),
   );
   expect(statusOf(nodes[2]!, "vault")).toBeUndefined();
+  settings.set("groupTimeoutMs", timeoutMs);
 
   // A fresh ticket lets it in, while it runs; one that has ended lets nobody stay.
   await ticket(2);

@@ -227,15 +227,14 @@ describe("two of three nodes", () => {
   });
 
   it("are paused: commands at the executor fail at their deadline, and write nothing", async () => {
-    const { cluster, members } = await threeRacks(
-      [1, 2],
-      ...["--request-timeout-ms", "500", "--link-timeout-ms", "20000"],
-    );
+    const { cluster, members } = await threeRacks([1, 2], "--link-timeout-ms", "20000");
     const [one, two, three] = members;
     await ask(one, "SET before 1");
     two.pause();
     three.pause();
-    const replies = await ask(one, "SET a 1", "GET before", "PING", "DEL before");
+    const replies = await one.withRequestTimeout(500, () =>
+      ask(one, "SET a 1", "GET before", "PING", "DEL before"),
+    );
     two.goOn();
     three.goOn();
     const refused = `${NO_QUORUM}\r\n`;
@@ -246,15 +245,12 @@ describe("two of three nodes", () => {
   });
 
   it("are paused, including the executor: a write fails at its deadline with an unknown outcome", async () => {
-    const { cluster, members } = await threeRacks(
-      [0, 1],
-      ...["--request-timeout-ms", "500", "--link-timeout-ms", "20000"],
-    );
+    const { cluster, members } = await threeRacks([0, 1], "--link-timeout-ms", "20000");
     const [one, two, three] = members;
     await ask(three, "SET before 1");
     one.pause();
     two.pause();
-    const replies = await ask(three, "SET a 1");
+    const replies = await three.withRequestTimeout(500, () => ask(three, "SET a 1"));
     one.goOn();
     two.goOn();
     expect(replies).toEqual([expect.stringMatching(/: the outcome of the write is unknown\r\n$/)]);

@@ -65,7 +65,7 @@ describe("three members", () => {
       processes: [1, 2],
       flags: [
         ...["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"],
-        ...["--request-timeout-ms", "1000", "--link-timeout-ms", "20000"],
+        ...["--link-timeout-ms", "20000"],
       ],
       secretOf: () => SECRET,
       keep: true,
@@ -172,9 +172,10 @@ describe("three members", () => {
     two.pause();
     three.pause();
     const failed = await growth(one, async () => {
-      expect((await one.send(QUORUM, ["SET", "lost", "1"]))[1]).toContain(
-        "(2 of 3 needed, 1 answered)",
+      const replies = await one.withRequestTimeout(1000, () =>
+        one.send(QUORUM, ["SET", "lost", "1"]),
       );
+      expect(replies[1]).toContain("(2 of 3 needed, 1 answered)");
     });
     expect(failed("ring_requests_failed_total")).toBe(1);
     expect(failed("ring_requests_expired_total")).toBe(1);

@@ -87,6 +87,7 @@ it.concurrent("rejects after a strict majority has restarted without disks", asy
     await expect(node.ready()).rejects.toMatchObject({ code: "STRICT_NO_MAJORITY", message });
   }
   // The member with the only copy of the log must keep running.
+  await expect.poll(() => survivor.ready({ timeoutMs: 50 }).catch(String)).toEqual(message);
   await expect(survivor.ready({ timeoutMs: 1500 })).rejects.toMatchObject({
     code: "NOT_READY",
     message,

@@ -155,7 +155,8 @@ describe.each(["standalone", "strict"])("%s", (mode) => {
   it("does not use up a number with an expired ticket", async () => {
     const ticket = await ticketOf("late", ALL);
     const device = await connected("late:", ticket);
-    const expiresAt = Date.now() + 300;
+    // The ticket must outlast the login, also on a busy machine.
+    const expiresAt = Date.now() + 3000;
     const brief = await issuer.sign({ sub: "late", ringlet: ALL, exp: expiresAt / 1000 });
     const late = await Connection.open(page, brief);
     await new Promise((resolve) => setTimeout(resolve, expiresAt + 2 - Date.now()));
