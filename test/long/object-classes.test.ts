@@ -257,8 +257,7 @@ describe("a stopped member", () => {
     await define("member");
     expect(await afterRequest("")).toEqual([401, "started"]);
     // The member's first ticks store its vote on the ACL users.
-    await sleep(300);
-    expect(await afterRequest("")).toEqual([401, "stopped"]);
+    await expect.poll(() => afterRequest(""), { interval: 300 }).toEqual([401, "stopped"]);
     expect(await afterRequest("wrong")).toEqual([401, "stopped"]);
     expect(await afterRequest("app:other")).toEqual([401, "started"]);
     expect(await afterRequest("eyJ9.e30.AAAA")).toEqual([401, "started"]);

@@ -148,7 +148,8 @@ describe("the log", () => {
     const object = objectOf("extended");
     await object.send([
       ["ZADD", "window", ...Array.from({ length: 2000 }, (_, index) => index >> 1)],
-      ["PEXPIRE", "window", 400],
+      // The next request must arrive before this expiry, also on a busy machine.
+      ["PEXPIRE", "window", 3000],
       ["COPY", "window", "not extended"],
     ]);
     expect(await object.send([["EXPIRE", "window", 1000]])).toEqual(["1"]);

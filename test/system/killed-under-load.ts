@@ -9,6 +9,7 @@ import { unfriendlyBytes } from "../unfriendly-data.ts";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import { RawClient } from "./differential/raw-client.ts";
 import { type RunningNode, startNode } from "./harness.ts";
+import { until } from "./until.ts";
 
 export async function newDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "ringlet-data-"));
@@ -63,6 +64,10 @@ export function testKilledUnderLoad(modes: readonly string[]): void {
         const names = ["a", "b", "c"].map((name) => `${name}${life}`);
         const writers = await Promise.all(names.map(() => connect(node)));
         const written = Promise.all(names.map((name, i) => writeOn(writers[i]!, name)));
+        // A writer starts its second round when its first one has been acknowledged.
+        const fields = names.map((name) => ["HEXISTS", `${name}:hash`, "field2"]);
+        await until(async () => (await reader.send(fields)).every((reply) => reply === ":1\r\n"));
+        // The load outlasts a sync and a rewrite.
         await new Promise((done) => setTimeout(done, 1300));
         await node.stop("SIGKILL");
         for (const [i, round] of (await written).entries()) answered.set(names[i]!, round);

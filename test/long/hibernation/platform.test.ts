@@ -38,7 +38,7 @@ it("an object hibernates with open sockets, and wakes on a message and on an ala
     urlOf("b"),
     "AUTH secret",
     "CONFIG SET notify-keyspace-events Ex",
-    "SET brief x PX 12500",
+    "SET brief x PX 15000",
     "SUBSCRIBE __keyevent@0__:expired",
   );
   await expect.poll(() => worker.status(), POLL).toEqual({ timers: 0, constructed: ["a", "b"] });
