@@ -91,12 +91,20 @@ export class PartReader {
     return isWhole === true;
   }
 
-  /** Like read(), but the digest covers only the length, and the last ID of a stream. */
+  /**
+   * Like read(), but the digest covers only the length, and the last ID of a stream. Without
+   * `isOfReplica`, it also covers the position and the number of pending entries of each group.
+   */
   readOutline(type: string): Promise<ContentDigest | undefined> {
     return unlessReplaced(async () => {
       const builder = new DigestBuilder();
       builder.string(fromLatin1(String(await this.readSize(type))));
       if (type === "stream") builder.streamLastId(await this.#readLastId());
+      for (const group of type === "stream" && !this.#isOfReplica ? await this.#readGroups() : []) {
+        const name = bytesOf(group.get("name"));
+        builder.group(name, idOf(group.get("last-delivered-id")));
+        builder.consumer(name, fromLatin1(`${numberOf(group.get("pending"))} pending`));
+      }
       return builder.result;
     });
   }

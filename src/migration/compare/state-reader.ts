@@ -14,7 +14,7 @@ import type { Request, Server } from "./server.ts";
 
 export interface ReadOptions extends PartOptions {
   readonly needsTypes: boolean;
-  /** Reads only the type, the length, the last ID of a stream and the expiry, in constant time. */
+  /** Reads only the type, the expiry and the result of PartReader.readOutline(), in constant time. */
   readonly isOutline?: boolean;
 }
 

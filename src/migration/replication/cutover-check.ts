@@ -14,12 +14,13 @@ import { clockErrorOf, clocksOf, readBoth, type Sides } from "../compare/read-bo
 import { isMarker } from "../compare/running-migration.ts";
 import { CompareError, type Server } from "../compare/server.ts";
 import type { Progress } from "../progress.ts";
-import type { CommandShift } from "./cutover/copy-key.ts";
+import { copyFields } from "./cutover/copy-key.ts";
 import { FinalComparison, isUnreplicated, selectBoth } from "./cutover/final-comparison.ts";
 import { findLarge } from "./cutover/large-keys.ts";
 import { OpenKeys } from "./cutover/open-keys.ts";
 import { CutoverOutcome } from "./cutover/outcome.ts";
 import type { WriteListener } from "./cutover/written-keys.ts";
+import type { DeferredExpiry } from "./deferred-expiry.ts";
 import { UnsafeCutover } from "./errors.ts";
 
 /**
@@ -33,7 +34,7 @@ export interface CutoverParts {
   readonly openSides: OpenSides;
   readonly progress: Progress;
   /** Set if the target stores postponed expiry times until the cut-over. See deferred-expiry.ts. */
-  readonly shift?: CommandShift;
+  readonly shift?: DeferredExpiry;
 }
 
 /** More open keys than this are compared again before the pause, as long as their number falls. */
@@ -73,6 +74,12 @@ export class CutoverCheck implements WriteListener {
     return this.#outcome.text;
   }
 
+  /** True if the source can be read, and the target's clock would not delete hash fields early. */
+  get canRepairFields(): boolean {
+    const { obstacle, clocks } = this.#outcome;
+    return this.#sides !== undefined && obstacle === undefined && (clocks?.leadMs ?? 0) <= 0;
+  }
+
   noteKey(database: number, key: Uint8Array): void {
     this.#databases.add(database);
     this.#open.open(database, key, "busy");
@@ -93,6 +100,9 @@ export class CutoverCheck implements WriteListener {
   async finish(isFull = false): Promise<void> {
     await this.#preparing;
     if (this.#sides === undefined) return;
+    await this.#repairFields().catch((error: unknown) => {
+      throw error instanceof CompareError ? notCompared(error.message) : error;
+    });
     const open = this.#open;
     if (this.#isAllStale) for (const database of this.#databases) open.staleDatabases.add(database);
     const comparison = new FinalComparison(this.#sides, this.#outcome, {
@@ -214,6 +224,16 @@ export class CutoverCheck implements WriteListener {
         );
       }
     }
+  }
+
+  /** Copies the hash fields again that the target may have expired before a write to them. */
+  async #repairFields(): Promise<void> {
+    const { shift } = this.#parts;
+    await shift?.largeHashes.repair(async (database, key, fields) => {
+      await selectBoth(this.#sides, database);
+      this.noteKey(database, key);
+      await copyFields(this.#sides, key, fields, (name, one) => shift.defer(name, one, database));
+    });
   }
 
   /** Finds the large streams whose difference is harmless, because the pause has no time for that. */

@@ -49,8 +49,11 @@ export interface Target {
    * verified before it is served.
    */
   readonly isRead: boolean;
-  /** Returns the command to send in place of a command. `name` is in lower case. */
-  adjust?(name: string, command: Command): Command;
+  /**
+   * Returns the command to send in place of a command. `name` is in lower case. The commands of a
+   * snapshot have no `database`.
+   */
+  adjust?(name: string, command: Command, database?: number): Command;
   /** Called before a command of the stream is applied. `name` is in lower case. */
   noteCommand?(database: number, name: string, command: Command): void;
   /** Has the effect of adjust() on the keys of a snapshot that rdb.wasm reads. */
@@ -429,12 +432,12 @@ export class Follower {
     if (name === "select" || name === "publish" || name === "spublish") return [original];
     this.writes++;
     const commands = translate(name, original);
-    if (commands[0] === original) return [this.#adjusted(name, original)];
-    return commands.map((command) => this.#adjusted(nameOf(command), command));
+    if (commands[0] === original) return [this.#adjusted(name, original, this.#database)];
+    return commands.map((command) => this.#adjusted(nameOf(command), command, this.#database));
   }
 
-  #adjusted(name: string, command: Command): Command {
-    return this.#target.adjust?.(name, command) ?? command;
+  #adjusted(name: string, command: Command, database?: number): Command {
+    return this.#target.adjust?.(name, command, database) ?? command;
   }
 
   /** Waits for the previous batch. `applied` is called when the current batch has been applied. */

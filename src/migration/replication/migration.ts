@@ -16,6 +16,7 @@ import { countKeys, hasData } from "../rdb/node-data.ts";
 import { readOwners } from "../rdb/owners.ts";
 import { ClusterFollower } from "./cluster/cluster-follower.ts";
 import { LayoutWatch } from "./cluster/layout-watch.ts";
+import { countedKeys } from "./cutover/outcome.ts";
 import { noteWrite } from "./cutover/written-keys.ts";
 import { CutoverCheck, type OpenSides } from "./cutover-check.ts";
 import { DeferredExpiry } from "./deferred-expiry.ts";
@@ -74,6 +75,7 @@ const RATE_MS = 1000;
 const RECOUNT_MS = 1000;
 /** The comparison for a cut-over ends if nobody has requested the cut-over for this long. */
 const REQUEST_SILENCE_MS = 5000;
+const DOUBTED = "fields that may have expired too early during a cancelled cut-over";
 
 export class Migration implements Target {
   readonly isRead = false;
@@ -273,11 +275,12 @@ export class Migration implements Target {
     return this.#expiry;
   }
 
-  adjust(name: string, command: Command): Command {
-    return this.#expiry.defer(name, command);
+  adjust(name: string, command: Command, database?: number): Command {
+    return this.#expiry.defer(name, command, database);
   }
 
   noteCommand(database: number, name: string, command: Command): void {
+    this.#expiry.largeHashes.noteMove(database, name, command);
     if (this.#check !== undefined) noteWrite(this.#check, database, name, command);
   }
 
@@ -320,6 +323,12 @@ export class Migration implements Target {
           return this.#cutover !== undefined && this.#advanceCutover(this.#cutover, node);
         };
         if (await (this.#cluster?.whileHeld(cutOver) ?? cutOver())) return true;
+      } else if (this.#expiry.largeHashes.isDeferringAgain) {
+        const deferAgain = async () => {
+          if (this.#isCopied) await this.#expiry.largeHashes.advance(this.#control);
+          return false;
+        };
+        await (this.#cluster?.whileHeld(deferAgain) ?? deferAgain());
       }
     } catch (error) {
       if (!(error instanceof SourceError || error instanceof UnsafeCutover)) throw error;
@@ -349,6 +358,8 @@ export class Migration implements Target {
     const state = this.#cutover ? "cutting over" : isCopied ? "following" : "copying";
     const shards = this.#cluster === undefined ? "" : `: ${this.#cluster.copyStatus}`;
     if (this.#check?.isReady === false) detail ??= `comparing the keys, and ${this.#lagText()}`;
+    if (!this.#cutover && this.#expiry.largeHashes.isRestoring)
+      detail ??= `restoring the expiry times of large hashes, and ${this.#lagText()}`;
     detail ??= isCopied ? this.#lagText() : `copying the data of ${this.#sourceName}${shards}`;
     const heartbeat = String(++this.#heartbeats);
     return { id: this.#id, source, state, heartbeat, detail };
@@ -390,12 +401,18 @@ export class Migration implements Target {
     const { source, codec, progress, openSides } = this.#parts;
     if (!this.#isCopied || (isForced && this.#cluster?.isResharding)) return;
     if (this.#sum(({ copy }) => copy!.backlog.bytes) > (isForced ? 0 : CUTOVER_LAG_BYTES)) return;
-    const startedAt = performance.now();
+    const { largeHashes, hasShiftedFields } = this.#expiry;
     if (isForced) {
-      this.#cutover = { pause: undefined, startedAt, positions: [] };
+      await largeHashes.review(this.#control);
+      this.#cutover = { pause: undefined, startedAt: performance.now(), positions: [] };
       return;
     }
     if (this.#check?.isReady === false) return;
+    if (hasShiftedFields && this.#check?.canRepairFields) {
+      largeHashes.startRestoring();
+      if (!(await largeHashes.advance(this.#control))) return;
+    }
+    const startedAt = performance.now();
     const pause = await (this.#cluster?.openPause() ?? SourcePause.open(source, codec));
     const isSafe = await this.#hasNoSentinel(pause).catch((error: unknown) => {
       pause.close();
@@ -506,6 +523,7 @@ export class Migration implements Target {
   #endCheck(): void {
     this.#check?.close();
     this.#check = undefined;
+    this.#expiry.largeHashes.stopRestoring();
   }
 
   async #restoreExpiry(node: NodeConnection, pause: Pause | undefined): Promise<void> {
@@ -533,7 +551,12 @@ export class Migration implements Target {
       ? "Slots have moved during the migration, so"
       : "If slots were being moved,";
     const moved = cluster === undefined ? "" : `. ${moves} their keys may be missing too`;
-    return `the cut-over is complete: the target has the writes of ${this.#sourceName} ${extent}. The source was not paused, so any later write is missing${moved}. The keys were not verified. Point your clients at the target`;
+    const doubted = this.#expiry.largeHashes.doubtedKeys;
+    const fields =
+      doubted.length === 0
+        ? ""
+        : `. ${countedKeys(doubted.length, doubted, [`has ${DOUBTED}`, `have ${DOUBTED}`])}`;
+    return `the cut-over is complete: the target has the writes of ${this.#sourceName} ${extent}. The source was not paused, so any later write is missing${moved}${fields}. The keys were not verified. Point your clients at the target`;
   }
 
   async #complete(cutover: Cutover): Promise<void> {

@@ -20,6 +20,29 @@ export const restoring = (key: Uint8Array, payload: Uint8Array, expiry: bigint):
 export const expiringField = (key: Uint8Array, field: Uint8Array, at: number | bigint): Command =>
   words(["HPEXPIREAT", key, String(at), "FIELDS", "1", field]);
 
+/** Like expiringField(), for many fields. Those with the same time share a command. */
+export function expiringFields(
+  key: Uint8Array,
+  times: Iterable<readonly [field: Uint8Array, at: number]>,
+): Command[] {
+  const groups: (readonly [at: number, fields: Uint8Array[]])[] = [];
+  const open = new Map<number, Uint8Array[]>();
+  for (const [field, at] of times) {
+    let fields = open.get(at);
+    if (fields === undefined || fields.length === MAX_EXPIRING_FIELDS) {
+      fields = [];
+      open.set(at, fields);
+      groups.push([at, fields]);
+    }
+    fields.push(field);
+  }
+  return groups.map(([at, fields]) =>
+    words(["HPEXPIREAT", key, String(at), "FIELDS", String(fields.length), ...fields]),
+  );
+}
+
+const MAX_EXPIRING_FIELDS = 1000;
+
 /** Returns true if a command with so many words and bytes cannot take `nextBytes` more. */
 export type IsFull = (wordCount: number, bytes: number, nextBytes: number) => boolean;
 

@@ -1,7 +1,8 @@
 // Tests that a migration gives every expiry time back after it has deferred it.
 import { expect, it } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
-import { DeferredExpiry, unshifted } from "../../../src/migration/replication/deferred-expiry.ts";
+import { DeferredExpiry } from "../../../src/migration/replication/deferred-expiry.ts";
+import { unshifted } from "../../../src/migration/replication/expiry-shift.ts";
 import { words } from "../../../src/snapshot/commands/command-words.ts";
 import { expiryTime, storedExpiry } from "../../../src/store/far-expiry.ts";
 

@@ -217,7 +217,7 @@ export class ClusterFollower {
       target: {
         connect: () => this.#connect(),
         resume: async () => target.resume?.(),
-        adjust: (name, command) => target.adjust?.(name, command) ?? command,
+        adjust: (name, command, database) => target.adjust?.(name, command, database) ?? command,
         noteCommand: (...noted) => target.noteCommand?.(...noted),
         shift: target.shift,
       },

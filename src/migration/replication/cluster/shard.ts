@@ -127,8 +127,8 @@ export class Shard implements Target, Part {
     return this.#parts.target.shift;
   }
 
-  adjust(name: string, command: Command): Command {
-    return this.#parts.target.adjust?.(name, command) ?? command;
+  adjust(name: string, command: Command, database?: number): Command {
+    return this.#parts.target.adjust?.(name, command, database) ?? command;
   }
 
   noteCommand(database: number, name: string, command: Command): void {

@@ -1,30 +1,70 @@
-// Copies one key from the paused source to the target, with ordinary commands. It uses the
-// connections of the comparison, so it works however the first copy was made.
+// Copies one key, or some fields, from the paused source to the target, with ordinary commands. It
+// uses the connections of the comparison, so it works however the first copy was made.
 
+import { stringOf } from "../../../codec/resp-value.ts";
 import { openValue } from "../../../rdb/digest-value.ts";
 import { openPayload } from "../../../rdb/payload.ts";
 import { RdbError } from "../../../rdb/rdb-error.ts";
 import { RdbInput } from "../../../rdb/rdb-input.ts";
 import { words } from "../../../snapshot/commands/command-words.ts";
+import { expiringField } from "../../../snapshot/commands/key-commands.ts";
 import { type Command, nameOf } from "../../../snapshot/commands/read-commands.ts";
-import { errorOf, integerOf } from "../../../snapshot/commands/reply-values.ts";
+import {
+  bytesOf,
+  errorOf,
+  integerOf,
+  itemsOf,
+  numberOf,
+} from "../../../snapshot/commands/reply-values.ts";
 import type { Sides } from "../../compare/read-both.ts";
 import { CompareError, type Server } from "../../compare/server.ts";
 import { weightOf } from "../../rdb/commands-of.ts";
 import { dividedCommandsOf } from "../../rdb/long-values.ts";
 import { MemoryFile } from "../../rdb/memory-file.ts";
+import { GONE } from "./field-times.ts";
 
 /** Shifts the expiry time in a command for the target. `name` is in lower case. */
-export interface CommandShift {
-  defer(name: string, command: Command): Command;
-}
+export type Defer = (name: string, command: Command) => Command;
 
 const PIPELINE_BYTES = 256 * 1024;
+const PAGE_FIELDS = 500;
 /** No hash field counts as expired: the source decides that. */
 const NOW = 0;
 
 /** Both sides must have selected the key's database. Rejects with CompareError. */
-export async function copyKey(sides: Sides, key: Uint8Array, shift?: CommandShift): Promise<void> {
+export async function copyKey(sides: Sides, key: Uint8Array, defer: Defer): Promise<void> {
+  const [source, target] = await serversOf(sides, key);
+  const commands = sides[0].hasDatabase ? await readKey(source, target, key) : undefined;
+  await writeAll(target, commands ?? [words(["DEL", key])], defer);
+}
+
+/** Like copyKey(), for some fields of a hash. Does nothing if the source has no such hash. */
+export async function copyFields(
+  sides: Sides,
+  key: Uint8Array,
+  fields: readonly Uint8Array[],
+  defer: Defer,
+): Promise<void> {
+  const [source, target] = await serversOf(sides, key);
+  if (stringOf(await source.require("TYPE", key)) !== "hash") return;
+  for (let from = 0; from < fields.length; from += PAGE_FIELDS) {
+    const page = fields.slice(from, from + PAGE_FIELDS);
+    const values = itemsOf(await source.require("HMGET", key, ...page));
+    const times = itemsOf(
+      await source.require("HPEXPIRETIME", key, "FIELDS", page.length, ...page),
+    );
+    const commands = page.flatMap((field, at) => {
+      const time = numberOf(times[at]);
+      if (time === GONE) return [words(["HDEL", key, field])];
+      const set = words(["HSET", key, field, bytesOf(values[at])]);
+      return time < 0 ? [set] : [set, expiringField(key, field, time)];
+    });
+    await writeAll(target, commands, defer);
+  }
+}
+
+/** Resolves to the servers that have a key in the source and in the target. */
+async function serversOf(sides: Sides, key: Uint8Array): Promise<[Server, Server]> {
   const [[source], [target]] = await Promise.all([
     sides[0].serversOf([key]),
     sides[1].serversOf([key]),
@@ -32,16 +72,19 @@ export async function copyKey(sides: Sides, key: Uint8Array, shift?: CommandShif
   if (!sides[1].hasDatabase) throw new CompareError(`${target!.at} does not have its database`);
   // The next read must see the writes. A node outside a ring has no levels.
   if (target!.isRinglet) await target!.ask("RINGLET", "CONSISTENCY", "WRITE", "DC_QUORUM");
-  const commands = sides[0].hasDatabase ? await readKey(source!, target!, key) : undefined;
+  return [source!, target!];
+}
+
+async function writeAll(target: Server, commands: Iterable<Command>, defer: Defer): Promise<void> {
   let [batch, bytes] = [[] as Command[], 0];
-  for (const command of commands ?? [words(["DEL", key])]) {
-    batch.push(shift?.defer(nameOf(command), command) ?? command);
+  for (const command of commands) {
+    batch.push(defer(nameOf(command), command));
     bytes += weightOf(command);
     if (bytes < PIPELINE_BYTES) continue;
-    await write(target!, batch);
+    await write(target, batch);
     [batch, bytes] = [[], 0];
   }
-  await write(target!, batch);
+  await write(target, batch);
 }
 
 /** Resolves to the commands that replace the key, or to undefined if the source does not have it. */

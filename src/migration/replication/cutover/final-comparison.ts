@@ -7,8 +7,9 @@ import type { Mismatch } from "../../compare/findings.ts";
 import { mismatchOf, type Reading, verdictOf } from "../../compare/key-state.ts";
 import { readBoth, type Sides } from "../../compare/read-both.ts";
 import { CompareError } from "../../compare/server.ts";
+import type { DeferredExpiry } from "../deferred-expiry.ts";
 import { UnsafeCutover } from "../errors.ts";
-import { type CommandShift, copyKey } from "./copy-key.ts";
+import { copyKey, type Defer } from "./copy-key.ts";
 import { findLarge } from "./large-keys.ts";
 import type { OpenReason } from "./open-keys.ts";
 import { type CutoverOutcome, countedKeys, type NamedKey } from "./outcome.ts";
@@ -16,7 +17,7 @@ import { type CutoverOutcome, countedKeys, type NamedKey } from "./outcome.ts";
 export interface FinalOptions {
   /** Treats large keys like all others. */
   readonly isFull: boolean;
-  readonly shift: CommandShift | undefined;
+  readonly shift: DeferredExpiry | undefined;
   /** True if eviction may explain a key that the target lacks. */
   readonly mayHaveEvicted: boolean;
   reasonOf(database: number, key: Uint8Array): OpenReason;
@@ -132,11 +133,13 @@ export class FinalComparison {
   }
 
   async #compareLarge(database: number, key: Uint8Array, isTooLarge: boolean): Promise<void> {
-    const outline = { needsTypes: true, isOutline: true };
+    const isOfReplica = this.#options.shift !== undefined;
+    const outline = { needsTypes: true, isOutline: true, isOfReplica };
     const [reading] = (await readBoth(this.#sides, [key], outline)) as [Reading];
     const reason = this.#options.reasonOf(database, key);
     let mismatch = mismatchOf(reading.a, reading.b, 0);
-    if (mismatch?.kind === "value" && (await this.#mayLoseFields(reading))) mismatch = undefined;
+    if (mismatch?.kind === "value" && (await this.#mayLoseFields(database, reading)))
+      mismatch = undefined;
     // The comparison before the pause has read the whole value, and no client has written it since.
     if (reason === "differs" && reading.a.type !== "none") mismatch ??= { kind: "value" };
     if (mismatch === undefined) {
@@ -147,8 +150,10 @@ export class FinalComparison {
   }
 
   /** Resolves to true for a hash whose fields expire on each side by that side's clock. */
-  async #mayLoseFields({ key, a }: Reading): Promise<boolean> {
-    if (a.type !== "hash" || this.#options.shift !== undefined) return false;
+  async #mayLoseFields(database: number, { key, a, clocks }: Reading): Promise<boolean> {
+    const { shift } = this.#options;
+    if (a.type !== "hash") return false;
+    if (shift !== undefined) return shift.largeHashes.mayHaveLostFields(database, key, clocks.copy);
     const [state] = await this.#sides[0].read([key], { needsTypes: false });
     return Boolean(state!.fieldExpiry);
   }
@@ -169,7 +174,8 @@ export class FinalComparison {
   async #copyAgain(differing: DifferingKey): Promise<void> {
     const { database, key } = differing;
     await selectBoth(this.#sides, database);
-    await copyKey(this.#sides, key, this.#options.shift).catch((error: unknown) => {
+    const defer: Defer = (name, one) => this.#options.shift?.defer(name, one, database) ?? one;
+    await copyKey(this.#sides, key, defer).catch((error: unknown) => {
       if (!(error instanceof CompareError)) throw error;
       throw refusal([differing], `It could not be copied again: ${error.message}`);
     });
