@@ -13,6 +13,8 @@ export {
   collectionSize,
   collectionStep,
   collectionStepped,
+  listLeafAt,
+  listLeafNumber,
 } from "./types/host";
 export { allowKept as collectionAllow, endReading as collectionRelease } from "./collections/readers";
 export { tell as collectionTell, tellingOf, toldEnd } from "./commands/elements";

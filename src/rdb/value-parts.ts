@@ -10,6 +10,7 @@ import type { Database } from "../store/database.ts";
 import { expiryTime } from "../store/far-expiry.ts";
 import { LostValue } from "./frozen-elements.ts";
 import { type FreezeOptions, FrozenValue } from "./frozen-value.ts";
+import { positionOfValue } from "./value-position.ts";
 
 /** A part fits into the smallest frame between members. */
 const PART_BYTES = 256 * 1024;
@@ -53,7 +54,9 @@ export class ValueParts {
 
   run(call: Call, batch: FreezeOptions["batch"]): void {
     const { args, database, reply, store } = call;
-    if (args.length > 5 || (args.length === 5 && args.word(4) !== "redis")) throw syntaxError();
+    const isForRedis = args.length > 4 && args.word(4) === "redis";
+    const hasPosition = args.length > 4 && args.word(args.length - 1) === "position";
+    if (args.length !== 4 + Number(isForRedis) + Number(hasPosition)) throw syntaxError();
     const cursor = BigInt(readInteger(args, 2));
     const index = Number(readInteger(args, 3));
     const key = args.bytes(1);
@@ -64,7 +67,7 @@ export class ValueParts {
       const options = {
         batch,
         hasDigest: true,
-        isForRedis: args.length === 5,
+        isForRedis,
         isAtOnce: this.#wasLost(database, key),
         beforeCopy: (bytes: number) => {
           // One copy may exceed the budget, so that an export works whatever other clients hold.
@@ -78,6 +81,7 @@ export class ValueParts {
         return;
       }
       reading = new Reading(database, key, value);
+      if (hasPosition) reading.position = positionOfValue(store, database, key);
       this.#lastPlace = (this.#lastPlace % (2 ** 32 - 1)) + 1;
       place = this.#lastPlace;
     } else if (reading?.isOf(database, key) !== true) {
@@ -129,6 +133,8 @@ interface Part {
 
 class Reading {
   isLost = false;
+  /** The further items of the first mark. */
+  position: readonly string[] = [];
   readonly #database: Database;
   readonly #key: Uint8Array;
   readonly #value: FrozenValue;
@@ -182,9 +188,10 @@ class Reading {
   writeMarks(reply: Call["reply"], isFirst: boolean, isLast: boolean): void {
     const value = this.#value;
     if (isFirst) {
-      reply.array(2);
+      reply.array(2 + this.position.length);
       reply.latin1(String(expiryTime(value.expiry)));
       reply.integer(value.version);
+      for (const item of this.position) reply.latin1(item);
     } else reply.null();
     if (isLast) {
       reply.array(4);

@@ -8,11 +8,11 @@ import { COPIED_AT, KIND } from "../../generated/collections";
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
 import { hasValues, isHashed, SORTED_SET, STREAM } from "../collections/kinds";
 import { elementAt, HAS_LONG, leafCount } from "../collections/leaf";
-import { highestKey, leaf, leafEnd, nextLeaf, readKeys } from "../collections/nodes";
+import { block, highestKey, leaf, leafEnd, nextLeaf, readKeys } from "../collections/nodes";
 import { BEFORE, readScore, scoreKey, sought } from "../collections/order";
 import { beginReading, losses } from "../collections/readers";
 import { kindOf, MARK_AT } from "../collections/shape";
-import { seekHash } from "../collections/tree";
+import { seekHash, seekRank } from "../collections/tree";
 import { elementHash, keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordFlags } from "../records/record";
 import { entryFind } from "../table/entries";
@@ -149,6 +149,21 @@ export function collectionReopen(at: u32, bytes: u32, after: u32): u32 {
 export function collectionBelow(score: f64): u32 {
   sought(scoreKey(score), 0, 0, BEFORE);
   return rankOfSought();
+}
+
+/**
+ * Moves to the leaf of the open list that has a rank, and returns the number of its elements.
+ * Returns 0 for a small list, whose elements have no numbers.
+ */
+export function listLeafAt(rank: u32): u32 {
+  if (!isLarge) return 0;
+  seekRank(tree, rank);
+  return leafCount(leaf);
+}
+
+/** Returns the number of the first element of that leaf. See lists.ts. */
+export function listLeafNumber(): u64 {
+  return load<u64>(block, 8);
 }
 
 function begin(to: u32, room: u32): void {

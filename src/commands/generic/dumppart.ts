@@ -1,4 +1,4 @@
-// DUMPPART key cursor index [REDIS]
+// DUMPPART key cursor index [REDIS] [POSITION]
 
 import { LOG_VERSION } from "../../base/log-version.ts";
 import { type Command, CommandError, ONE_KEY } from "../../store/command.ts";
@@ -17,12 +17,13 @@ import { formatOf } from "./dump.ts";
  *   some servers misread the value
  *
  * The error LOST means that the value is no longer frozen. With REDIS, a hash with expiring fields
- * gets the encoding of Redis.
+ * gets the encoding of Redis. With POSITION, the first mark has further items if change streams can
+ * continue the value (rdb/value-position.ts).
  */
 export const dumppart: Command = {
   name: "dumppart",
   arity: -4,
-  syntax: "key cursor index [REDIS]",
+  syntax: "key cursor index [REDIS] [POSITION]",
   flags: ["readonly", "noscript", "random"],
   keys: ONE_KEY,
   cursor: 2,

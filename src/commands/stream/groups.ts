@@ -419,13 +419,13 @@ export class Group {
   }
 }
 
-interface StoredGroup extends Pick<Group, "name" | "number" | "lastId" | "entriesRead"> {
+export interface StoredGroup extends Pick<Group, "name" | "number" | "lastId" | "entriesRead"> {
   readonly epoch: string;
 }
 
 const textOf = (bytes: Uint8Array, from: number, to: number) => latin1(bytes, from, to - from);
 
-const groupAt: Decoder<StoredGroup> = ({ bytes, data }, name, value, end) => ({
+export const groupAt: Decoder<StoredGroup> = ({ bytes, data }, name, value, end) => ({
   name: textOf(bytes, name + GROUPS.length, value),
   number: data.getUint32(value, true),
   lastId: idAt(data, value + 4),
@@ -433,14 +433,14 @@ const groupAt: Decoder<StoredGroup> = ({ bytes, data }, name, value, end) => ({
   epoch: textOf(bytes, value + GROUP_BYTES, end) || FIRST_EPOCH,
 });
 
-const consumerAt: Decoder<Consumer> = ({ bytes, data }, name, value) => ({
+export const consumerAt: Decoder<Consumer> = ({ bytes, data }, name, value) => ({
   name: textOf(bytes, name + CONSUMERS.length + 4, value),
   seenMs: data.getFloat64(value, true),
   activeMs: data.getFloat64(value + 8, true),
   pending: data.getUint32(value + 16, true),
 });
 
-const pendingAt: Decoder<PendingEntry> = ({ bytes, data }, _, value, end) => {
+export const pendingAt: Decoder<PendingEntry> = ({ bytes, data }, _, value, end) => {
   const time = data.getFloat64(value, true);
   const isReleased = isReleasedTime(time);
   return {

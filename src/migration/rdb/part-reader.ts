@@ -11,9 +11,16 @@ import { Outages } from "./outage.ts";
 export interface ValuePart {
   /** The next bytes of the value, as in a DUMP payload. */
   readonly bytes: Uint8Array;
-  /** `expiry` is in ms since the epoch, or 0 for no expiry. */
-  readonly first: { readonly expiry: bigint; readonly version: number } | undefined;
+  readonly first: FirstMark | undefined;
   readonly last: LastMark | undefined;
+}
+
+export interface FirstMark {
+  /** In ms since the epoch, or 0 for no expiry. */
+  readonly expiry: bigint;
+  readonly version: number;
+  /** The items of the option POSITION. See rdb/value-position.ts. */
+  readonly position?: readonly RespValue[];
 }
 
 export interface LastMark {
@@ -51,9 +58,9 @@ export class PartReader {
   /** The number of keys to ask for at once, which grows while values have a single part. */
   #openKeys = 1;
 
-  constructor(node: NodeConnection, target: ExportTarget | undefined) {
+  constructor(node: NodeConnection, target: ExportTarget | undefined, withPositions = false) {
     this.#node = node;
-    this.#options = target === "redis" ? ["REDIS"] : [];
+    this.#options = [target === "redis" ? ["REDIS"] : [], withPositions ? ["POSITION"] : []].flat();
     this.#shortage = new Outages(node.progress, "memory for a large value");
   }
 
@@ -120,7 +127,7 @@ export class PartReader {
     for (let [reply, index] = [firstReply, 0]; ; index++) {
       if (reply.type === "error") return errorOf(reply);
       const [cursor, told, data, firstMark, lastMark] = itemsOf(reply);
-      const [expiry, version] = itemsOf(firstMark);
+      const [expiry, version, ...position] = itemsOf(firstMark);
       const [parts, total, digest, isMisread] = itemsOf(lastMark);
       const isLast = stringOf(cursor) === "0";
       const isInOrder = numberOf(told) === index && (expiry !== undefined) === (index === 0);
@@ -129,7 +136,11 @@ export class PartReader {
       if (isLast && (numberOf(parts) !== index + 1 || numberOf(total) !== length)) {
         throw missingPart(key);
       }
-      const first = expiry && { expiry: BigInt(stringOf(expiry)), version: numberOf(version) };
+      const first = expiry && {
+        expiry: BigInt(stringOf(expiry)),
+        version: numberOf(version),
+        position,
+      };
       const last = isLast
         ? { digest: BigInt(stringOf(digest)), isMisread: numberOf(isMisread) === 1 }
         : undefined;

@@ -71,8 +71,9 @@ export class ValueReader {
   #mdumpKeys = FIRST_KEYS;
   #pipelineKeys = FIRST_KEYS;
 
-  constructor(node: NodeConnection, target: ExportTarget | undefined) {
-    this.#parts = new PartReader(node, target);
+  /** `withPositions` asks for the position of each value that is read in parts. */
+  constructor(node: NodeConnection, target: ExportTarget | undefined, withPositions = false) {
+    this.#parts = new PartReader(node, target, withPositions);
     this.#node = node;
     this.#target = target;
   }

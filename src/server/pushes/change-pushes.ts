@@ -4,21 +4,23 @@
  * "resync".
  *
  *   ringlet:changes   set                  position   key   [value]
+ *                     set                  position   key   elements   expiry
  *                     deleted | expired    position   key
  *                     flushed | resync     position
  *
  * The value is sent only with the VALUES option. A null value means that the client must read the
- * key.
+ * key. With the ELEMENTS option, the change of a large collection has its changed elements.
  */
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { CHANGES_TOPIC } from "../../client/changes.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { ChangeRelay, Cover } from "../../ring/changes/relay.ts";
-import { readChange } from "../../store/changes/change.ts";
+import { readChange, readChangedElements } from "../../store/changes/change.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
+import { expiryTime } from "../../store/far-expiry.ts";
 import type { ChangesRequest } from "./changes-request.ts";
 import type { PushedClient } from "./pushes.ts";
 
@@ -26,10 +28,11 @@ import type { PushedClient } from "./pushes.ts";
 const CHUNK_BYTES = 16 * 1024;
 const MAX_UNSENT_BYTES = 64 * 1024;
 
+type Contents = Pick<ChangesRequest, "withValues" | "withElements">;
+
 /** A change stream as plain data. Keys and prefixes are latin1 strings. */
-export interface SavedFollowing {
+export interface SavedFollowing extends Contents {
   readonly followed: SavedKeys;
-  readonly withValues: boolean;
   /** The last position that the client was sent. No followed key has changed since. */
   readonly position: string;
 }
@@ -72,10 +75,10 @@ export class ChangePushes {
     streams: ChangeStreams,
     cover: Cover | undefined,
   ): Following {
-    const { followed, from, withValues } = request;
+    const { followed, from } = request;
     const start = { from: from && this.#translate(from, followed), since: cover?.since ?? 0 };
     const reader = new ChangeReader(streams, [followed], start, () => following.goOn());
-    const following = new Following(client, reader, withValues, this.counters, cover);
+    const following = new Following(client, reader, request, this.counters, cover);
     return following;
   }
 
@@ -86,7 +89,7 @@ export class ChangePushes {
   restore(client: PushedClient, saved: SavedFollowing): Following {
     const [database, keys, prefixes] = saved.followed;
     const followed = { database, keys: keys.map(fromLatin1), prefixes: prefixes.map(fromLatin1) };
-    const request = { followed, withValues: saved.withValues, from: undefined };
+    const request = { ...saved, followed, from: undefined };
     const following = this.begin(client, request, this.streams, undefined);
     this.#restored.push(saved);
     this.#restoredAt ??= following.position;
@@ -110,7 +113,7 @@ export class ChangePushes {
 export class Following {
   readonly #client: PushedClient;
   readonly #reader: ChangeReader;
-  readonly #withValues: boolean;
+  readonly #contents: Contents;
   readonly #counters: ChangePushes["counters"];
   readonly #cover: Cover | undefined;
   readonly #leave: () => void;
@@ -121,13 +124,13 @@ export class Following {
   constructor(
     client: PushedClient,
     reader: ChangeReader,
-    withValues: boolean,
+    { withValues, withElements }: Contents,
     counters: ChangePushes["counters"],
     cover: Cover | undefined,
   ) {
     this.#client = client;
     this.#reader = reader;
-    this.#withValues = withValues;
+    this.#contents = withElements ? { withValues, withElements } : { withValues };
     this.#counters = counters;
     this.#cover = cover;
     this.#leave = client.addPusher({ drained: () => this.goOn(), closed: () => this.stop() });
@@ -147,7 +150,7 @@ export class Following {
   /** Describes the stream. The client must have been sent all changes. */
   save(): SavedFollowing {
     const followed = saveKeys(this.#reader.followed[0]!);
-    return { followed, withValues: this.#withValues, position: this.sentPosition };
+    return { followed, ...this.#contents, position: this.sentPosition };
   }
 
   /** Sends pending changes until none are left or the client's backlog is full. */
@@ -187,7 +190,16 @@ export class Following {
       this.#head(push, change.kind, 3);
       return;
     }
-    const hasValue = change.kind === "set" && this.#withValues;
+    if (this.#contents.withElements) {
+      const changed = readChangedElements(next);
+      this.#head(push, change.kind, changed ? 6 : 4, this.#reader.exactPosition);
+      push.bulk(change.key);
+      if (changed === undefined) return;
+      push.bulk(changed.elements);
+      push.bulk(String(expiryTime(changed.expiry)));
+      return;
+    }
+    const hasValue = change.kind === "set" && this.#contents.withValues;
     this.#head(push, change.kind, hasValue ? 5 : 4);
     push.bulk(change.key);
     if (!hasValue) return;
@@ -195,11 +207,11 @@ export class Following {
     else push.bulk(change.value);
   }
 
-  #head(push: RespWriter, kind: string, items: number): void {
+  #head(push: RespWriter, kind: string, items: number, position = this.position): void {
     push.push(items);
     push.bulk(CHANGES_TOPIC);
     push.bulk(kind);
-    this.sentPosition = this.position;
-    push.bulk(this.sentPosition);
+    this.sentPosition = position;
+    push.bulk(position);
   }
 }

@@ -7,6 +7,7 @@ import { syntaxError } from "../../store/command.ts";
 export interface ChangesRequest {
   readonly followed: FollowedKeys;
   readonly withValues: boolean;
+  readonly withElements?: boolean | undefined;
   /** The position to resume from. Undefined to receive only new changes. */
   readonly from: string | undefined;
 }
@@ -21,10 +22,12 @@ export function readChangesRequest(args: ArgumentReader, database: number): Chan
   const prefixes: Uint8Array[] = [];
   let from: string | undefined;
   let withValues = false;
+  let withElements = false;
   for (let i = 2; i < args.length; i++) {
     const word = args.word(i);
-    if (word === "values") {
-      withValues = true;
+    if (word === "values" || word === "elements") {
+      withValues ||= word === "values";
+      withElements ||= word === "elements";
       continue;
     }
     if (++i === args.length) throw syntaxError();
@@ -33,6 +36,6 @@ export function readChangesRequest(args: ArgumentReader, database: number): Chan
     else if (word === "from") from = args.text(i);
     else throw syntaxError();
   }
-  if (keys.length + prefixes.length === 0) throw syntaxError();
-  return { followed: { database, keys, prefixes }, withValues, from };
+  if (keys.length + prefixes.length === 0 || (withValues && withElements)) throw syntaxError();
+  return { followed: { database, keys, prefixes }, withValues, withElements, from };
 }

@@ -116,3 +116,14 @@ export function readChange(frame: Uint8Array): TableChange {
   const isTagged = (flags & FRAME_FLAG.tagged) !== 0;
   return { kind, key, value: isTagged ? value.subarray(0, -TAG.bytes) : value };
 }
+
+/**
+ * Returns the changed elements of a large collection (assembly/kernel/disk/elements.ts), and the
+ * stored expiry of its key. Returns undefined for any other change.
+ */
+export function readChangedElements(
+  frame: Uint8Array,
+): { readonly elements: Uint8Array; readonly expiry: number } | undefined {
+  if (kindOfChange(frame) !== "set" || frameHead(frame).aux !== AUX.changed) return undefined;
+  return { elements: decodeWrite(frame).value, expiry: u48At(frame, FRAME_AT.expiry) };
+}

@@ -25,6 +25,8 @@ export interface FeedListener {
   readonly beforeScript?: () => void;
   /** Called before the first command of a transaction on a standalone node, or of a Raft entry. */
   readonly beforeTransaction?: () => void;
+  /** The position in the change log after the last change, if changes are logged. */
+  readonly position?: string | undefined;
 }
 
 /** The changes that the disk had not taken yet when a script began. */
@@ -200,6 +202,13 @@ export class ChangeFeed {
       if (length > from) listener.changed(memory.bytes.subarray(frames + from, frames + length));
       if (isShort) listener.missed();
     }
+  }
+
+  /** Returns the position of change streams that the table has reached, if it is known. */
+  position(): string | undefined {
+    if (this.#follower === undefined || this.#isHeld) return undefined;
+    this.gather();
+    return this.#follower.position;
   }
 
   /** Passes the pending changes to the listeners now, followed by a gap. */

@@ -33,6 +33,8 @@ export class ChangeReader implements ChangeFollower {
   #cursor: ChangeCursor | undefined;
   /** True if the reader must report a gap next. */
   #isBehind: boolean;
+  /** The number after that of the last change that was read. */
+  #readUpTo = 0;
 
   /** `more` is called when there are new changes to read. Throws OutOfMemory. */
   constructor(
@@ -50,11 +52,16 @@ export class ChangeReader implements ChangeFollower {
     this.#isBehind = from !== undefined && this.#cursor === undefined;
   }
 
-  /** The position after the last change that was read. */
+  /** A position after the last change that was read, and before the next relevant one. */
   get position(): string {
     const { log } = this.#streams;
     const next = this.#found[this.#read] ?? this.#cursor;
     return this.#streams.positionOf(next?.next ?? log.end);
+  }
+
+  /** Like `position`, but never after a later change of other keys. */
+  get exactPosition(): string {
+    return this.#streams.positionOf(this.#readUpTo);
   }
 
   found(place: ChangePlace): void {
@@ -83,12 +90,14 @@ export class ChangeReader implements ChangeFollower {
     if (place === undefined) return this.#look();
     if (++this.#read === this.#found.length) this.#forget();
     const frame = log.read({ ...place })!;
+    this.#readUpTo = place.next + 1;
     return isGap(frame) ? "gap" : frame;
   }
 
   #look(): Uint8Array | "gap" | undefined {
     while (this.#cursor !== undefined) {
       const frame = this.#streams.log.read(this.#cursor);
+      this.#readUpTo = this.#cursor.next;
       if (frame === undefined) this.#cursor = undefined;
       else if (isGap(frame)) return "gap";
       else if (this.#isFollowed(frame)) return frame;

@@ -178,6 +178,10 @@ export class ChangeStreams implements FeedListener {
 
   // The FeedListener methods follow.
 
+  get position(): string | undefined {
+    return this.#run === "" ? undefined : this.positionOf(this.#log.end);
+  }
+
   later(task: () => void): void {
     this.#parts.runtime.endOfTurn(task);
   }

@@ -99,6 +99,9 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   collectionRead(rank: number, count: number, to: number, room: number, inOrder: number): number;
   /** Returns the number of members of the open sorted set that have a lower score. */
   collectionBelow(score: number): number;
+  /** These two are described in assembly/kernel/types/host.ts. */
+  listLeafAt(rank: number): number;
+  listLeafNumber(): bigint;
   /** These six are described in assembly/kernel/types/logical-digest.ts. */
   digestElements(rank: number, work: number): bigint;
   digestFieldExpiry(): number;

@@ -28,7 +28,7 @@ export const changes: SessionCommand = subcommand(
     },
     arity: -3,
     syntax:
-      "<OFF | [FROM position] [VALUES] <PREFIX prefix | KEY key> [<PREFIX prefix | KEY key> ...]>",
+      "<OFF | [FROM position] [VALUES | ELEMENTS] <PREFIX prefix | KEY key> [<PREFIX prefix | KEY key> ...]>",
     since: "1.0.0",
     flags: ["noscript", "loading", "stale"],
     summary:
