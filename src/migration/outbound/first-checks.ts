@@ -2,7 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 import { stringOf } from "../../codec/resp-value.ts";
-import { CLOCK_SLACK_MS } from "../../digest/difference-rules.ts";
+import { clockDifference } from "../../digest/difference-rules.ts";
+import { performance } from "../../runtime/node/real-time.ts";
 import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { MigrationError } from "../replication/errors.ts";
 import { awaitWritable, MARKER_KEY, requireNotRunning } from "../replication/marker.ts";
@@ -58,14 +59,20 @@ async function isSameStore(source: RingletSource, target: CopyTarget): Promise<b
 }
 
 async function noteClocks(source: SideConnection, target: SideConnection): Promise<void> {
-  const timeOf = async (node: SideConnection) =>
-    1000 * Number.parseInt(stringOf(itemsOf(await node.probe("TIME"))[0]), 10);
-  // The target is read between two readings of the source, so that a slow reply is no difference.
-  const [before, time, after] = [await timeOf(source), await timeOf(target), await timeOf(source)];
-  const [ms, how, when] =
-    time > after ? [time - after, "ahead of", "earlier"] : [before - time, "behind", "later"];
-  if (!(ms > CLOCK_SLACK_MS)) return;
+  const startedAt = performance.now();
+  const [ofSource, ofTarget] = await Promise.all([source, target].map(readTime));
+  if (ofSource === undefined || ofTarget === undefined) return;
+  const clocks = { original: ofSource, copy: ofTarget };
+  const names = ["the source", "the target"] as const;
+  const difference = clockDifference(clocks, names, performance.now() - startedAt);
+  if (difference === undefined) return;
   source.progress.note(
-    `warning: the clock of the target is ${ms / 1000} s ${how} that of the source, so keys expire that much ${when} on the target. Correct the clock, and start the migration again`,
+    `warning: ${difference}, so keys expire that much ${ofTarget > ofSource ? "earlier" : "later"} on the target. Correct the clock, and start the migration again`,
   );
+}
+
+/** Resolves to ms since the epoch, or to undefined if the server refuses TIME. */
+async function readTime(node: SideConnection): Promise<number | undefined> {
+  const [seconds, microseconds] = itemsOf(await node.probe("TIME")).map(stringOf);
+  return seconds === undefined ? undefined : 1000 * Number(seconds) + Number(microseconds) / 1000;
 }
