@@ -21,6 +21,8 @@ const MAX_ROUNDS = 1000;
 
 export class ChangeStream {
   readonly keys: ChangedKeys;
+  /** False for a node of release 0.8.0 or earlier, whose events have only the names of keys. */
+  hasElements = false;
   readonly #onGap: (kind: string) => void;
   #node: SideConnection | undefined;
   #position: string | undefined;
@@ -45,7 +47,10 @@ export class ChangeStream {
       ["SELECT", this.keys.database],
     ]);
     const from = this.#position === undefined ? [] : ["FROM", this.#position];
-    const position = await node.require("RINGLET", "CHANGES", ...from, "PREFIX", "");
+    const request = ["RINGLET", "CHANGES", ...from, "PREFIX", ""];
+    const reply = await node.allowing(/^ERR syntax/, ...request, "ELEMENTS");
+    this.hasElements = reply.type !== "error";
+    const position = this.hasElements ? reply : await node.require(...request);
     this.#position ??= stringOf(position);
   }
 
@@ -73,7 +78,7 @@ export class ChangeStream {
     this.#node?.close();
   }
 
-  #take([kind, position, key]: readonly RespValue[]): void {
+  #take([kind, position, key, elements, expiry]: readonly RespValue[]): void {
     this.#position = stringOf(position);
     if (key === undefined) {
       this.keys.noteGap();
@@ -81,7 +86,9 @@ export class ChangeStream {
       return;
     }
     const name = latin1(bytesOf(key));
-    this.#receivedBytes += EVENT_BYTES + name.length;
+    const change = elements && { elements: bytesOf(elements), expiry: stringOf(expiry) };
+    this.#receivedBytes += EVENT_BYTES + name.length + (change?.elements.length ?? 0);
+    this.keys.journals.note(name, this.#position, change);
     this.keys.noteChange(name, stringOf(kind) === "expired");
   }
 }

@@ -1,9 +1,11 @@
 // The keys of one database that may differ between the source and the target of an outbound
 // migration. Names have one character for each byte.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import { performance } from "../../runtime/node/real-time.ts";
+import { Journals } from "./patches/journals.ts";
 
-/** A large key is copied again only after this many times the duration of its last copy. */
+/** A large key is read whole again only after this many times the duration of its last copy. */
 const REST_FACTOR = 10;
 const MIN_REST_MS = 1000;
 
@@ -14,6 +16,12 @@ export interface Scan {
   readonly cursor: string;
 }
 
+export interface LargeCopy {
+  readonly database: number;
+  readonly key: Uint8Array;
+  readonly costMs: number;
+}
+
 export class ChangedKeys {
   readonly database: number;
   /** The scans that have not finished. Their keys are changed too. */
@@ -22,6 +30,7 @@ export class ChangedKeys {
   writes = 0;
   /** The hashes that had fields with an expiry when they were copied. */
   readonly expiringHashes = new Set<string>();
+  readonly journals = new Journals();
   readonly #names = new Set<string>();
   readonly #large = new Map<string, { readonly costMs: number; readonly dueAt: number }>();
 
@@ -35,9 +44,11 @@ export class ChangedKeys {
     return this.#names.size;
   }
 
-  /** The durations of the last copies of the large keys that have changed since, in ms. */
-  get largeCosts(): number[] {
-    return [...this.#large].flatMap(([name, { costMs }]) => (this.#names.has(name) ? costMs : []));
+  /** The large keys that must be read whole again, with the durations of their last copies. */
+  get largeCopies(): LargeCopy[] {
+    return [...this.#large]
+      .filter(([name]) => this.#names.has(name) && !this.journals.hasQuickPatch(name))
+      .map(([name, { costMs }]) => ({ database: this.database, key: fromLatin1(name), costMs }));
   }
 
   add(name: string): void {
@@ -50,9 +61,16 @@ export class ChangedKeys {
     if (!hasExpired && !this.expiringHashes.has(name)) this.writes++;
   }
 
+  /** Schedules a whole copy of each key that has been patched. */
+  distrustPatches(): void {
+    for (const name of this.journals.patchedNames) this.#names.add(name);
+    this.journals.clear();
+  }
+
   /** Notes that any key may differ. */
   noteGap(): void {
     this.writes++;
+    this.journals.clear();
     this.scans = (["source", "target"] as const).map((side) => ({ side, node: 0, cursor: "0" }));
   }
 
@@ -71,7 +89,8 @@ export class ChangedKeys {
    */
   take(includesLarge: boolean): string[] {
     const now = performance.now();
-    const isDue = (name: string) => (this.#large.get(name)?.dueAt ?? 0) <= now;
+    const isDue = (name: string) =>
+      (this.#large.get(name)?.dueAt ?? 0) <= now || this.journals.hasQuickPatch(name);
     const names = includesLarge ? [...this.#names] : [...this.#names].filter(isDue);
     for (const name of names) this.#names.delete(name);
     return names;

@@ -3,9 +3,11 @@
 
 import { performance } from "../../runtime/node/real-time.ts";
 import type { Progress } from "../progress.ts";
+import { countedKeys } from "../replication/cutover/outcome.ts";
 import { CutoverCheck, type OpenSides } from "../replication/cutover-check.ts";
 import { MigrationError, UnsafeCutover } from "../replication/errors.ts";
 import { FINAL_PAUSE_HOURS } from "../replication/source-pause.ts";
+import type { LargeCopy } from "./changed-keys.ts";
 import { MembersPause } from "./members-pause.ts";
 import type { RingletSource } from "./source.ts";
 
@@ -19,10 +21,12 @@ export interface CutoverParts {
   checkTarget(): Promise<void>;
 }
 
-/** The source is paused when at most this many keys have changed, so that the pause is short. */
-const FEW_KEYS = 2000;
-/** It is also paused after this many rounds of copying, because the writes may never be fewer. */
+/** The source is paused after a round of copying that took at most this long, so that the pause is short. */
+const SHORT_ROUND_MS = 250;
+/** It is also paused after this many rounds, because the writes may never be fewer. */
 const MAX_ROUNDS = 5;
+/** A longer reading of large keys in the pause is announced. */
+const LONG_COPY_MS = 500;
 const FORCE_ADVICE = "If you have stopped all writes yourself, add --force";
 
 /** All methods reject with UnsafeCutover, Unavailable or MigrationError. */
@@ -57,8 +61,7 @@ export class Cutover {
   async advance(isFull: boolean): Promise<string | undefined> {
     const { source } = this.#parts;
     if (this.isComparing) return undefined;
-    const lag = source.changed.reduce((sum, { size }) => sum + size, 0);
-    if (lag > FEW_KEYS && ++this.#rounds < MAX_ROUNDS) return undefined;
+    if (this.#rounds < MAX_ROUNDS && !(await this.#catchUp())) return undefined;
     await source.refresh();
     const pause = await MembersPause.open(source);
     try {
@@ -73,6 +76,21 @@ export class Cutover {
 
   close(): void {
     this.#check.close();
+  }
+
+  /** Does the work of the pause ahead of it. Resolves to true if that was quick. */
+  async #catchUp(): Promise<boolean> {
+    const { source, progress, copyAll } = this.#parts;
+    const startedAt = performance.now();
+    await Promise.all(source.streams.map((stream) => stream.check()));
+    if (!(await copyAll())) return false;
+    if (performance.now() - startedAt <= SHORT_ROUND_MS) return true;
+    if (++this.#rounds < MAX_ROUNDS) return false;
+    const copies = source.changed.flatMap(({ largeCopies }) => largeCopies);
+    if (costOf(copies) > LONG_COPY_MS) {
+      progress.note(`cut-over: warning: ${describeCopies(copies)}`);
+    }
+    return false;
   }
 
   async #whilePaused(pause: MembersPause, isFull: boolean): Promise<string> {
@@ -112,4 +130,14 @@ export class Cutover {
   #countWrites(): number {
     return this.#parts.source.changed.reduce((sum, { writes }) => sum + writes, 0);
   }
+}
+
+const costOf = (copies: readonly LargeCopy[]): number =>
+  copies.reduce((sum, { costMs }) => sum + costMs, 0);
+
+/** Returns a clause that names the large keys which a pause has to read. */
+export function describeCopies(copies: readonly LargeCopy[]): string {
+  const rest = `read whole in the pause, in about ${(costOf(copies) / 1000).toFixed(1)} s`;
+  const slowestFirst = copies.toSorted((one, other) => other.costMs - one.costMs);
+  return countedKeys(copies.length, slowestFirst, [`would be ${rest}`, `would be ${rest}`]);
 }

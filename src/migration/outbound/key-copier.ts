@@ -1,5 +1,6 @@
 // Makes the keys of the target equal to those of the source, one name at a time. It reads a whole
-// value and replaces the key, so every step can be repeated after a failure.
+// value and replaces the key, so every step can be repeated after a failure. A large collection or
+// string is then patched with its changes, until a patch fails.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -11,11 +12,13 @@ import { word } from "../../snapshot/commands/command-words.ts";
 import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { isMarker } from "../compare/running-migration.ts";
 import { moduleOf } from "../rdb/for-server.ts";
+import type { FirstMark } from "../rdb/part-reader.ts";
 import { unknownFormat } from "../rdb/streamed-dump.ts";
 import { partsOf, ValueReader } from "../rdb/value-reader.ts";
 import { MigrationError } from "../replication/errors.ts";
 import type { ChangedKeys, Scan } from "./changed-keys.ts";
 import { KeyWriter, unstorable } from "./key-writer.ts";
+import { applyPatch } from "./patches/apply-patch.ts";
 import type { RingletSource } from "./source.ts";
 import type { CopyTarget } from "./target.ts";
 import type { TargetLimits } from "./target-limits.ts";
@@ -70,6 +73,7 @@ export class KeyCopier {
         await this.#copyBatch(keys, names.slice(done, done + BATCH_KEYS));
       }
     } catch (error) {
+      for (const name of names.slice(done, done + BATCH_KEYS)) keys.journals.forget(name);
       for (const name of names.slice(done)) keys.add(name);
       if (!(error instanceof RdbError)) throw error;
       const reason = error.message.replace("; nothing was written", "");
@@ -112,14 +116,55 @@ export class KeyCopier {
   }
 
   async #copyBatch(changed: ChangedKeys, names: readonly string[]): Promise<void> {
-    const { source, target, limits, onCopy } = this.#parts;
-    const { database } = changed;
+    const { source, target, onCopy } = this.#parts;
+    const { database, journals } = changed;
     const keys = names.map(fromLatin1).filter((key) => !isMarker(database, key));
-    const hasDatabase = database < target.databases;
     await Promise.all([
       source.node.require("SELECT", database),
-      hasDatabase && target.select(database),
+      database < target.databases && target.select(database),
     ]);
+    const isPatched = await this.#patch(changed, names);
+    const left = isPatched.size === 0 ? keys : keys.filter((key) => !isPatched.get(latin1(key)));
+    // After a failed patch, the next copy is a whole one too, so that it is postponed and announced.
+    const untried = names.filter((name) => !isPatched.has(name));
+    await journals.whileCopying(untried, () => this.#replace(changed, left));
+    for (const key of keys) onCopy(database, key);
+    this.copies += keys.length;
+  }
+
+  /** Patches the keys that have a journal. Resolves to the success for each of them. */
+  async #patch(changed: ChangedKeys, names: readonly string[]): Promise<Map<string, boolean>> {
+    const { source, target } = this.#parts;
+    const { journals } = changed;
+    const isPatched = new Map<string, boolean>();
+    const patch = async (name: string) => {
+      if (!journals.canPatch(name)) return;
+      const key = fromLatin1(name);
+      const changes = journals.take(name);
+      if (changes.hasExpiringFields) changed.expiringHashes.add(name);
+      const node = target.nodes[target.ownerOf(key)]!;
+      const patched = { key, source: source.node, isOnRinglet: target.server === undefined };
+      isPatched.set(name, await applyPatch(node, patched, changes));
+      if (!isPatched.get(name)) journals.forget(name);
+    };
+    // No patch may still be running when a failure is handled.
+    const results = await Promise.allSettled(
+      names.filter((name) => journals.hasQuickPatch(name)).map(patch),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+    for (const name of names.filter((one) => !isPatched.has(one) && journals.canPatch(one))) {
+      this.#parts.requireRunning();
+      const since = performance.now();
+      await patch(name);
+      changed.noteCopy(name, performance.now() - since);
+    }
+    return isPatched;
+  }
+
+  async #replace(changed: ChangedKeys, keys: readonly Uint8Array[]): Promise<void> {
+    const { target, limits } = this.#parts;
+    const { database } = changed;
+    const hasDatabase = database < target.databases;
     const writers = target.nodes.map((node) => new KeyWriter(node, database));
     const destination = {
       server: target.server,
@@ -136,6 +181,7 @@ export class KeyCopier {
         const name = latin1(key);
         const writer = writers[target.ownerOf(key)]!;
         missing.delete(name);
+        changed.journals.start(name, value, destination.isRing);
         if (hasExpiringFields(value)) changed.expiringHashes.add(name);
         else changed.expiringHashes.delete(name);
         for (const command of commandsFor(value, destination)) {
@@ -159,16 +205,16 @@ export class KeyCopier {
       writers[target.ownerOf(key)]!.send(key, [UNLINK, key]);
     }
     await Promise.all(writers.map((writer) => writer.settle()));
-    for (const key of keys) onCopy(database, key);
-    this.copies += keys.length;
   }
 
   /** Yields the values of the keys that exist. A value that arrives in parts is joined first. */
   async *#read(keys: readonly Uint8Array[]): AsyncGenerator<Value[]> {
-    const { node } = this.#parts.source;
-    if (this.#reader?.node !== node)
-      this.#reader = { node, values: new ValueReader(node, undefined) };
-    let head = { expiry: 0n, version: 0 };
+    const { node, streams } = this.#parts.source;
+    if (this.#reader?.node !== node) {
+      const hasElements = streams.every((stream) => stream.hasElements);
+      this.#reader = { node, values: new ValueReader(node, undefined, hasElements) };
+    }
+    let head: FirstMark = { expiry: 0n, version: 0 };
     let pieces: Uint8Array[] = [];
     for await (const items of this.#reader.values.read(keys)) {
       const values: Value[] = [];
@@ -185,7 +231,7 @@ export class KeyCopier {
           pieces.push(bytes);
           if (last === undefined) continue;
           const version = last.version ?? head.version;
-          values.push({ key, expiry: head.expiry, body: concat(pieces.splice(0)), version });
+          values.push({ ...head, key, body: concat(pieces.splice(0)), version });
         }
       }
       if (values.length > 0) yield values;

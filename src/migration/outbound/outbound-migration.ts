@@ -22,7 +22,7 @@ import {
   USERS_NOTE,
   writeMarker,
 } from "../replication/marker.ts";
-import { Cutover } from "./cutover.ts";
+import { Cutover, describeCopies } from "./cutover.ts";
 import { Definitions } from "./definitions.ts";
 import { checkSides } from "./first-checks.ts";
 import { Heartbeat } from "./heartbeat.ts";
@@ -382,6 +382,8 @@ export class OutboundMigration {
   }
 
   #refuseCutover(reason: string): void {
+    // A patch would neither correct a key that differs, nor fit a key that the check has repaired.
+    if (this.#cutover?.isPaused) for (const keys of this.#source.changed) keys.distrustPatches();
     this.#endCutover();
     this.#heartbeat.refuse(reason);
     this.#parts.progress.note(`the cut-over was cancelled: ${reason}`);
@@ -441,12 +443,8 @@ export class OutboundMigration {
     if (!this.#isCopied || this.#isScanning) {
       return `copying the data of ${at}: ${this.#sourceKeys} keys, ${copies} copies made`;
     }
-    const costs = this.#source.changed.flatMap(({ largeCosts }) => largeCosts);
-    const seconds = (costs.reduce((sum, ms) => sum + ms, 0) / 1000).toFixed(1);
-    const large =
-      costs.length === 0
-        ? ""
-        : `; a cut-over would copy ${costs.length} large ${costs.length === 1 ? "key" : "keys"} in about ${seconds} s of its pause`;
+    const whole = this.#source.changed.flatMap(({ largeCopies }) => largeCopies);
+    const large = whole.length === 0 ? "" : `; ${describeCopies(whole)}`;
     const comparing = this.#cutover?.isComparing ? "comparing the keys, and " : "";
     return `${comparing}following ${at}: lag ${this.#lag} keys, ${copies} copies made${large}`;
   }

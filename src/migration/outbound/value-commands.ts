@@ -11,6 +11,7 @@ import type { ReadableFile } from "../rdb/files.ts";
 import type { ExportTarget } from "../rdb/for-server.ts";
 import { dividedCommandsOf } from "../rdb/long-values.ts";
 import { MisreadStreams } from "../rdb/misread-streams.ts";
+import type { FirstMark } from "../rdb/part-reader.ts";
 
 export interface Value {
   readonly key: Uint8Array;
@@ -19,6 +20,7 @@ export interface Value {
   /** The payload of DUMP without its footer, and its RDB version. */
   readonly body: Uint8Array;
   readonly version: number;
+  readonly position?: FirstMark["position"];
 }
 
 /** The database into which a value is written. */

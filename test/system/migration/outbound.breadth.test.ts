@@ -64,7 +64,13 @@ it("a queue moves to Valkey and back while it runs, and loses no job", async (co
     onTestFinished(() => void Promise.allSettled([worker.close(true), queue.disconnect()]));
     return () => (isRunning = false);
   };
-  const moreJobs = () => ((size) => until(() => done.size > size + 100))(done.size);
+  // The events and the completed jobs become large enough to be patched.
+  const moreJobs = () => ((size) => until(() => done.size > size + 400))(done.size);
+  /** Leaves out the locks, which expire during the comparison. */
+  const lastingKeys = async (node: Endpoint) =>
+    Object.entries(await contentsOf(node, { databases: 1 }))
+      .filter(([key]) => !/:(lock|stalled-check)$/.test(key))
+      .sort();
   for (const [from, to, flags] of [
     [ringlet, valkey, VALKEY],
     [valkey, ringlet, ["--replace"]],
@@ -75,6 +81,7 @@ it("a queue moves to Valkey and back while it runs, and loses no job", async (co
     await moreJobs();
     expect(await askMigration("cutover", to)).toContain(COMPLETE);
     stop();
+    expect(await lastingKeys(to)).toEqual(await lastingKeys(from));
     await from.client.call("CLIENT", "KILL", "TYPE", "normal");
     await from.client.call("CLIENT", "UNPAUSE");
   }
