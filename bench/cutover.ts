@@ -1,18 +1,17 @@
 // Measures the pause of `ringlet migrate` from a standalone node to three strict members, while
-// BullMQ adds and processes jobs on the source.
+// BullMQ adds and processes jobs on the source, and then with large keys.
 
-import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { findBullMq } from "./bullmq.ts";
+import { largeKeysBench } from "./cutover-large-keys.ts";
 import type { BenchOptions } from "./options.ts";
 import { MissingProgramError, type Processes } from "./processes.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, goalAtMost, goalCell } from "./section.ts";
 import { ask, type Server, startRinglet } from "./servers.ts";
 import { STRICT_RACKS } from "./strict-members.ts";
+import { migrate } from "./timed-migration.ts";
 
-const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 const KEYS = 1_000_000;
 const FILL_KEYS = 10_000;
 const VALUE_BYTES = 50;
@@ -40,6 +39,7 @@ export async function cutoverBench(
   await source.stop();
   const goal = goalAtMost("the pause from standalone to strict", pause, LIMIT_SECONDS, " s");
   const seconds = [copy, comparison, pause].map((time) => time.toFixed(1));
+  const large = await largeKeysBench(processes, quick, say);
   return {
     tables: [
       {
@@ -47,45 +47,14 @@ export async function cutoverBench(
         columns: ["keys", "jobs", "first copy, s", "comparison, s", "pause, s", "goal"],
         rows: [[`${keys}`, `${completed}`, ...seconds, goalCell(goal)]],
       },
+      ...large.tables,
     ],
     notes: [
-      "BullMQ retains its completed jobs. The pause lasts from the first CLIENT PAUSE until ringlet migrate cutover has exited.",
+      "BullMQ retains its completed jobs. The pause lasts from the reply to CLIENT PAUSE until ringlet migrate cutover has exited.",
+      ...large.notes,
     ],
-    goals: [goal],
+    goals: [goal, ...large.goals],
   };
-}
-
-/** Resolves to the seconds of the first copy, of the comparison, and of the pause. */
-async function migrate(processes: Processes, source: Server, target: Server) {
-  const start = (...args: string[]) =>
-    processes.spawn(process.execPath, [MAIN, "migrate", ...args, "--node", `${target.port}`], {
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-  const startedAt = performance.now();
-  const migration = start("--from", `127.0.0.1:${source.port}`);
-  let output = "";
-  migration.stderr!.on("data", (text) => (output += text));
-  const timeOf = async (text: string) => {
-    while (!output.includes(text)) {
-      if (migration.exitCode !== null) throw new Error(output);
-      await sleep(10);
-    }
-    return performance.now();
-  };
-  const copiedAt = await timeOf("following the source");
-  const exited = once(start("cutover"), "exit");
-  while (!(await ask(source.port, "INFO clients")).includes("paused_actions:write")) {
-    if (migration.exitCode !== null || output.includes("cancelled")) throw new Error(output);
-    await sleep(20);
-  }
-  const pausedAt = performance.now();
-  if ((await exited)[0] !== 0) throw new Error(output);
-  const end = performance.now();
-  return [
-    (copiedAt - startedAt) / 1000,
-    (pausedAt - copiedAt) / 1000,
-    (end - pausedAt) / 1000,
-  ] as const;
 }
 
 /** stop() resolves to the number of completed jobs. */
