@@ -2,21 +2,24 @@
 import { expect, it } from "vitest";
 import { type ClusterMember, places } from "../cluster-harness.ts";
 import { temporaryFolder } from "../restartable-server.ts";
+import { WITH_RESTING_CLOCK } from "../resting-clock.mjs";
 import { startInProcess } from "./in-process.ts";
 
 /** The first member runs the scripts, so it needs an event loop of its own. */
 const EXECUTOR = 0;
 
+/** The inner loop makes the node check the script between any two rests of the clock. */
 const WRITE_AND_SPIN = `
   redis.call('INCR', KEYS[1])
   local start = os.clock()
-  while os.clock() - start < 7.2 do end
+  while os.clock() - start < 7.2 do for _ = 1, 100000 do end end
   return redis.call('INCR', KEYS[1])`;
 
 it("an executor that runs a long script stays connected, and no write of another member fails", async () => {
   const cluster = await startInProcess({
     places: places(3),
     processes: [EXECUTOR],
+    runOf: () => WITH_RESTING_CLOCK,
     flags: [
       ...["--write-consistency", "dc_quorum", "--request-timeout-ms", "20000"],
       // The script outlasts this link timeout, but a stall of a loaded machine does not.
@@ -48,6 +51,7 @@ it("commands that are queued after slow scripts run or are refused, and never ha
   const cluster = await startInProcess({
     places: places(3),
     processes: [EXECUTOR],
+    runOf: () => WITH_RESTING_CLOCK,
     flags: [
       ...["--write-consistency", "dc_quorum", "--read-consistency", "dc_quorum"],
       // By default, an executor that gets no processor time for 1.8 s has failed.

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { linked } from "../linked.ts";
+import { restClock } from "../resting-clock.mjs";
 import { until } from "../until.ts";
 
 /** Two racks of two members each: a key has two owners. */
@@ -105,6 +106,7 @@ it("above DC_ONE a script must name its keys", async () => {
 });
 
 it("an endless script is aborted", async () => {
+  onTestFinished(restClock());
   const client = connect(2);
   expect(await run(client, "while true do end", ["k"])).toMatch(/aborted after 2000 ms.*ring/);
 });
