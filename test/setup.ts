@@ -2,12 +2,16 @@
 // repeated, and makes the nodes in this process check their invariants.
 import { createHash } from "node:crypto";
 import { relative } from "node:path";
+import { setFlagsFromString } from "node:v8";
 import fc from "fast-check";
 import { afterEach, expect } from "vitest";
 import { invariantThat } from "../src/base/invariant.ts";
 import "./fast-equality.ts";
 import { SEED } from "./seed.ts";
 import { RandomSource } from "./unit/store/random-source.ts";
+import { WORKER_HEAP_GROWTH } from "./v8-flags.ts";
+
+setFlagsFromString(WORKER_HEAP_GROWTH);
 
 fc.configureGlobal({ seed: SEED });
 

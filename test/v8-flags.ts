@@ -32,6 +32,12 @@ export const WORKER_FLAGS = [
 ];
 
 /**
+ * Makes full collections rare in Vitest's workers, which retain much from earlier files. It is set
+ * before each file, because a server that runs in the worker may have changed it.
+ */
+export const WORKER_HEAP_GROWTH = "--heap-growing-percent=400";
+
+/**
  * The flags of processes that tests start with process.execPath. They keep the default heap sizes,
  * because tests measure their memory. Breadth runs use no flags, as users do.
  *
