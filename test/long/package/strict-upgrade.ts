@@ -6,8 +6,8 @@ import { LATEST_LOG_VERSION, LOG_VERSION } from "../../../src/base/log-version.t
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
 import { type ClusterMember, places, startCluster } from "../../system/cluster-harness.ts";
-import { runRinglet } from "../../system/harness.ts";
 import { newDirectory } from "../../system/killed-under-load.ts";
+import { runInProcess } from "../../system/run-in-process.ts";
 import { until } from "../../system/until.ts";
 import { FORMATS, hasFilters, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 import { CURRENT } from "./upgraded-ring.ts";
@@ -31,7 +31,7 @@ class Load {
         const script = number % 2 === 0 ? ["EVAL", NOTE] : ["EVALSHA", digest];
         const [reply] = await member.send([...script, "0", id]).catch(() => []);
         if (reply?.startsWith(":") === true) this.acknowledged.set(id, reply.slice(1, -2));
-        await new Promise((resolve) => setTimeout(resolve, breadth(40, 10)));
+        await new Promise((resolve) => setTimeout(resolve, breadth(80, 10)));
       }
     });
   }
@@ -95,7 +95,7 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
     context.onTestFinished(() => load.stop());
     await load.goesOn();
     const status = async () =>
-      (await runRinglet(["status", "--node", `127.0.0.1:${first.port}`])).stdout.replace(
+      (await runInProcess(["status", "--node", `127.0.0.1:${first.port}`])).stdout.replace(
         /\s+/g,
         " ",
       );

@@ -32,7 +32,7 @@ export class Load {
     this.#clients = members.map(async (member, at) => {
       for (let number = 0; !this.#isStopped; number++) {
         if (member.runs && (await this.#round(member, `${at}-${number}`))) this.#rounds[at]!++;
-        await new Promise((resolve) => setTimeout(resolve, breadth(50, 10)));
+        await new Promise((resolve) => setTimeout(resolve, breadth(100, 10)));
       }
     });
   }

@@ -36,6 +36,8 @@ export class Fleet {
   readonly holds: [from: number, to: number][] = [];
   readonly folder = mkdtempSync(join(tmpdir(), "ringlet-"));
   longestWaitMs = 0;
+  /** The pause after each write of the instances that start from now on, in ms. */
+  pauseMs = 25;
   readonly #port: number | undefined;
   readonly #options: JoinClusterOptions;
   readonly #keys: string[] = [];
@@ -61,7 +63,8 @@ export class Fleet {
             secret: "a secret of the test cluster",
             bootstrap: this.#started === 1,
           };
-    const options = JSON.stringify({ name, logLevel: "info", ...place, ...this.#options, ...own });
+    const common = { name, pauseMs: this.pauseMs, logLevel: "info", ...place, ...this.#options };
+    const options = JSON.stringify({ ...common, ...own });
     const child = fork(join(import.meta.dirname, "writer.mjs"), [options], {
       silent: true,
       execArgv: CHILD_FLAGS,

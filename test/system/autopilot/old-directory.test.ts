@@ -2,6 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { takeImage } from "../directory-images.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
@@ -11,6 +12,7 @@ it.runIf(process.platform === "linux")(
   "an instance on an old directory sets it aside, and becomes an owner again",
   async () => {
     const fleet = new Fleet((await freePorts(1))[0], ELECTION);
+    fleet.pauseMs = breadth(200, fleet.pauseMs);
     onTestFinished(() => fleet.close());
     const data = join(fleet.folder, "third");
     const first = await fleet.start();

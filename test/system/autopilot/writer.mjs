@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { joinCluster } from "ringlet/node";
 
-const { name, addresses, ...options } = JSON.parse(process.argv[2]);
+const { name, addresses, pauseMs, ...options } = JSON.parse(process.argv[2]);
 const node = await joinCluster({
   ...options,
   ...(addresses && { discover: () => readFileSync(addresses, "utf8") }),
@@ -16,7 +16,7 @@ let isRunning = true;
 async function repeat(step) {
   for (let turn = 1; isRunning; turn++) {
     await step(turn).catch((error) => report({ error: `${error.code}: ${error.message}` }));
-    await sleep(25);
+    await sleep(pauseMs);
   }
 }
 

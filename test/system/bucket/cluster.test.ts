@@ -11,6 +11,7 @@ import { breadth } from "../../breadth.ts";
 import { Fleet } from "../autopilot/fleet.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
+import { runInProcess } from "../run-in-process.ts";
 import { until } from "../until.ts";
 import { built, healthOf, Site, statsOf, TEXT } from "./nodes.ts";
 
@@ -75,7 +76,7 @@ describe.concurrent("a strict cluster", () => {
         .incrby(ACCOUNTS[(transfers++ * 3 + 1) % 10]!, 7)
         .exec()
         .catch(() => {});
-    const timer = setInterval(transfer, 50);
+    const timer = setInterval(transfer, breadth(200, 50));
     context.onTestFinished(() => clearInterval(timer));
     const records = () => readdirSync(site.path("my bucket/log"));
     const atFirst = records().length;
@@ -86,7 +87,9 @@ describe.concurrent("a strict cluster", () => {
     const node = `127.0.0.1:${await members[other]!.port()}`;
     // A stall of either survivor causes an election, during which the verdict is "Unavailable".
     await expect
-      .poll(async () => (await runRinglet(["status", "--node", node])).stdout.replace(/\s+/g, " "))
+      .poll(async () =>
+        (await runInProcess(["status", "--node", node])).stdout.replace(/\s+/g, " "),
+      )
       .toMatch(/^Degraded: .*is waiting for .*State waiting on \S+, lag [\d.]+ s/);
     if (breadth(false, true)) {
       const { stdout } = await runRinglet(["bucket", "status", site.url]);
@@ -138,6 +141,7 @@ describe.concurrent("a strict cluster", () => {
     const [peerPort, port] = await freePorts(2);
     const replicas = breadth(1, 3);
     const fleet = new Fleet(peerPort, { strict: "all", replicas });
+    fleet.pauseMs = breadth(200, fleet.pauseMs);
     context.onTestFinished(() => fleet.close());
     await fleet.scaleTo(replicas);
     await fleet.fill(1000);

@@ -1,6 +1,7 @@
 // Pauses a replica (SIGSTOP) while the others receive writes. Used by the system tests and, with a
 // longer pause, by the soak tests.
 import { execFile } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
@@ -18,6 +19,8 @@ const MOST_GROWTH_BYTES = 2 * (64 + 48) * 1024 * 1024;
 const KEYS = 20_000;
 /** The SETs, and the GETs, of one run of redis-benchmark. Runs repeat until the pause ends. */
 const REQUESTS = breadth(40_000, 200_000);
+/** The time between two runs, in ms. */
+const REST_MS = breadth(1000, 0);
 
 /**
  * Pauses one of three replicas for `milliseconds` while redis-benchmark loads another at DC_QUORUM.
@@ -45,6 +48,7 @@ export async function pauseReplica(
     await benchmark(context, one);
     const now = await Promise.all([one, two].map(residentBytes));
     grown.push(...now.map((bytes, i) => bytes - before[i]!));
+    await sleep(REST_MS);
   }
   expect(Math.max(...grown)).toBeLessThan(MOST_GROWTH_BYTES);
   expect(await two.send(["SET", "while", "paused"])).toEqual(["+OK\r\n"]);

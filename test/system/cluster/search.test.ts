@@ -2,7 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { type Send, Workload } from "../../unit/ring/search/workload.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { type ClusterMember, freePorts, places } from "../cluster-harness.ts";
@@ -39,7 +41,7 @@ it("search results stay exact while members join, are paused, are killed and res
   });
   await cluster.ready();
   const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
-  const workload = new Workload("processes");
+  const workload = new Workload("processes", breadth(3, 1));
   await workload.createIndex(via(first));
   await workload.write(via(second), 100);
 
@@ -49,6 +51,7 @@ it("search results stay exact while members join, are paused, are killed and res
   await until(async () => {
     await workload.write(via(second), 3);
     await workload.check(via(first));
+    await sleep(breadth(200, 0));
     return String(await via(first)(["RINGLET", "MEMBER", "STATUS"])).includes("no change");
   });
   await fourth.ready();
