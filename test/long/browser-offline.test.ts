@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { testDirectory } from "../system/certificates.ts";
-import { freePorts, places, startCluster } from "../system/cluster-harness.ts";
+import { startInProcess } from "../system/cluster/in-process.ts";
+import { freePorts, places } from "../system/cluster-harness.ts";
 import { startRinglet } from "../system/harness.ts";
 import { until } from "../system/until.ts";
 import { SECRET } from "../unit/server/tickets/issuer.ts";
@@ -144,7 +145,7 @@ it("syncs with a Durable Object", async (context) => {
 it("syncs with two members of a strict database", async (context) => {
   const ports = await freePorts(2);
   const flagsOf = (i: number) => webFlags(ports[i]);
-  await startCluster({ places: places(2), flags: ["--strict", "all"], flagsOf });
+  await startInProcess({ places: places(2), flags: ["--strict", "all"], flagsOf });
   const [one, two] = ports.map((port) => `ws://127.0.0.1:${port}`);
   await writeOfflineAndReconnect(context, [one!, two!]);
 });

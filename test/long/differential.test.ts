@@ -6,7 +6,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";
 import { SEED } from "../seed.ts";
-import { type Cluster, places, startCluster } from "../system/cluster-harness.ts";
+import { startEither } from "../system/cluster/in-process.ts";
+import { type Cluster, places } from "../system/cluster-harness.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
 import type { CommandSource } from "../system/differential/command-source.ts";
 import { saysTheSame } from "../system/differential/equivalence.ts";
@@ -64,8 +65,9 @@ describe.skipIf(redisServerPath === undefined)(
       node = await startNode({ flags: setting, keep: true });
       client = await RawClient.connect({ host: node.host, port: node.port });
       const quorum = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
-      cluster = await startCluster({
+      cluster = await startEither({
         places: places(3),
+        processes: breadth([], undefined),
         flags: [...quorum, ...setting],
         keep: true,
       });

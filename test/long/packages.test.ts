@@ -10,6 +10,7 @@ import type { AddressInfo } from "node:net";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
+import { startInProcess } from "../system/cluster/in-process.ts";
 import { PartitionedCluster } from "../system/cluster/partitions.ts";
 import { type Cluster, places, startCluster } from "../system/cluster-harness.ts";
 import { startNode } from "../system/harness.ts";
@@ -227,7 +228,7 @@ async function serveSessions(port: number): Promise<string> {
 it("express-session keeps a logout although another datacenter touches the session", async () => {
   const sites = [1, 2].map((n) => ({ datacenter: `dc${n}`, rack: `r${n}`, tokens: "0" }));
   const flags = ["--write-consistency", "dc_quorum", "--link-timeout-ms", "2000"];
-  const ring = await PartitionedCluster.start(sites, flags);
+  const ring = await PartitionedCluster.start(sites, flags, undefined, []);
   const urls = await Promise.all(ring.cluster.members.map(({ port }) => serveSessions(port)));
   const login = await fetch(urls[0]!);
   expect(await login.text()).toBe("1");
@@ -255,7 +256,7 @@ it("express-session finds a session through every member", async () => {
 
 it("connect-redis on a ring never restores a session that is destroyed during a touch", async () => {
   const flags = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
-  const ring = await startCluster({ places: places(3), flags });
+  const ring = await startInProcess({ places: places(3), flags });
   await ring.ready();
   const { createClient } = load("redis");
   const main = pathToFileURL(`${PACKAGES}node_modules/connect-redis/dist/connect-redis.js`);

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { textClient, untilServedBy } from "./abandoned/clients.ts";
 import { places, startCluster } from "./cluster-harness.ts";
-import { runRinglet } from "./harness.ts";
 import { temporaryFolder } from "./restartable-server.ts";
+import { runInProcess } from "./run-in-process.ts";
 import { until } from "./until.ts";
 
 it("a member with a hung disk steps aside, and returns without clients", async () => {
@@ -44,7 +44,7 @@ it("a member with a hung disk steps aside, and returns without clients", async (
   expect(await victim.page("/metrics")).toContain("ringlet_stepped_aside 1\n");
   const status = ["status", "--node", `127.0.0.1:${other.port}`];
   await until(async () => {
-    const { stdout, stderr } = await runRinglet(status);
+    const { stdout, stderr } = await runInProcess(status);
     const text = (stdout + stderr).replaceAll("\n", " ");
     return new RegExp(`^Degraded: .*:${victim.port} has stepped aside`).test(text);
   });

@@ -1,8 +1,9 @@
 /** Runs rings whose members are partly an earlier release, and upgrades one under load. */
 import { expect, it } from "vitest";
 import { LATEST_RING_FORMAT, RING_FORMAT } from "../../../src/base/ring-format.ts";
-import { type ClusterMember, places, startCluster } from "../../system/cluster-harness.ts";
-import { runRinglet } from "../../system/harness.ts";
+import { startInProcess } from "../../system/cluster/in-process.ts";
+import { type ClusterMember, places } from "../../system/cluster-harness.ts";
+import { runInProcess } from "../../system/run-in-process.ts";
 import { until } from "../../system/until.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import {
@@ -157,10 +158,11 @@ export function testMixedRing(release: Release): void {
     "conditional writes, transactions, scripts and repair work with the earlier release as member %i",
     async (oldIndex, context) => {
       const released = releasedMain(context, release);
-      const cluster = await startCluster({
+      const cluster = await startInProcess({
         places: places(2),
+        processes: [oldIndex],
         flags: QUORUM,
-        runOf: (index) => (index === oldIndex ? { main: released } : {}),
+        runOf: () => ({ main: released }),
       });
       await cluster.ready();
       const { members } = cluster;
@@ -185,7 +187,7 @@ export function testMixedRing(release: Release): void {
         await ask(other, "RPUSH", "jobs", key);
         expect(await popped).toEqual(["jobs", key]);
 
-        const repair = await runRinglet(["repair", "--node", `127.0.0.1:${member.port}`]);
+        const repair = await runInProcess(["repair", "--node", `127.0.0.1:${member.port}`]);
         expect(repair.code, repair.stdout + repair.stderr).toBe(0);
       }
       await cluster.equal();

@@ -2,7 +2,13 @@
 // runtimes differ in how they report a resumed session, so each of them runs a node.
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type ConnectionOptions, connect, type SecureVersion } from "node:tls";
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type SecureContext,
+  type SecureVersion,
+} from "node:tls";
 import { beforeEach, expect, it, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
 import {
@@ -76,22 +82,32 @@ async function startMember(files: LiveFiles, runtime: RunOptions, more: string[]
 }
 type Member = Awaited<ReturnType<typeof startMember>>;
 
+const contexts = new Map<string, SecureContext>();
+
+/** Returns a shared context, because creating a context costs more than a handshake. */
+function contextOf(maxVersion: SecureVersion, pair?: Pair): SecureContext {
+  const name = `${maxVersion} ${pair?.cert}`;
+  if (!contexts.has(name)) {
+    const own = pair && { cert: readFileSync(pair.cert), key: readFileSync(pair.key) };
+    contexts.set(name, createSecureContext({ maxVersion, ...own }));
+  }
+  return contexts.get(name)!;
+}
+
 /** A client that offers the session of its previous connection, as browsers and HTTPS agents do. */
 class ResumingClient {
   readonly protocol: Protocol;
+  readonly name: string;
   /** True if the last connection has resumed a session. */
   hasResumed = false;
   readonly #options: ConnectionOptions;
   #session: Buffer | undefined;
 
   constructor(protocol: Protocol, port: number, version: SecureVersion, pair?: Pair) {
-    const own = pair && { cert: readFileSync(pair.cert), key: readFileSync(pair.key) };
-    this.#options = { host: HOST, port, maxVersion: version, rejectUnauthorized: false, ...own };
+    const secureContext = contextOf(version, pair);
+    this.#options = { host: HOST, port, rejectUnauthorized: false, secureContext };
+    this.name = `${protocol} ${version}`;
     this.protocol = protocol;
-  }
-
-  get name(): string {
-    return `${this.protocol} ${this.#options.maxVersion}`;
   }
 
   /** Connects, and resolves to true if the node serves the request. */
