@@ -1,16 +1,12 @@
-// Runs the behaviour of ringlet/testing, in test/long/testing/, with each test runner.
+// Runs the behaviour of ringlet/testing, in test/long/testing/, in Jest and in the test runner of Node.js.
+// testing-examples.test.ts runs the manual's tests in Vitest and in the newest Jest.
 import { expect, it } from "vitest";
-import { FIXTURES, type JestCase, runNode, testInJest, VITEST } from "./testing/runners.ts";
+import { FIXTURES, type JestCase, runNode, testInJest } from "./testing/runners.ts";
 
-it.for<JestCase>([
-  { jest: 30, environment: "node", ioredis: 6 },
-  { jest: 29, environment: "jsdom", ioredis: 5 },
-])("ringlet/testing works in Jest $jest, in $environment, with ioredis $ioredis", testInJest);
-
-it("ringlet/testing works in Vitest", async () => {
-  const output = await runNode(FIXTURES, [...VITEST, "--config", "vitest.config.mjs"]);
-  expect(output).toMatch(/Tests +(\d+) passed \(\1\)/);
-});
+it.for<JestCase>([{ jest: 29, environment: "jsdom", ioredis: 5 }])(
+  "ringlet/testing works in Jest $jest, in $environment, with ioredis $ioredis",
+  testInJest,
+);
 
 it("ringlet/testing works with the test runner of Node.js", async () => {
   expect(await runNode(FIXTURES, ["--test", "behaviour.node.mjs"])).toMatch(/^(#|ℹ) pass \d\d$/m);

@@ -9,7 +9,7 @@ import { typedEntryPoints } from "../../tools/typed-entry-points.mjs";
 import { breadth } from "../breadth.ts";
 import { testDirectory } from "../system/certificates.ts";
 import { requirePackages } from "../system/programs.ts";
-import { COMPILERS, compilersPackage, typeErrors } from "./package/compilers.ts";
+import { COMPILERS, type Compiler, compilersPackage, typeErrors } from "./package/compilers.ts";
 import { installPackage } from "./package/installed.ts";
 import { manualExamples } from "./package/manual-examples.ts";
 import { TYPED_REPLIES } from "./typed-replies-program.ts";
@@ -69,32 +69,35 @@ it.for([
   },
 );
 
-it.for(COMPILERS)("the manual's examples compile with the %s compiler", (compiler, context) => {
-  const examples = manualExamples();
-  expect(Object.keys(examples)).toContain("docs/edge/durable-objects/0.ts");
-  const files = {
-    ...examples,
-    "peers.ts": importsOf(SPECIFIERS.filter(needsPeers)),
-    // This file is a negative control, and must cause the only error.
-    "wrong.ts": "export const wrong: string = await env.STORE.getByName('a').del('a');",
-  };
-  const packages = join(requirePackages(context, "packages"), "node_modules");
-  const folder = project(context, files, {
-    "@cloudflare": compilersPackage(context, "@cloudflare"),
-    "@nestjs": compilersPackage(context, "@nestjs"),
-    "@types": join(ROOT, "node_modules/@types"),
-    "@upstash": join(packages, "@upstash"),
-    ioredis: join(ROOT, "node_modules/ioredis"),
-    redis: join(ROOT, "node_modules/redis"),
-  });
-  const flags = `--skipLibCheck --preserveSymlinks --experimentalDecorators --moduleDetection force
+it.for(breadth<readonly Compiler[]>(["newest"], COMPILERS))(
+  "the manual's examples compile with the %s compiler",
+  (compiler, context) => {
+    const examples = manualExamples();
+    expect(Object.keys(examples)).toContain("docs/edge/durable-objects/0.ts");
+    const files = {
+      ...examples,
+      "peers.ts": importsOf(SPECIFIERS.filter(needsPeers)),
+      // This file is a negative control, and must cause the only error.
+      "wrong.ts": "export const wrong: string = await env.STORE.getByName('a').del('a');",
+    };
+    const packages = join(requirePackages(context, "packages"), "node_modules");
+    const folder = project(context, files, {
+      "@cloudflare": compilersPackage(context, "@cloudflare"),
+      "@nestjs": compilersPackage(context, "@nestjs"),
+      "@types": join(ROOT, "node_modules/@types"),
+      "@upstash": join(packages, "@upstash"),
+      ioredis: join(ROOT, "node_modules/ioredis"),
+      redis: join(ROOT, "node_modules/redis"),
+    });
+    const flags = `--skipLibCheck --preserveSymlinks --experimentalDecorators --moduleDetection force
     --module preserve --target es2023 --lib es2023 --types node,@cloudflare/workers-types`;
-  const errors = typeErrors(context, compiler, folder, [
-    ...flags.split(/\s+/),
-    ...Object.keys(files),
-  ]);
-  expect(errors.trim().split("\n").slice(1)).toEqual([expect.stringMatching(/^wrong\.ts\(1,/)]);
-});
+    const errors = typeErrors(context, compiler, folder, [
+      ...flags.split(/\s+/),
+      ...Object.keys(files),
+    ]);
+    expect(errors.trim().split("\n").slice(1)).toEqual([expect.stringMatching(/^wrong\.ts\(1,/)]);
+  },
+);
 
 it("an editor completes the names of commands", (context) => {
   const calls = [
