@@ -59,8 +59,13 @@ function build(commit, folder) {
     symlinkSync(join(root, "node_modules"), join(draft, "node_modules"), "junction");
     // The tests need the behaviour of a release, but not its speed or another check of its types.
     override(join(draft, "asconfig.json"), "options", { optimizeLevel: 1, converge: false });
-    override(join(draft, "tsconfig.json"), "compilerOptions", { noCheck: true });
-    execFileSync(process.execPath, [BUILD_SCRIPTS[commit]], { cwd: draft, stdio: "inherit" });
+    override(join(draft, "tsconfig.json"), "compilerOptions", {
+      noCheck: true,
+      singleThreaded: true,
+    });
+    // The compiler is a Go program, and this run is too short to need frequent garbage collections.
+    const env = { ...process.env, GOGC: "400" };
+    execFileSync(process.execPath, [BUILD_SCRIPTS[commit]], { cwd: draft, env, stdio: "inherit" });
     renameSync(draft, folder);
   } finally {
     rmSync(draft, { recursive: true, force: true });

@@ -11,7 +11,7 @@ const SOURCE = /\.tsx?$/;
 /** The build writes these files. */
 const GENERATED = /\/generated\//;
 
-/** The imports and exports of each version of a file, by the ID of its content. */
+/** The imports and exports of each version of a file, by its path and the ID of its content. */
 const modules = new Map();
 
 const range = process.argv[2];
@@ -54,10 +54,10 @@ function commitsOf(range) {
 /** Returns the modules of a commit by their paths. */
 function treeOf(commit) {
   const files = linesOf(["ls-tree", "-r", commit, "src"])
-    .map((line) => /^\S+ \S+ (?<id>\S+)\t(?<path>.*)$/.exec(line).groups)
+    .map((line) => /^\S+ \S+ (?<version>(?<id>\S+)\t(?<path>.*))$/.exec(line).groups)
     .filter(({ path }) => SOURCE.test(path));
-  parseAll(files.filter(({ id }) => !modules.has(id)));
-  return new Map(files.map(({ id, path }) => [path, modules.get(id)]));
+  parseAll(files.filter(({ version }) => !modules.has(version)));
+  return new Map(files.map(({ version, path }) => [path, modules.get(version)]));
 }
 
 function parseAll(files) {
@@ -66,10 +66,10 @@ function parseAll(files) {
     files.map(({ id }) => `${id}\n`).join(""),
   );
   let at = 0;
-  for (const { id, path } of files) {
+  for (const { version, path } of files) {
     const start = output.indexOf("\n", at) + 1;
     const end = start + Number(output.toString("latin1", at, start));
-    modules.set(id, parse(path, output.toString("utf8", start, end)));
+    modules.set(version, parse(path, output.toString("utf8", start, end)));
     at = end + 1;
   }
 }
@@ -94,7 +94,9 @@ function parse(path, text) {
     })),
   ];
   return {
-    imports: imports.filter(({ from }) => from.startsWith(".") && SOURCE.test(from)),
+    imports: imports
+      .filter(({ from }) => from.startsWith(".") && SOURCE.test(from))
+      .map(({ from, names }) => ({ target: posix.join(posix.dirname(path), from), names })),
     exports: new Set(exported.map(({ exportName }) => exportName.name ?? "default")),
     exportsAll: exported.some(({ importName }) => importName.kind === "AllButDefault"),
   };
@@ -103,8 +105,7 @@ function parse(path, text) {
 function faultsOf(tree) {
   const faults = [];
   for (const [path, { imports }] of tree) {
-    for (const { from, names } of imports) {
-      const target = posix.join(posix.dirname(path), from);
+    for (const { target, names } of imports) {
       const module = tree.get(target);
       if (module === undefined) {
         if (!GENERATED.test(target)) faults.push(`${path} imports the missing file ${target}`);

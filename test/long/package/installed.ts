@@ -55,9 +55,13 @@ export function packagedFiles(): Map<string, string> {
   return new Map(sharedInstallation().files.map((path) => [path, join(ROOT, path)]));
 }
 
-/** Packs and installs the package, unless another test file of this run has done so. */
+/**
+ * Packs and installs the package, unless another test file of this run has done so. The parts of
+ * .ci/run share one installation.
+ */
 function sharedInstallation(): { folder: string; filename: string; files: string[] } {
-  const folder = join(process.env.RINGLET_TEST_RUN_FOLDER!, "installed");
+  const parent = process.env.RINGLET_TEST_PACKAGE_FOLDER ?? process.env.RINGLET_TEST_RUN_FOLDER!;
+  const folder = join(parent, "installed");
   if (!existsSync(folder)) {
     const draft = mkdtempSync(`${folder}-`);
     const project = join(draft, "project");
