@@ -26,19 +26,22 @@ part_quick() {
 # The tests of code whose behaviour depends on the version of Node.js.
 version_files=(
   # TLS. credentials/resumed-sessions.test.ts starts each version by itself.
-  test/system/tls.test.ts test/system/credentials/certificates.test.ts
+  test/system/tls.test.ts
   # The private handle of a socket
   test/system/tcp-writes.test.ts
   # Timers, HTTP and name lookups
   test/system/fake-timers.test.ts test/system/web.test.ts test/unit/runtime/node/net/
 )
 
-# The quick tests that use Node.js itself. The others test runtime-neutral code, which the compiler
-# checks against the oldest version, so only --full repeats them.
-quick_files=(test/unit/{base,cli,client,conf,link}/ test/system/{bucket,clients}/)
+# The quick tests that depend most on Node.js itself. The compiler checks the code of the others
+# against the oldest version, so only --full repeats them.
+quick_files=(test/unit/{base,link}/ test/system/{bucket,clients}/)
 # --members passes the handles of sockets between processes.
 members_tests=(test/system/members/one-machine.test.ts -t 'on.one.port')
-if $full; then quick_files=() members_tests=("${members_tests[0]}"); fi
+if $full; then
+  version_files+=(test/system/credentials/certificates.test.ts)
+  quick_files=() members_tests=("${members_tests[0]}")
+fi
 
 part_node20() {
   on_node $OLDEST_NODE suite quick npm test -- "${quick_files[@]}"
@@ -71,18 +74,22 @@ part_long() { suite long "${vitest[@]}" --project long --shard="$index/$count"; 
 # The randomized test of the whole system. Before you add a fixed seed, see it pass ten times in a
 # row beside other work. Together, the fixed seeds must take less than three minutes.
 part_whole() {
-  # Strict: a frozen leader, a hung disk, and a broken link between followers. Ring: an outage.
-  local rounds=(--seed 702317757,715168179,715168178,715168214)
-  if $full; then rounds=(--seed "$seed" --minutes 25); fi
-  whole_system "${rounds[@]}"
+  if $full; then
+    # Strict: a hung disk, and a broken link between followers.
+    whole_system fixed.rounds --seed 715168179,715168178
+    whole_system rounds --seed "$seed" --minutes 25
+  else
+    # Strict: a frozen leader. Ring: an outage.
+    whole_system rounds --seed 702317757,715168214
+  fi
 }
 
 # Requires that the test of the whole system finds each of its planted bugs.
-part_planted() { whole_system --plant all; }
+part_planted() { whole_system rounds --plant all; }
 
 whole_system() {
-  step rounds env -u NODE_EXTRA_CA_CERTS timeout --foreground --kill-after=30s "$limit" \
-    node tools/whole-system.mjs "$@"
+  step "$1" env -u NODE_EXTRA_CA_CERTS timeout --foreground --kill-after=30s "$limit" \
+    node tools/whole-system.mjs "${@:2}"
 }
 
 # These workers lower their own priority once they have started (test/long/lowest-priority.ts).
