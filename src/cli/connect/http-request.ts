@@ -1,8 +1,9 @@
 // Sends an HTTP request to a node or a Worker. It does not use fetch(), which blocks some ports.
 
-import { type IncomingHttpHeaders, request } from "node:http";
+import type { IncomingHttpHeaders } from "node:http";
 import { request as requestSecurely } from "node:https";
 import type { HostPort } from "../../base/host-port.ts";
+import { http } from "../../runtime/node/net/http-module.ts";
 import { lookUpAhead } from "../../runtime/node/net/name-lookups.ts";
 import type { TlsFiles } from "./tls-files.ts";
 
@@ -48,7 +49,8 @@ export async function httpRequest(
       agent: false,
       ...resolved,
     } as const;
-    const sent = https === undefined ? request(options) : requestSecurely({ ...options, ...https });
+    const sent =
+      https === undefined ? http.request(options) : requestSecurely({ ...options, ...https });
     sent.on("response", (answer) => {
       let text = "";
       answer.setEncoding(more.encoding ?? "utf8");

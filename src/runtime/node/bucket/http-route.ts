@@ -2,12 +2,19 @@
 // agents call require(), which fails in applications that esbuild bundles as ES modules.
 
 import type { LookupAddress } from "node:dns";
-import * as http from "node:http";
+import type {
+  ClientRequest,
+  Agent as HttpAgent,
+  IncomingMessage,
+  OutgoingHttpHeaders,
+  RequestOptions,
+} from "node:http";
 import * as https from "node:https";
 import { isIP, type LookupFunction } from "node:net";
 import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import * as tls from "node:tls";
+import { http } from "../net/http-module.ts";
 import { lookupFunction, lookupTimeout, NameLookups } from "../net/name-lookups.ts";
 import { clearTimeout, setTimeout } from "../real-time.ts";
 import { within } from "./objects.ts";
@@ -20,7 +27,7 @@ export const CONNECT_MS = 12_000;
 export class TunnelRefusal extends Error {
   readonly status: number;
 
-  constructor({ statusCode, statusMessage }: http.IncomingMessage) {
+  constructor({ statusCode, statusMessage }: IncomingMessage) {
     super(`HTTP ${statusCode} ${statusMessage}`);
     this.status = statusCode!;
   }
@@ -29,11 +36,11 @@ export class TunnelRefusal extends Error {
 export const withCode = (code: string): Error => Object.assign(new Error(code), { code });
 
 export class HttpRoute {
-  readonly #agent: http.Agent;
+  readonly #agent: HttpAgent;
   readonly #lookup: LookupFunction;
   /** The proxy of a server without TLS, which gets whole requests instead of opening tunnels. */
   readonly #forwarder: URL | undefined;
-  readonly #openingTunnels = new Set<http.ClientRequest>();
+  readonly #openingTunnels = new Set<ClientRequest>();
 
   constructor(server: URL, proxy: URL | undefined) {
     const isSecure = server.protocol === "https:";
@@ -46,7 +53,7 @@ export class HttpRoute {
     Object.assign(this.#agent, { createConnection });
   }
 
-  request(method: string, url: URL, headers: http.OutgoingHttpHeaders): http.ClientRequest {
+  request(method: string, url: URL, headers: OutgoingHttpHeaders): ClientRequest {
     const agent = this.#agent;
     if (this.#forwarder === undefined) {
       return protocolOf(url).request(url, { method, headers, agent, lookup: this.#lookup });
@@ -84,7 +91,7 @@ export class HttpRoute {
     request.end();
   }
 
-  #askProxy(proxy: URL, options: http.RequestOptions, headers: http.OutgoingHttpHeaders) {
+  #askProxy(proxy: URL, options: RequestOptions, headers: OutgoingHttpHeaders) {
     const user = Buffer.from(percentDecoded(`${proxy.username}:${proxy.password}`));
     const login = { "proxy-authorization": `Basic ${user.toString("base64")}` };
     return protocolOf(proxy).request({

@@ -1,10 +1,10 @@
 /** Queries seed providers for the cluster members, over HTTP or DNS. */
 
 import { Resolver } from "node:dns/promises";
-import { get } from "node:http";
 import { isIP } from "node:net";
 import { formatHostPort, type HostPort } from "../../../base/host-port.ts";
 import type { SeedLookup } from "../../../conf/ask-seeds.ts";
+import { http } from "../net/http-module.ts";
 import { lookUp, lookUpAhead } from "../net/name-lookups.ts";
 import { clearTimeout, setTimeout } from "../real-time.ts";
 
@@ -42,7 +42,7 @@ async function getText({ host, port }: HostPort, path: string): Promise<string> 
       reject(new Error(reason));
       request.destroy();
     };
-    const request = get({ host, port, path, agent: false, ...resolved }, (response) => {
+    const request = http.get({ host, port, path, agent: false, ...resolved }, (response) => {
       if (response.statusCode !== 200) giveUp(`the response has status ${response.statusCode}`);
       let body = "";
       response.setEncoding("utf8").on("data", (text: string) => {

@@ -3,16 +3,11 @@
  * them.
  */
 
-import {
-  type IncomingMessage,
-  type OutgoingHttpHeaders,
-  type Server,
-  type ServerResponse,
-  STATUS_CODES,
-} from "node:http";
+import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { capitalised } from "../../../base/capitalised.ts";
 import type { HttpRefusal } from "../../../doors/http/stats.ts";
+import { http } from "./http-module.ts";
 
 /** Builds an error response in a door's format. `origin` is the request's Origin header. */
 export type Refuse = (refusal: HttpRefusal, origin: string | null) => Response;
@@ -70,5 +65,5 @@ function faultOf({ code, message }: NodeJS.ErrnoException, maxHeadBytes: number)
 function message(status: number, headers: OutgoingHttpHeaders, body: string): string {
   const lines = Object.entries({ ...headers, "content-length": Buffer.byteLength(body) });
   const head = lines.map(([name, value]) => `${name}: ${value}\r\n`).join("");
-  return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${head}\r\n${body}`;
+  return `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\n${head}\r\n${body}`;
 }

@@ -1,6 +1,6 @@
 /** Serves a `fetch`-style handler over HTTP or HTTPS with node:http. */
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -14,6 +14,7 @@ import { processBudget } from "../descriptors/needs.ts";
 import { performance, setTimeout } from "../real-time.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import { answerFaults, type Refuse, refuseAsText } from "./http-faults.ts";
+import { http } from "./http-module.ts";
 import type { CreateExtension } from "./listener-extension.ts";
 import type { OpenResponses } from "./open-responses.ts";
 import { type KeepAlive, keepConnectionsAlive, listenOn } from "./tcp.ts";
@@ -156,7 +157,7 @@ function makeServer({ tls, maxBodyBytes = 0, nextRequestMs }: HttpOptions) {
     keepAliveTimeout: nextRequestMs,
     requestTimeout: maxBodyBytes === 0 ? HEAD_TIMEOUT_MS : BODY_TIMEOUT_MS,
   };
-  if (tls === undefined) return createServer(limits);
+  if (tls === undefined) return http.createServer(limits);
   const { identity, authentication, handshakeTimeoutMs } = tls;
   const options = {
     ...limits,

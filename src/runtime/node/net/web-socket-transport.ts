@@ -1,9 +1,10 @@
 /** The WebSocket transport between members, for networks that allow only HTTP. */
-import { createServer } from "node:http";
+
 import type { Listener } from "../../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../../transport/transport.ts";
 import { MESSAGE_BYTES } from "../../../transport/web-socket-stream.ts";
 import { HEAD_TIMEOUT_MS, MAX_HEAD_BYTES } from "./http.ts";
+import { http } from "./http-module.ts";
 import { NameLookups } from "./name-lookups.ts";
 import { listenOn } from "./tcp.ts";
 import { dialError } from "./tcp-transport.ts";
@@ -26,7 +27,7 @@ export function webSocketTransport(): Transport {
 }
 
 function listen(address: PeerAddress, accept: Accept): Promise<Listener> {
-  const server = createServer(
+  const server = http.createServer(
     { maxHeaderSize: MAX_HEAD_BYTES, headersTimeout: HEAD_TIMEOUT_MS },
     (_, answer) => answer.writeHead(426, { upgrade: "websocket", connection: "close" }).end(),
   );
