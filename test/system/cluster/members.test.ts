@@ -27,7 +27,7 @@ import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { loadKernel } from "../../../src/runtime/node/wasm/kernel.ts";
 import type { Persistence } from "../../../src/store/persistence.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
-import { ClusterMember, freePorts, places } from "../cluster-harness.ts";
+import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
 import { runInProcess } from "../run-in-process.ts";
 import { until } from "../until.ts";
 import { MixedMember, restartHere, startInProcess } from "./in-process.ts";
@@ -96,7 +96,9 @@ it("a killed member is reported as dead, still counts towards the quorum size, a
   expect(status.stdout + one.log).not.toMatch(/switch/);
   expect(status.stdout).toMatch(/ dead +[\d.>]+ /);
   expect(status.stdout.replace(/\s+/g, " ")).toMatch(/received no response from it for [\d.]+ s/);
-  expect(await metric(one, "ringlet_members")).toEqual({ alive: 1, suspect: 0, dead: 1, left: 0 });
+  await expect
+    .poll(() => metric(one, "ringlet_members"))
+    .toEqual({ alive: 1, suspect: 0, dead: 1, left: 0 });
   expect((await metric(one, "ringlet_members_found")).dead).toBe(1);
 
   // Two of three are a quorum, and one of the two that are not dead is none.
@@ -119,10 +121,15 @@ it("a paused member is detected as dead while its link is open, and as alive whe
 });
 
 it("a member that shuts down announces it, so the others do not suspect it", async () => {
-  const [one, , three] = await threeMembers([0, 2]);
-  process.kill(three.pid, "SIGTERM");
-  await holds(one, 2, { state: "down", life: "left", health: "left" });
-  expect(await metric(one, "ringlet_members_found")).toEqual({ suspect: 0, dead: 0 });
+  // The counters do not name the member, so a third one that stalls would be counted too.
+  const cluster = await startCluster({ places: places(2) });
+  await cluster.ready();
+  const [one, two] = cluster.members as [ClusterMember, ClusterMember];
+  const before = await metric(one, "ringlet_members_found");
+  expect(Object.keys(before)).toEqual(["suspect", "dead"]);
+  process.kill(two.pid, "SIGTERM");
+  await holds(one, 1, { state: "down", life: "left", health: "left" });
+  expect(await metric(one, "ringlet_members_found")).toEqual(before);
 });
 
 it("a member that restarts at a new address finds all others through one seed, without their restart", async () => {
