@@ -16,12 +16,11 @@ const DEFAULT_PORTS = [22_222, 26_379, 28_102];
 const CLAIM_OF_DEV = 22_200;
 /** A worker releases older blocks than these, because their tests have long finished. */
 const HELD_BLOCKS = 10;
-/**
- * The first three digits of the ranges of ten ports, apart from the default ports of Redis and
- * Ringlet. Every other range stays unused, because `ringlet dev` adds 10 for its peer ports.
- */
+/** The first three digits of ranges with default ports, and of ports that fetch() and browsers refuse. */
+const UNUSABLE_TENS = [636, 810, 820, 830, 506, 600, 656, 666];
+/** The ranges of ten ports. Every other one stays unused, because `ringlet dev` adds 10 for its peers. */
 const TENS = Array.from({ length: 250 }, (_, i) => 500 + 2 * i).filter(
-  (digits) => digits < 630 || (digits >= 640 && digits < 810) || digits >= 840,
+  (digits) => !UNUSABLE_TENS.includes(digits),
 );
 /** A listener on this port plus 500 claims the ports 5000 to 5009, and so on. */
 const CLAIMS_OF_TEN_PORTS = 4000;

@@ -1,4 +1,5 @@
 // Decides when a cluster has reached the best verdict that its layout allows.
+import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
 import { clusterHealth } from "../../src/ring/report/health.ts";
 import type { RingDescription } from "../../src/ring/report/view.ts";
 
@@ -12,7 +13,8 @@ export function unsettled(ring: RingDescription, running: number): string | unde
   if (members.length !== running || tolerance === undefined) return undefined;
   const spare = tolerance.availability.members;
   // Older releases and Dynomite nodes send no health reports.
-  if (spare === null && format?.blockers.length !== 0) return undefined;
+  const isCurrent = format?.latest === LATEST_RING_FORMAT && format.blockers.length === 0;
+  if (spare === null && !isCurrent) return undefined;
   const [verdict, explanation] = clusterHealth(ring);
   const faults = tolerance.faults.filter(({ kind }) => kind !== "slow");
   if (spare !== null && spare >= 0 && faults.length === 0 && verdict !== "Catching up") {
