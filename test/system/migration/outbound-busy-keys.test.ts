@@ -1,6 +1,8 @@
 /** `ringlet migrate` from Ringlet sends only the changes of a large key. */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, type TestContext } from "vitest";
+import { ChangedKeys } from "../../../src/migration/outbound/changed-keys.ts";
 import { KeyCopier } from "../../../src/migration/outbound/key-copier.ts";
 import { MembersPause } from "../../../src/migration/outbound/members-pause.ts";
 import { breadth } from "../../breadth.ts";
@@ -10,7 +12,7 @@ import { replace } from "../moves/faults.ts";
 import { until } from "../until.ts";
 import { fill, writerOf } from "./busy-keys.ts";
 import { askMigration, startSource } from "./migration.ts";
-import { COMPLETE, expectEqual, follow, VERIFIED } from "./outbound.ts";
+import { COMPLETE, expectEqual, follow, isPaused, VERIFIED } from "./outbound.ts";
 import { relayTo } from "./relay.ts";
 import { connect, type Endpoint, runLines, startStandalone } from "./servers.ts";
 
@@ -110,6 +112,24 @@ it("a key is copied whole after it was replaced, or has expired on the target", 
   expect(await askMigration("cutover", target)).toMatch(VERIFIED);
   expect(reads.toSorted()).toEqual(["hash", "set", "stream", "string"]);
   await expectEqual(source, target, 1);
+});
+
+it("a key that makes the pause long is named before the pause", async () => {
+  const [source, target] = [await startStandalone(), await startStandalone()];
+  const text = JSON.stringify(Array.from({ length: 9000 }, Math.random));
+  const rewrite = () => source.client.call("JSON.SET", "doc", "$", text);
+  await rewrite();
+  replace(ChangedKeys, "noteCopy", (note, name, costMs) => note(name, costMs && 3000));
+  // The document is written again during each slow copy.
+  replace(KeyCopier, "copy", async (copy, keys, includesLarge) => {
+    await copy(keys, includesLarge);
+    if (keys.database !== 0 || !includesLarge || (await isPaused(source))) return;
+    await rewrite();
+    await Promise.all([until(() => keys.size > 0), sleep(300)]);
+  });
+  const run = await follow(source, target);
+  expect(await askMigration("cutover", target)).toMatch(VERIFIED);
+  expect(run.output()).toMatch(/warning: 1 key .* in about 3.0 s: "doc".*source are paused/s);
 });
 
 it.runIf(breadth(false, true))("a large stream whose groups differ is copied again", async () => {

@@ -246,7 +246,9 @@ it("values above the limit of an argument arrive whole", async (context) => {
   await source.client.xreadgroup("GROUP", "g", "c", "COUNT", 20, "STREAMS", "stream", ">");
   await follow(source, target, "--target", "redis");
   await source.client.rpush("list", "last");
-  await expect.poll(() => askMigration("status", target)).toContain("1 large key in about");
+  const status = () =>
+    source.client.append("string", "x").then(() => askMigration("status", target));
+  await expect.poll(status).toMatch(/1 key would be read whole in the pause, .*: "string"/);
   expect(await askMigration("cutover", target)).toContain(COMPLETE);
   await expectEqual(source, target);
 });
