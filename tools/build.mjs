@@ -277,7 +277,7 @@ function distPart() {
       // Import lazily, because nothing else in this file needs installed packages.
       const { consoleAssets } = await import("./bundle-console.mjs");
       const { joinModules } = await import("./bundle.mjs");
-      replaceModule("dist/doors/http/console/assets.js", await consoleAssets());
+      replaceModule("dist/doors/admin-http/console/assets.js", await consoleAssets());
       await joinModules();
       writeWhole(join(root, BUN_ENTRY), 'export * from "../dist/lib/node.js";\n');
     },

@@ -1,7 +1,7 @@
 // The frame of the console: the navigation, the health sentence and the selected view.
 
 import { useEffect, useState } from "preact/hooks";
-import type { Overview } from "../doors/http/console/overview.ts";
+import type { Overview } from "../doors/admin-http/console/overview.ts";
 import { DATA_VIEWS, DataViews } from "./data/data-views.tsx";
 import { HealthBanner } from "./overview/health.tsx";
 import { OverviewView } from "./overview/overview.tsx";

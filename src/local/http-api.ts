@@ -2,7 +2,7 @@
 import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
 import { limitsOf } from "../client/request-limits.ts";
-import { WebDoor } from "../doors/web/door.ts";
+import { WebDoor } from "../doors/http-api/door.ts";
 import { EMBEDDED_ADDRESS } from "../transport/embedded-address.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import type { ClientParts } from "./node-access.ts";

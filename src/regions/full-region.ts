@@ -1,5 +1,5 @@
 /** Adds the region and a remedy to the OOM errors of the kernel. */
-import { JSON_TYPE } from "../doors/web/formats.ts";
+import { JSON_TYPE } from "../doors/http-api/formats.ts";
 import { REAL_LIMIT } from "../store/capacity.ts";
 import type { RegionName } from "./places.ts";
 

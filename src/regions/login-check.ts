@@ -3,7 +3,7 @@ import type { Advice } from "../base/advice.ts";
 import { messageOf } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
 import { sameBytes } from "../base/same-bytes.ts";
-import { secretOf } from "../doors/web/door.ts";
+import { secretOf } from "../doors/http-api/door.ts";
 import { looksLikeTicket, type Tickets } from "../server/tickets/tickets.ts";
 
 export interface LoginRules {

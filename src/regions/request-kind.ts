@@ -4,10 +4,10 @@ import {
   MAYBE_BLOCKING_COMMANDS,
   READ_COMMANDS,
 } from "../base/generated/commands.ts";
-import { endpointAt, takesJson } from "../doors/web/endpoints.ts";
-import type { JsonCommand } from "../doors/web/json-command.ts";
-import { readTarget } from "../doors/web/path-command.ts";
-import { lowerCaseArgument } from "../doors/web/unanswerable.ts";
+import { endpointAt, takesJson } from "../doors/http-api/endpoints.ts";
+import type { JsonCommand } from "../doors/http-api/json-command.ts";
+import { readTarget } from "../doors/http-api/path-command.ts";
+import { lowerCaseArgument } from "../doors/http-api/unanswerable.ts";
 
 export interface RequestKind {
   /** False if any region can run the request, and running it twice does no harm. */

@@ -8,7 +8,16 @@ import { charactersOf, type LoadedCode, loadedCode } from "./loaded-code.ts";
 const LOADED_ON_FIRST_USE = [
   ...["raft", "strict", "server/shards", "ring/anti-entropy", "ring/backends", "proxy"],
   ...["search", "rdb", "migration", "commands/json", "commands/geo", "conf/redis"],
-  ...["doors/http", "doors/memcached", "offline", "local", "sim", "testing", "cli", "console"],
+  ...[
+    "doors/admin-http",
+    "doors/memcached",
+    "offline",
+    "local",
+    "sim",
+    "testing",
+    "cli",
+    "console",
+  ],
 ];
 
 let loaded: LoadedCode;

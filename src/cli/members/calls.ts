@@ -3,7 +3,7 @@
 import type { HostPort } from "../../base/host-port.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
-import type { HttpClient } from "../../doors/http/page.ts";
+import type { HttpClient } from "../../doors/admin-http/page.ts";
 import type { SaveTarget } from "../../migration/save/saves.ts";
 import type { MachineOptions } from "../../ring/placement/cluster-options.ts";
 import type { Machine, Plan, RepairReport } from "../../server/machine.ts";

@@ -1,11 +1,11 @@
 // Serves the HTTP endpoints for operators on behalf of all members. Health, readiness, metrics
 // and charts cover every member, a change goes to every member, and one member answers the rest.
 
-import { ENGINE_PAGES } from "../../doors/http/engine-pages.ts";
-import { metricsResponse } from "../../doors/http/metrics-response.ts";
-import { isChange, READ_METHODS } from "../../doors/http/page.ts";
-import { respond, text } from "../../doors/http/responses.ts";
-import { findPage, type HttpHandler } from "../../doors/http/stats.ts";
+import { ENGINE_PAGES } from "../../doors/admin-http/engine-pages.ts";
+import { metricsResponse } from "../../doors/admin-http/metrics-response.ts";
+import { isChange, READ_METHODS } from "../../doors/admin-http/page.ts";
+import { respond, text } from "../../doors/admin-http/responses.ts";
+import { findPage, type HttpHandler } from "../../doors/admin-http/stats.ts";
 import { BUSY_REASON, PROBE_PATHS } from "../probes/busy.ts";
 import type { RelayedRequest, RelayedResponse } from "./calls.ts";
 import { within } from "./channel.ts";

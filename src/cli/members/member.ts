@@ -12,9 +12,9 @@ import {
   type SettingValues,
 } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { listenStats } from "../../doors/http/listen.ts";
-import { text } from "../../doors/http/responses.ts";
-import type { HttpHandler } from "../../doors/http/stats.ts";
+import { listenStats } from "../../doors/admin-http/listen.ts";
+import { text } from "../../doors/admin-http/responses.ts";
+import type { HttpHandler } from "../../doors/admin-http/stats.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import { NodeRdbFile, writeRdbFile } from "../../migration/save/saves.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";

@@ -4,7 +4,7 @@ import {
   type HistorySample,
   type Percentiles,
   SAMPLE_INTERVAL_MS,
-} from "../../doors/http/console/history.ts";
+} from "../../doors/admin-http/console/history.ts";
 
 /** Adds up the rates and the memory, and reports the latencies of the slowest member. */
 export function mergeHistory(members: readonly (readonly HistorySample[])[]): HistorySample[] {

@@ -6,7 +6,7 @@ import { devNull } from "node:os";
 import { Worker } from "node:worker_threads";
 import { messageOf } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { HttpHandler } from "../../doors/http/stats.ts";
+import type { HttpHandler } from "../../doors/admin-http/stats.ts";
 import { processBudget } from "../../runtime/node/descriptors/needs.ts";
 import type { ListenerExtension } from "../../runtime/node/net/listener-extension.ts";
 import { LAST_ANSWER, PROBE_PATHS, SAMPLE_MS } from "./busy.ts";

@@ -1,4 +1,4 @@
-// Sends commands to the node. src/doors/http/console/data.ts describes the requests.
+// Sends commands to the node. src/doors/admin-http/console/data.ts describes the requests.
 
 import { latin1 } from "../../base/latin1.ts";
 import { isError, parseReplies, type Reply } from "../../client/text/replies.ts";

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { HISTORY_MS, type HistorySample } from "../../doors/http/console/history.ts";
+import { HISTORY_MS, type HistorySample } from "../../doors/admin-http/console/history.ts";
 import { formatTime } from "../format.ts";
 import { Card } from "../parts.tsx";
 

@@ -1,6 +1,6 @@
 // The charts of this node's last 15 minutes: commands per second, latency and memory.
 
-import { type HistorySample, SAMPLE_INTERVAL_MS } from "../../doors/http/console/history.ts";
+import { type HistorySample, SAMPLE_INTERVAL_MS } from "../../doors/admin-http/console/history.ts";
 import { formatBytes, formatRate, formatSeconds } from "../format.ts";
 import { usePolled } from "../use-polled.ts";
 import { Chart, type ChartKind } from "./chart.tsx";

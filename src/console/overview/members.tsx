@@ -5,7 +5,7 @@ import { age } from "../../base/ages.ts";
 import { percent } from "../../base/quantity-texts.ts";
 import { absenceOf } from "../../cli/status/member-cells.ts";
 import { memberNote, roleOf, shardOf } from "../../cli/status/notes.ts";
-import type { Overview } from "../../doors/http/console/overview.ts";
+import type { Overview } from "../../doors/admin-http/console/overview.ts";
 import type { NodeSummary } from "../../doors/member-summaries.ts";
 import { hasRingDatabases } from "../../ring/report/health.ts";
 import { isLagging } from "../../ring/report/lag-texts.ts";

@@ -1,7 +1,7 @@
 // The overview: the ring, its members and their repairs, or the statistics of a standalone node.
 
 import { age } from "../../base/ages.ts";
-import type { Overview } from "../../doors/http/console/overview.ts";
+import type { Overview } from "../../doors/admin-http/console/overview.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Statistics } from "../parts.tsx";
 import { Charts } from "./charts.tsx";

@@ -3,7 +3,7 @@
 import { age } from "../../base/ages.ts";
 import { percent } from "../../base/quantity-texts.ts";
 import { changeNote } from "../../cli/status/notes.ts";
-import type { RepairCounts } from "../../doors/http/console/overview.ts";
+import type { RepairCounts } from "../../doors/admin-http/console/overview.ts";
 import { STEPS } from "../../ring/membership/document.ts";
 import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
 import { hasRingDatabases } from "../../ring/report/health.ts";

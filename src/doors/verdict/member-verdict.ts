@@ -4,7 +4,7 @@
  */
 import type { ClientState } from "../../server/client-state.ts";
 import type { ServingVerdict } from "../../server/serving-state.ts";
-import { whyNotReadyNow } from "../http/readiness.ts";
+import { whyNotReadyNow } from "../admin-http/readiness.ts";
 import { addVerdictMetrics } from "../metrics/verdict-metrics.ts";
 import type { ServedNode } from "../served-node.ts";
 import type { SteppingAside } from "../watch/cut-off-clients.ts";

@@ -294,7 +294,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     member: member?.doors,
     proxy: proxy?.serve,
     loadEmbeddedWeb: async () =>
-      (await import("../../doors/web/listen.ts")).embeddedWeb(served, codec),
+      (await import("../../doors/http-api/listen.ts")).embeddedWeb(served, codec),
   });
   if (bucket === undefined) served.dispatcher.onStrict((opened) => followImports!(served, opened));
   served.dispatcher.state.startupParameter = (name) => findStartupParameter?.(name);

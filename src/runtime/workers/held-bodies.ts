@@ -2,7 +2,7 @@
  * Limits the memory for the request bodies that a Worker reads in order to route them. Only an
  * object can authenticate a client, so the Worker asks one before it reads a large body.
  */
-import { readBody } from "../../doors/web/body.ts";
+import { readBody } from "../../doors/http-api/body.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { BodyLeases } from "./body-leases.ts";
 

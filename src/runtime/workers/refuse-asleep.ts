@@ -1,11 +1,11 @@
 /** Refuses the HTTP requests of strangers before an object loads or stores any data. */
 import { latin1 } from "../../base/latin1.ts";
 import { SILENT } from "../../base/logger.ts";
-import { refuseLogin, secretOf } from "../../doors/web/door.ts";
-import { endpointAt, takesJson } from "../../doors/web/endpoints.ts";
-import type { JsonCommand } from "../../doors/web/json-command.ts";
-import { readTarget } from "../../doors/web/path-command.ts";
-import { lowerCaseArgument } from "../../doors/web/unanswerable.ts";
+import { refuseLogin, secretOf } from "../../doors/http-api/door.ts";
+import { endpointAt, takesJson } from "../../doors/http-api/endpoints.ts";
+import type { JsonCommand } from "../../doors/http-api/json-command.ts";
+import { readTarget } from "../../doors/http-api/path-command.ts";
+import { lowerCaseArgument } from "../../doors/http-api/unanswerable.ts";
 import { loginError } from "../../regions/login-check.ts";
 import { looksLikeTicket } from "../../server/tickets/tickets.ts";
 import { hasStoredUsers } from "../../server/users/users.ts";

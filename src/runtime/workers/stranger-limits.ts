@@ -1,11 +1,11 @@
 /** Limits the time and memory that a client can take from an object before it has logged in. */
 import type { Runtime } from "../../base/runtime.ts";
-import type { HttpClient } from "../../doors/http/stats.ts";
+import type { HttpClient } from "../../doors/admin-http/stats.ts";
+import { readBody } from "../../doors/http-api/body.ts";
+import { failure, pageAt, reply, type WebPage } from "../../doors/http-api/commands.ts";
+import type { WebDoor } from "../../doors/http-api/door.ts";
+import { readTarget } from "../../doors/http-api/path-command.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
-import { readBody } from "../../doors/web/body.ts";
-import { failure, pageAt, reply, type WebPage } from "../../doors/web/commands.ts";
-import type { WebDoor } from "../../doors/web/door.ts";
-import { readTarget } from "../../doors/web/path-command.ts";
 
 /** The time in which a connection must log in, and the interval between the checks, in ms. */
 const LOGIN_MS = 10_000;

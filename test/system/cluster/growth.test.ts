@@ -1,7 +1,7 @@
 // What an operator learns before and while a fourth member joins, and --require-hash-tags.
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
-import type { Overview } from "../../../src/doors/http/console/overview.ts";
+import type { Overview } from "../../../src/doors/admin-http/console/overview.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { type ClusterMember, freePorts } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";

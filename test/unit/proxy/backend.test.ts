@@ -1,6 +1,6 @@
 // Tests the replies of a node in proxy mode for every behaviour of its backend.
 import { describe, expect, it } from "vitest";
-import { openMetrics } from "../../../src/doors/http/open-metrics.ts";
+import { openMetrics } from "../../../src/doors/admin-http/open-metrics.ts";
 import { BackendNode } from "./backend-under-test.ts";
 
 const REFUSED = "-ERR Storage: Datastore refused connection (";

@@ -1,8 +1,8 @@
 // The health of simulated rings in which members cannot store, compared with the keys that they have.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
-import type { StatsSource } from "../../../src/doors/http/page.ts";
-import { whyNotReady } from "../../../src/doors/http/readiness.ts";
+import type { StatsSource } from "../../../src/doors/admin-http/page.ts";
+import { whyNotReady } from "../../../src/doors/admin-http/readiness.ts";
 import { Voter } from "../../../src/ring/membership/ballots.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";

@@ -1,11 +1,11 @@
 // Compares the health and the readiness of simulated members with the replies that their clients get.
 import { expect, it } from "vitest";
-import type { StatsSource } from "../../../src/doors/http/page.ts";
+import type { StatsSource } from "../../../src/doors/admin-http/page.ts";
 import {
   reportOrderedReadiness,
   reportReadiness,
   reportRingReadiness,
-} from "../../../src/doors/http/readiness.ts";
+} from "../../../src/doors/admin-http/readiness.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { breadth } from "../../breadth.ts";
 import { strictRing } from "./membership/strict-ring.ts";

@@ -2,9 +2,9 @@
 
 import { MetricRegistry } from "../../../base/metrics.ts";
 import type { BucketStatus } from "../../../bucket/status.ts";
-import { metricsResponse } from "../../../doors/http/metrics-response.ts";
-import { openMetrics } from "../../../doors/http/open-metrics.ts";
-import { text } from "../../../doors/http/responses.ts";
+import { metricsResponse } from "../../../doors/admin-http/metrics-response.ts";
+import { openMetrics } from "../../../doors/admin-http/open-metrics.ts";
+import { text } from "../../../doors/admin-http/responses.ts";
 import { addBucketMetrics } from "../../../doors/metrics/bucket-metrics.ts";
 import { addCertificateMetrics } from "../../../doors/metrics/certificate-metrics.ts";
 import { addInstanceMetrics } from "../../../doors/metrics/instance-metrics.ts";

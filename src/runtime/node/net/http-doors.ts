@@ -4,11 +4,11 @@
  */
 import type { Settings } from "../../../base/settings/settings.ts";
 import type { Codec } from "../../../codec/codec.ts";
-import { listenStats } from "../../../doors/http/listen.ts";
-import type { HttpHandler } from "../../../doors/http/stats.ts";
+import { listenStats } from "../../../doors/admin-http/listen.ts";
+import type { HttpHandler } from "../../../doors/admin-http/stats.ts";
+import type { WebDoor } from "../../../doors/http-api/door.ts";
+import { listenWeb } from "../../../doors/http-api/listen.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import type { WebDoor } from "../../../doors/web/door.ts";
-import { listenWeb } from "../../../doors/web/listen.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { ClientAdmission } from "../descriptors/admission.ts";
 import type { ListenAddress } from "../node-options.ts";

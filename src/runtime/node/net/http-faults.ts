@@ -6,7 +6,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { capitalised } from "../../../base/capitalised.ts";
-import type { HttpRefusal } from "../../../doors/http/stats.ts";
+import type { HttpRefusal } from "../../../doors/admin-http/stats.ts";
 import { http } from "./http-module.ts";
 
 /** Builds an error response in a door's format. `origin` is the request's Origin header. */

@@ -5,8 +5,8 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { isLoopback } from "../../../base/host-port.ts";
+import type { HttpHandler, HttpRefusal } from "../../../doors/admin-http/stats.ts";
 import type { ClientMemory } from "../../../doors/client-memory.ts";
-import type { HttpHandler, HttpRefusal } from "../../../doors/http/stats.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { PeerAddress } from "../../../transport/transport.ts";
 import type { ClientAdmission } from "../descriptors/admission.ts";

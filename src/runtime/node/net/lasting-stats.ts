@@ -1,8 +1,8 @@
 /** Serves the HTTP endpoints for operators in a process whose node comes and goes. */
 import type { Settings } from "../../../base/settings/settings.ts";
-import { listenStats } from "../../../doors/http/listen.ts";
-import { text } from "../../../doors/http/responses.ts";
-import type { HttpHandler } from "../../../doors/http/stats.ts";
+import { listenStats } from "../../../doors/admin-http/listen.ts";
+import { text } from "../../../doors/admin-http/responses.ts";
+import type { HttpHandler } from "../../../doors/admin-http/stats.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { ListenAddress } from "../node-options.ts";

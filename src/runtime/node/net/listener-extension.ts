@@ -1,6 +1,6 @@
 /** Lets the owner of the process, which is the CLI, extend the listeners for operators. */
 import type { Server } from "node:http";
-import type { HttpHandler } from "../../../doors/http/stats.ts";
+import type { HttpHandler } from "../../../doors/admin-http/stats.ts";
 import { processWide } from "../process-wide.ts";
 
 export interface ListenerExtension {

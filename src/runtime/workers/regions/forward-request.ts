@@ -1,6 +1,6 @@
 /** Passes an HTTP request or a WebSocket from the Worker to its region. */
 import { RingletError } from "../../../base/errors.ts";
-import { isAllowedOrigin } from "../../../doors/web/origins.ts";
+import { isAllowedOrigin } from "../../../doors/http-api/origins.ts";
 import type { RegionName } from "../../../regions/places.ts";
 import { kindOfRequest, READ, WRITE } from "../../../regions/request-kind.ts";
 import { type Routed, type RoutingRules, route } from "../../../regions/routing.ts";

@@ -1,7 +1,7 @@
 /** Serves the requests and calls that a Worker has routed to the object of one region. */
 import { RingletError } from "../../../base/errors.ts";
 import { SILENT } from "../../../base/logger.ts";
-import { refuseLogin } from "../../../doors/web/door.ts";
+import { refuseLogin } from "../../../doors/http-api/door.ts";
 import { explainFull, explainFullIn } from "../../../regions/full-region.ts";
 import { loginError } from "../../../regions/login-check.ts";
 import type { RegionName } from "../../../regions/places.ts";

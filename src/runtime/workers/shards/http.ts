@@ -8,12 +8,17 @@ import { plainReply, type Reply } from "../../../client/plain-reply.ts";
 import { wholeReplies } from "../../../client/reply-reader.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import type { RespValue } from "../../../codec/resp-value.ts";
-import { failure, pageAt, takesJson } from "../../../doors/web/commands.ts";
-import { isSubscription } from "../../../doors/web/event-stream.ts";
-import { errorJson, formatOf, JSON_TYPE, type ReplyFormat } from "../../../doors/web/formats.ts";
-import { hasTooManyValues, MAX_JSON_VALUES } from "../../../doors/web/json-command.ts";
-import { readTarget } from "../../../doors/web/path-command.ts";
-import { type WebBody, wholeBody } from "../../../doors/web/written-reply.ts";
+import { failure, pageAt, takesJson } from "../../../doors/http-api/commands.ts";
+import { isSubscription } from "../../../doors/http-api/event-stream.ts";
+import {
+  errorJson,
+  formatOf,
+  JSON_TYPE,
+  type ReplyFormat,
+} from "../../../doors/http-api/formats.ts";
+import { hasTooManyValues, MAX_JSON_VALUES } from "../../../doors/http-api/json-command.ts";
+import { readTarget } from "../../../doors/http-api/path-command.ts";
+import { type WebBody, wholeBody } from "../../../doors/http-api/written-reply.ts";
 import { type BodyRules, withBody } from "../held-bodies.ts";
 import { mergeEventStreams } from "./events.ts";
 import type { Shards } from "./methods.ts";

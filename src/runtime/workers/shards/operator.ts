@@ -9,7 +9,7 @@ import {
   MAX_LOCATE_BYTES,
   OPERATOR_HEADER,
 } from "../../../base/shard-protocol.ts";
-import { readBody } from "../../../doors/web/body.ts";
+import { readBody } from "../../../doors/http-api/body.ts";
 import { refusal } from "./http.ts";
 import type { Shards } from "./methods.ts";
 import { FIRST_SHARD, type Planner } from "./plan.ts";

@@ -2,8 +2,8 @@
 // accepted and which are disconnected.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import { openMetrics } from "../../../../src/doors/admin-http/open-metrics.ts";
 import { listenGossipJson } from "../../../../src/doors/gossip-json/listen.ts";
-import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
 import { loadCodec } from "../../../../src/runtime/node/codec.ts";
 import type { ByteStream } from "../../../../src/transport/stream.ts";
 import { TestClient, TestNode } from "../../server/node-under-test.ts";

@@ -2,7 +2,7 @@
 // point, suppressed replies, and limits.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
-import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
+import { openMetrics } from "../../../../src/doors/admin-http/open-metrics.ts";
 import { listenMemcached } from "../../../../src/doors/memcached/listen.ts";
 import { loadCodec } from "../../../../src/runtime/node/codec.ts";
 import type { ByteStream } from "../../../../src/transport/stream.ts";

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { collectionMachines } from "../../../../src/collections/machines.ts";
 import { defineMap } from "../../../../src/collections/map.ts";
-import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
+import { openMetrics } from "../../../../src/doors/admin-http/open-metrics.ts";
 import { addGroupMetrics } from "../../../../src/doors/metrics/group-metrics.ts";
 import { type GroupNode, GroupWorld } from "../../../../src/sim/group/group-world.ts";
 import { parseOpenMetrics } from "../../../reference/open-metrics.ts";

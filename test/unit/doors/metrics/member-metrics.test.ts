@@ -1,7 +1,7 @@
 // Tests that each membership counter is exported under one name and with the right metric type.
 import { describe, expect, it } from "vitest";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
+import { openMetrics } from "../../../../src/doors/admin-http/open-metrics.ts";
 import { addMemberMetrics } from "../../../../src/doors/metrics/member-metrics.ts";
 import { RECORD_REFUSALS } from "../../../../src/gossip/member-table.ts";
 import { parseOpenMetrics } from "../../../reference/open-metrics.ts";

@@ -1,7 +1,7 @@
 // Tests that each ring counter is exported under one name and with the right metric type.
 import { describe, expect, it } from "vitest";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
+import { openMetrics } from "../../../../src/doors/admin-http/open-metrics.ts";
 import { addRingMetrics } from "../../../../src/doors/metrics/ring-metrics.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../../../src/link/frame.ts";
 import { RING_COUNTER } from "../../../../src/store/kernel/kernel-ring.ts";

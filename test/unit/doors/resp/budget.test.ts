@@ -3,8 +3,8 @@
 
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import { webDoor } from "../../../../src/doors/http-api/listen.ts";
 import type { RespConnection } from "../../../../src/doors/resp/connection.ts";
-import { webDoor } from "../../../../src/doors/web/listen.ts";
 import { boundarySizes, unfriendlyBytes } from "../../../unfriendly-data.ts";
 import { codec } from "../../codec/codec-under-test.ts";
 import { settle, type TestClient, TestNode } from "../../server/node-under-test.ts";

@@ -1,6 +1,6 @@
 /** Tests the rate limit per client and the connection limit per address. */
 import { describe, expect, it } from "vitest";
-import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
+import { openMetrics } from "../../../../src/doors/admin-http/open-metrics.ts";
 import { readGrant } from "../../../../src/engine/permissions/grant.ts";
 import { failed, type TestClient, TestNode } from "../../server/node-under-test.ts";
 

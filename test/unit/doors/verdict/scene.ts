@@ -1,6 +1,6 @@
 // A cluster in virtual time whose members have verdicts, and a record of what a load balancer sees.
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
-import { reportReadiness, whyNotReadyNow } from "../../../../src/doors/http/readiness.ts";
+import { reportReadiness, whyNotReadyNow } from "../../../../src/doors/admin-http/readiness.ts";
 import { watchVerdict } from "../../../../src/doors/verdict/member-verdict.ts";
 import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";

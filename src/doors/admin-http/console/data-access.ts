@@ -1,7 +1,7 @@
 // Decides whether a request may reach the console's data. These checks come before those of the
 // client port, which the request must pass as well.
 
-import { namedOrigins } from "../../web/origins.ts";
+import { namedOrigins } from "../../http-api/origins.ts";
 import { isAddress } from "../changes.ts";
 
 export interface DataRule {

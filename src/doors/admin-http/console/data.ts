@@ -9,10 +9,10 @@
 import { RingletError } from "../../../base/errors.ts";
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
+import { failure, reply, runAll, type WebPage } from "../../http-api/commands.ts";
+import { readCommands } from "../../http-api/json-command.ts";
+import { webDoor } from "../../http-api/listen.ts";
 import type { ServedNode } from "../../served-node.ts";
-import { failure, reply, runAll, type WebPage } from "../../web/commands.ts";
-import { readCommands } from "../../web/json-command.ts";
-import { webDoor } from "../../web/listen.ts";
 import type { HttpClient } from "../page.ts";
 import { refuseData } from "./data-access.ts";
 

@@ -6,8 +6,8 @@ import { RingletError } from "../../base/errors.ts";
 import type { TurnBudget } from "../../base/turn-budget.ts";
 import { MemoryClient } from "../../client/memory-client.ts";
 import type { ClosingReason } from "../../transport/closing.ts";
+import type { ResponseSocket } from "../admin-http/page.ts";
 import { LARGE_REPLY_BYTES } from "../client-output.ts";
-import type { ResponseSocket } from "../http/page.ts";
 
 /** Replies are read in slices of this size, so that a long string is converted without a copy of it. */
 const SLICE_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
 /** Tests which requests are refused because they may come from a web page of an unknown origin. */
 import { expect, it } from "vitest";
-import { refusePage } from "../../../../src/doors/web/origins.ts";
+import { refusePage } from "../../../../src/doors/http-api/origins.ts";
 
 const SHOP = "https://shop.example";
 

@@ -1,7 +1,7 @@
 // Tests the samples behind the console's charts.
 import { expect, it } from "vitest";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { History } from "../../../../src/doors/http/console/history.ts";
+import { History } from "../../../../src/doors/admin-http/console/history.ts";
 
 function sampled() {
   const node = { now: 0, commands: 1000, cells: [500, 0, 0] };

@@ -1,8 +1,8 @@
 // Tests the replies whose encoding continues in a later turn of the event loop.
 import { expect, it } from "vitest";
 import { TurnBudget } from "../../../../src/base/turn-budget.ts";
-import { reply } from "../../../../src/doors/web/commands.ts";
-import { ResponseClient } from "../../../../src/doors/web/response-client.ts";
+import { reply } from "../../../../src/doors/http-api/commands.ts";
+import { ResponseClient } from "../../../../src/doors/http-api/response-client.ts";
 import { codec } from "../../codec/codec-under-test.ts";
 
 const VALUE = "x".repeat(1000);
