@@ -9,10 +9,10 @@ import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { concat } from "../codec/concat.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { expandPattern, patternIndexes } from "../commands/generic/sort-patterns.ts";
+import { word, words } from "../native-snapshot/commands/command-words.ts";
+import type { Command } from "../native-snapshot/commands/read-commands.ts";
+import { bytesOf, integerOf, itemsOf } from "../native-snapshot/commands/reply-values.ts";
 import { nodeCommands } from "../runtime/node/all-commands.ts";
-import { word, words } from "../snapshot/commands/command-words.ts";
-import type { Command } from "../snapshot/commands/read-commands.ts";
-import { bytesOf, integerOf, itemsOf } from "../snapshot/commands/reply-values.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
 
 /** Runs commands in order. After a failure, ask() resolves to an error reply. */

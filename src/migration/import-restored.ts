@@ -15,12 +15,12 @@ import { loadAt, requireMatch } from "../bucket/restore.ts";
 import type { ServerValues } from "../bucket/table/server-values.ts";
 import { ClientConnections } from "../client/client-connections.ts";
 import type { ServedNode } from "../doors/served-node.ts";
+import { errorOf, numberOf } from "../native-snapshot/commands/reply-values.ts";
 import type { BucketLink } from "../runtime/node/bucket/bucket-link.ts";
 import { loadKernelOf } from "../runtime/node/wasm/kernel.ts";
 import { loadRdbModule } from "../runtime/node/wasm/rdb.ts";
 import { loadCodec } from "../runtime/node/wasm/whole-codec.ts";
 import { commandsFor } from "../server/archived-values.ts";
-import { errorOf, numberOf } from "../snapshot/commands/reply-values.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
 import {
   currentBeginning,

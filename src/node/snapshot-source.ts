@@ -1,16 +1,16 @@
 // Chooses the source of the snapshots that a node sends, and makes sure that a member has all
 // acknowledged writes first.
 
+import { ServerCommands } from "../native-snapshot/commands/server-commands.ts";
+import { TableCommands } from "../native-snapshot/commands/table-commands.ts";
+import { EntropyError } from "../native-snapshot/entropy-error.ts";
+import type { StreamSource } from "../native-snapshot/snapshot.ts";
+import type { Staging } from "../native-snapshot/staged-bytes.ts";
+import type { TableGroupsParts } from "../native-snapshot/table-groups.ts";
+import { maySendMarks, TableSource } from "../native-snapshot/table-source.ts";
 import { fetchAcknowledgedWrites } from "../ring/anti-entropy/acknowledged-writes.ts";
 import { keyListOf } from "../ring/commands/claims/key-lists.ts";
 import { parseLevel } from "../ring/quorum/levels.ts";
-import { ServerCommands } from "../snapshot/commands/server-commands.ts";
-import { TableCommands } from "../snapshot/commands/table-commands.ts";
-import { EntropyError } from "../snapshot/entropy-error.ts";
-import type { StreamSource } from "../snapshot/snapshot.ts";
-import type { Staging } from "../snapshot/staged-bytes.ts";
-import type { TableGroupsParts } from "../snapshot/table-groups.ts";
-import { maySendMarks, TableSource } from "../snapshot/table-source.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
 

@@ -11,7 +11,7 @@ import { StreamClient } from "../client/stream-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestArgument } from "../codec/request-writer.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import { errorOf, integerOf, numberOf } from "../snapshot/commands/reply-values.ts";
+import { errorOf, integerOf, numberOf } from "../native-snapshot/commands/reply-values.ts";
 import { cappedExpiry } from "../store/far-expiry.ts";
 import type { Transport } from "../transport/transport.ts";
 

@@ -20,9 +20,9 @@ import { encodeRequest, type LaterReply, laterBytes } from "../engine/kernel-dri
 import type { Keyspace, KeyspaceDisk, ScriptLog } from "../engine/keyspace.ts";
 import { followAccessTracking, followReplyLimit } from "../engine/store-settings.ts";
 import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
+import { EntropyError } from "../native-snapshot/entropy-error.ts";
 import { writeStatistics } from "../scripts/function-replies.ts";
 import type { ScriptMonitors } from "../scripts/script-host.ts";
-import { EntropyError } from "../snapshot/entropy-error.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { DeviceStep } from "../store/changes/devices.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";

@@ -15,7 +15,7 @@ export const LAYERS = [
   "digest",
   "rdb",
   "backend",
-  "snapshot",
+  "native-snapshot",
   "bucket",
   "raft",
   "group",

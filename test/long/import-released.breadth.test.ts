@@ -11,7 +11,7 @@ import {
   range,
   startNode,
   startRing,
-} from "../system/snapshot/import-rig.ts";
+} from "../system/native-snapshot/import-rig.ts";
 import { until } from "../system/until.ts";
 import { releasedMain } from "./package/released.ts";
 

@@ -5,8 +5,8 @@ import { createNode } from "../../src/runtime/node/create-node.ts";
 import { places, startCluster } from "../system/cluster-harness.ts";
 import { contentsOf } from "../system/migration/contents.ts";
 import { connect, exportFrom, HOST, runSnapshot } from "../system/migration/servers.ts";
+import { STREAM_BYTES, writeSlicedKeys } from "../system/native-snapshot/sliced-keys.ts";
 import { temporaryFolder } from "../system/restartable-server.ts";
-import { STREAM_BYTES, writeSlicedKeys } from "../system/snapshot/sliced-keys.ts";
 import { releasedMain } from "./package/released.ts";
 import { storeAs } from "./package/stored-fixtures.ts";
 

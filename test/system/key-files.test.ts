@@ -11,7 +11,7 @@ import { readClusterFiles } from "../../src/runtime/node/cluster/complete-cluste
 import { loadMemberTickets } from "../../src/runtime/node/files/member-tickets.ts";
 import { loadPemKey } from "../../src/runtime/node/files/pem-key.ts";
 import { loadTicketKeys } from "../../src/runtime/node/files/ticket-keys.ts";
-import { loadEntropyCipher } from "../../src/runtime/node/snapshot/entropy-cipher.ts";
+import { loadEntropyCipher } from "../../src/runtime/node/native-snapshot/entropy-cipher.ts";
 import { TlsIdentity } from "../../src/runtime/node/tls/identity.ts";
 import { Authority, testDirectory } from "./certificates.ts";
 import { runRinglet, startNode } from "./harness.ts";

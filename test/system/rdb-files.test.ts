@@ -20,9 +20,9 @@ import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import type { Argument } from "../unit/store/harness.ts";
 import { RedisServer, redisServerPath } from "./differential/redis-server.ts";
 import { runRinglet } from "./harness.ts";
+import { plain } from "./native-snapshot/channel-nodes.ts";
 import { clientOf } from "./redis-ring.ts";
 import { RestartableServer, temporaryFolder } from "./restartable-server.ts";
-import { plain } from "./snapshot/channel-nodes.ts";
 import { startNodes } from "./strict/targets.ts";
 import { until } from "./until.ts";
 

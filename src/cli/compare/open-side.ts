@@ -8,7 +8,7 @@ import { openCluster } from "../../migration/compare/redis-cluster.ts";
 import { CompareError, Server } from "../../migration/compare/server.ts";
 import { type Division, Side } from "../../migration/compare/side.ts";
 import type { Progress } from "../../migration/progress.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { NodeSession } from "../connect/node-session.ts";
 import type { WebAccess } from "../connect/web-access.ts";

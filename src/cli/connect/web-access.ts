@@ -10,9 +10,9 @@ import {
   LOGIN_HEADER,
   OPERATOR_HEADER,
 } from "../../base/shard-protocol.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { openWebSocketAt, UpgradeRefusedError } from "../../runtime/node/net/web-sockets.ts";
 import { CLIENT_PATH } from "../../runtime/workers/client-path.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { CannotAskError, ShardedError } from "../refusals.ts";
 import { type HttpAnswer, httpRequest } from "./http-request.ts";

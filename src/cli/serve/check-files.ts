@@ -8,8 +8,8 @@ import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts
 import { checkDataFolder } from "../../runtime/node/disk/data-folder.ts";
 import { checkClientFiles } from "../../runtime/node/files/check-client-files.ts";
 import { loadMemberTickets } from "../../runtime/node/files/member-tickets.ts";
+import { loadEntropyCipher } from "../../runtime/node/native-snapshot/entropy-cipher.ts";
 import { usesBucket } from "../../runtime/node/node-options.ts";
-import { loadEntropyCipher } from "../../runtime/node/snapshot/entropy-cipher.ts";
 import { peerTls } from "../../runtime/node/tls/settings.ts";
 import { checkMembers } from "../members/check.ts";
 import { cannotServe } from "./cannot-serve.ts";

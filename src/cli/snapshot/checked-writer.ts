@@ -4,8 +4,12 @@
 import { setImmediate } from "node:timers/promises";
 import { hasCode, RingletError } from "../../base/errors.ts";
 import { Verification } from "../../digest/verification.ts";
-import { checkDigests } from "../../snapshot/check/check-digests.ts";
-import { NOTHING_TAKEN, type StreamBytes, type StreamSink } from "../../snapshot/snapshot.ts";
+import { checkDigests } from "../../native-snapshot/check/check-digests.ts";
+import {
+  NOTHING_TAKEN,
+  type StreamBytes,
+  type StreamSink,
+} from "../../native-snapshot/snapshot.ts";
 import type { Parts } from "./channel-parts.ts";
 import { ExportedContents } from "./exported-contents.ts";
 import { SnapshotReader, SnapshotWriter, type StreamPlace } from "./file.ts";

@@ -5,7 +5,7 @@ import type { Codec } from "../../codec/codec.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import type { Progress } from "../../migration/progress.ts";
 import { NoAnswerError, NodeConnection } from "../../migration/rdb/node-connection.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { NodeSession } from "../connect/node-session.ts";
 import type { WebAccess } from "../connect/web-access.ts";

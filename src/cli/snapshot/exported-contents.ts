@@ -2,12 +2,12 @@
 
 import { shownKey } from "../../base/shown-key.ts";
 import { KeyTally } from "../../migration/rdb/key-tally.ts";
-import type { StreamObserver } from "../../snapshot/check/check-digests.ts";
-import { isDigestible } from "../../snapshot/check/command-digest.ts";
-import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
-import { type Command, keyOf } from "../../snapshot/commands/read-commands.ts";
-import { type DigestsMark, visitDigests } from "../../snapshot/marks.ts";
-import { badRecord, checkingRecords } from "../../snapshot/snapshot-body.ts";
+import type { StreamObserver } from "../../native-snapshot/check/check-digests.ts";
+import { isDigestible } from "../../native-snapshot/check/command-digest.ts";
+import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
+import { type Command, keyOf } from "../../native-snapshot/commands/read-commands.ts";
+import { type DigestsMark, visitDigests } from "../../native-snapshot/marks.ts";
+import { badRecord, checkingRecords } from "../../native-snapshot/snapshot-body.ts";
 import { RecordValidator } from "./record-validator.ts";
 
 export class ExportedContents implements StreamObserver {

@@ -2,15 +2,15 @@
 
 import type { Codec } from "../../codec/codec.ts";
 import { concat, joined } from "../../codec/concat.ts";
-import { kindOf } from "../../snapshot/any-snapshot.ts";
-import { type KeyInDatabase, writeOf } from "../../snapshot/collection-slices.ts";
-import { annotationOf } from "../../snapshot/commands/annotations.ts";
+import { kindOf } from "../../native-snapshot/any-snapshot.ts";
+import { type KeyInDatabase, writeOf } from "../../native-snapshot/collection-slices.ts";
+import { annotationOf } from "../../native-snapshot/commands/annotations.ts";
 import {
   keyOf,
   nameOf,
   readMarkedCommands,
   selected,
-} from "../../snapshot/commands/read-commands.ts";
+} from "../../native-snapshot/commands/read-commands.ts";
 import {
   DigestList,
   decodeMark,
@@ -20,17 +20,17 @@ import {
   type Mark,
   type PartCheck,
   PartCount,
-} from "../../snapshot/marks.ts";
-import { NamedKeys, skippedNote } from "../../snapshot/named-keys.ts";
-import { repairStamps } from "../../snapshot/old-files/restamped-elements.ts";
+} from "../../native-snapshot/marks.ts";
+import { NamedKeys, skippedNote } from "../../native-snapshot/named-keys.ts";
+import { repairStamps } from "../../native-snapshot/old-files/restamped-elements.ts";
 import {
   beginningOf,
   measured,
   type StreamBytes,
   type StreamSource,
-} from "../../snapshot/snapshot.ts";
-import { hasMarks, readMarkedFrames } from "../../snapshot/snapshot-body.ts";
-import { UnreadableKey } from "../../snapshot/unreadable-key.ts";
+} from "../../native-snapshot/snapshot.ts";
+import { hasMarks, readMarkedFrames } from "../../native-snapshot/snapshot-body.ts";
+import { UnreadableKey } from "../../native-snapshot/unreadable-key.ts";
 
 export const SKIP_ADVICE = "To import the other keys, add --skip-unreadable";
 

@@ -3,8 +3,8 @@
 import { ENTROPY } from "../../base/layouts/codec.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { type Difference, Verification } from "../../digest/verification.ts";
-import { checkDigests } from "../../snapshot/check/check-digests.ts";
-import type { StreamSource } from "../../snapshot/snapshot.ts";
+import { checkDigests } from "../../native-snapshot/check/check-digests.ts";
+import type { StreamSource } from "../../native-snapshot/snapshot.ts";
 import { type FaultyKeys, SKIP_ADVICE } from "./faulty-keys.ts";
 
 /** Passes the keys that differ to the faults of a file, if those are skipped. */

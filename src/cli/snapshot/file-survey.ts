@@ -3,21 +3,21 @@
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { decodeFloor, decodeWrite, type FloorFrame, FRAME } from "../../link/frame.ts";
-import { kindOf } from "../../snapshot/any-snapshot.ts";
+import { kindOf } from "../../native-snapshot/any-snapshot.ts";
 import {
   type Command,
   nameOf,
   readMarkedCommands,
   selected,
-} from "../../snapshot/commands/read-commands.ts";
-import { decodeMark, isMark, type Mark } from "../../snapshot/marks.ts";
-import { beginningOf, type StreamBytes } from "../../snapshot/snapshot.ts";
+} from "../../native-snapshot/commands/read-commands.ts";
+import { decodeMark, isMark, type Mark } from "../../native-snapshot/marks.ts";
+import { beginningOf, type StreamBytes } from "../../native-snapshot/snapshot.ts";
 import {
   checkingRecords,
   hasMarks,
   hasMergeStates,
   readMarkedFrames,
-} from "../../snapshot/snapshot-body.ts";
+} from "../../native-snapshot/snapshot-body.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { FaultyKeys } from "./faulty-keys.ts";
 import { RecordValidator } from "./record-validator.ts";

@@ -22,13 +22,13 @@ import { RingletError } from "../../base/errors.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { DEFAULT_HEADER_BYTES, NEGOTIATION_BYTES } from "../../codec/entropy-format.ts";
 import type { SnapshotOpenerOptions } from "../../codec/entropy-stream.ts";
+import { countRecords } from "../../native-snapshot/count-records.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
+import { withWholeKeys } from "../../native-snapshot/old-files/whole-keys.ts";
+import { type SealOptions, sealStream } from "../../native-snapshot/seal-stream.ts";
+import type { StreamBytes, StreamSource } from "../../native-snapshot/snapshot.ts";
 import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
 import { syncName } from "../../runtime/node/files/sync-name.ts";
-import { countRecords } from "../../snapshot/count-records.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { withWholeKeys } from "../../snapshot/old-files/whole-keys.ts";
-import { type SealOptions, sealStream } from "../../snapshot/seal-stream.ts";
-import type { StreamBytes, StreamSource } from "../../snapshot/snapshot.ts";
 
 const MAGIC = "RINGSNAP";
 const VERSION = 1;

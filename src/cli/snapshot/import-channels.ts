@@ -3,11 +3,11 @@
 import { writeFile } from "node:fs/promises";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rdb-file.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
+import { isUnsupportedQuestion, sendOneStream } from "../../native-snapshot/send-snapshot.ts";
+import type { ImportCounts, StreamBytes, TakenStream } from "../../native-snapshot/snapshot.ts";
 import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { isUnsupportedQuestion, sendOneStream } from "../../snapshot/send-snapshot.ts";
-import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
 import type { Parts } from "./channel-parts.ts";
 
 /**

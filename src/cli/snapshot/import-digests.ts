@@ -1,10 +1,10 @@
 // Makes the receiver of an import read back the keys of streams that have no digests.
 
 import type { Codec } from "../../codec/codec.ts";
+import { type AddedDigests, addDigests } from "../../native-snapshot/check/added-digests.ts";
+import type { StreamBytes } from "../../native-snapshot/snapshot.ts";
+import { StagedBytes, Staging } from "../../native-snapshot/staged-bytes.ts";
 import { scratchFiles } from "../../runtime/node/disk/scratch-file.ts";
-import { type AddedDigests, addDigests } from "../../snapshot/check/added-digests.ts";
-import type { StreamBytes } from "../../snapshot/snapshot.ts";
-import { StagedBytes, Staging } from "../../snapshot/staged-bytes.ts";
 
 /** Calls `send` with the stream and computed digests, or with the stream itself if it can have none. */
 export async function withDigests<T>(

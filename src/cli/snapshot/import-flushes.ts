@@ -7,17 +7,17 @@ import type { HostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
 import { concat } from "../../codec/concat.ts";
 import { encodeFloor, encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
-import { kindOf } from "../../snapshot/any-snapshot.ts";
-import { isSameKey, type KeyInDatabase, writeOf } from "../../snapshot/collection-slices.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { FLUSH_QUESTION_HEAD, prefixOf } from "../../snapshot/flush-question.ts";
+import { kindOf } from "../../native-snapshot/any-snapshot.ts";
+import { isSameKey, type KeyInDatabase, writeOf } from "../../native-snapshot/collection-slices.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
+import { FLUSH_QUESTION_HEAD, prefixOf } from "../../native-snapshot/flush-question.ts";
 import {
   beginningOf,
   type ImportCounts,
   type StreamSource,
   type TakenStream,
-} from "../../snapshot/snapshot.ts";
-import { readFrames } from "../../snapshot/snapshot-body.ts";
+} from "../../native-snapshot/snapshot.ts";
+import { readFrames } from "../../native-snapshot/snapshot-body.ts";
 import type { Parts } from "./channel-parts.ts";
 import type { FileSurvey } from "./file-survey.ts";
 import { askChannels } from "./import-channels.ts";

@@ -3,9 +3,9 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { Verification } from "../../digest/verification.ts";
-import type { AddedDigests } from "../../snapshot/check/added-digests.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
-import type { ImportCounts, StreamBytes, TakenStream } from "../../snapshot/snapshot.ts";
+import type { AddedDigests } from "../../native-snapshot/check/added-digests.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
+import type { ImportCounts, StreamBytes, TakenStream } from "../../native-snapshot/snapshot.ts";
 import type { FileSurvey } from "./file-survey.ts";
 import { withDigests } from "./import-digests.ts";
 

@@ -6,8 +6,8 @@ import { type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.t
 import type { Codec } from "../../codec/codec.ts";
 import type { Progress } from "../../migration/progress.ts";
 import { readOwners } from "../../migration/rdb/owners.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import type { OwnersReport } from "../../server/clustering/key-owners.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
 import type { NodeAccess } from "../connect/node-access.ts";
 import { CannotAskError } from "../refusals.ts";
 import { withConnection } from "./connection.ts";

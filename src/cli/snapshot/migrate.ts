@@ -21,9 +21,9 @@ import {
 } from "../../migration/replication/marker.ts";
 import { Migration } from "../../migration/replication/migration.ts";
 import { type Source, SourceConnection } from "../../migration/replication/source-connection.ts";
+import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { loadCodec } from "../../runtime/node/wasm/whole-codec.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { SOURCE_PASSWORD_VARIABLE } from "../arguments/environment.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { dial, NodeSession, tlsFailure } from "../connect/node-session.ts";

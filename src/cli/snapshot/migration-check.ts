@@ -1,7 +1,7 @@
 /** Stops an export during a migration into the node, whose expiry times are then shifted. */
 import type { NodeConnection } from "../../migration/rdb/node-connection.ts";
 import { MARKER_KEY, markerOf, requireNoMigration } from "../../migration/replication/marker.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
+import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 
 /** Matches the errors which show that there is no marker: another type, or a Redis Cluster node. */
 const NO_MARKER = /^(WRONGTYPE|MOVED|ASK) /;

@@ -5,18 +5,18 @@ import { ENTROPY } from "../../base/layouts/codec.ts";
 import type { Progress } from "../../migration/progress.ts";
 import type { ImportSource } from "../../migration/rdb/import-source.ts";
 import type { RdbFile } from "../../migration/rdb/rdb-file.ts";
-import { RdbError } from "../../rdb/rdb-error.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
-import { FLUSH_QUESTION_HEAD } from "../../snapshot/flush-question.ts";
-import { withoutMarks } from "../../snapshot/old-senders/unmarked-stream.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
+import { FLUSH_QUESTION_HEAD } from "../../native-snapshot/flush-question.ts";
+import { withoutMarks } from "../../native-snapshot/old-senders/unmarked-stream.ts";
 import {
   addTaken,
   NOTHING_TAKEN,
   type StreamBytes,
   type StreamSource,
   type TakenStream,
-} from "../../snapshot/snapshot.ts";
-import { UnreadableKey } from "../../snapshot/unreadable-key.ts";
+} from "../../native-snapshot/snapshot.ts";
+import { UnreadableKey } from "../../native-snapshot/unreadable-key.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
 import { CannotAskError } from "../refusals.ts";
 import { membersText, type Parts, streamsText } from "./channel-parts.ts";
 import { FaultyKeys, SKIP_ADVICE } from "./faulty-keys.ts";

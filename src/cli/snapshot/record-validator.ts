@@ -4,13 +4,13 @@
 import { KIND } from "../../base/layouts/collections.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
+import { plainElements } from "../../native-snapshot/collection-elements.ts";
+import { repairStamps } from "../../native-snapshot/old-files/restamped-elements.ts";
+import { privateTable } from "../../native-snapshot/plain-records.ts";
+import { readRecord } from "../../native-snapshot/snapshot-body.ts";
+import { readingKey, UnreadableKey } from "../../native-snapshot/unreadable-key.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { loadKernel } from "../../runtime/node/wasm/kernel.ts";
-import { plainElements } from "../../snapshot/collection-elements.ts";
-import { repairStamps } from "../../snapshot/old-files/restamped-elements.ts";
-import { privateTable } from "../../snapshot/plain-records.ts";
-import { readRecord } from "../../snapshot/snapshot-body.ts";
-import { readingKey, UnreadableKey } from "../../snapshot/unreadable-key.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
 

@@ -1,5 +1,5 @@
 // Measures the keys of a snapshot, so that a node can check whether it has enough memory. The
-// format of the size list is described in snapshot/fit-check.ts.
+// format of the size list is described in native-snapshot/fit-check.ts.
 
 import { RING_FORMAT, type RingFormatName } from "../../base/ring-format.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
@@ -8,15 +8,20 @@ import { commands as rows } from "../../commands/commands.ts";
 import { decodeWrite, FRAME, frameHead } from "../../link/frame.ts";
 import { weightOf } from "../../migration/rdb/commands-of.ts";
 import { Scale } from "../../migration/scale.ts";
+import { kindOf } from "../../native-snapshot/any-snapshot.ts";
+import {
+  keyOf,
+  nameOf,
+  readCommands,
+  selected,
+} from "../../native-snapshot/commands/read-commands.ts";
+import { formatOfRecord } from "../../native-snapshot/needed-formats.ts";
+import { PlainRecords } from "../../native-snapshot/plain-records.ts";
+import { MEASURES, SIZE_LIST_HEAD } from "../../native-snapshot/size-list-head.ts";
+import { beginningOf, type StreamBytes } from "../../native-snapshot/snapshot.ts";
+import { hasMergeStates, readFrames } from "../../native-snapshot/snapshot-body.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { loadKernel, loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
-import { kindOf } from "../../snapshot/any-snapshot.ts";
-import { keyOf, nameOf, readCommands, selected } from "../../snapshot/commands/read-commands.ts";
-import { formatOfRecord } from "../../snapshot/needed-formats.ts";
-import { PlainRecords } from "../../snapshot/plain-records.ts";
-import { MEASURES, SIZE_LIST_HEAD } from "../../snapshot/size-list-head.ts";
-import { beginningOf, type StreamBytes } from "../../snapshot/snapshot.ts";
-import { hasMergeStates, readFrames } from "../../snapshot/snapshot-body.ts";
 
 /** A record or a command that writes a key. */
 interface Write {

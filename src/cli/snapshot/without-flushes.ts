@@ -4,11 +4,11 @@ import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { concat } from "../../codec/concat.ts";
 import { FRAME, frameLength } from "../../link/frame.ts";
-import { kindOf } from "../../snapshot/any-snapshot.ts";
-import { annotationOf } from "../../snapshot/commands/annotations.ts";
-import { nameOf, readMarkedCommands } from "../../snapshot/commands/read-commands.ts";
-import { beginningOf, measured, type StreamBytes } from "../../snapshot/snapshot.ts";
-import { BODY_HEAD } from "../../snapshot/snapshot-body.ts";
+import { kindOf } from "../../native-snapshot/any-snapshot.ts";
+import { annotationOf } from "../../native-snapshot/commands/annotations.ts";
+import { nameOf, readMarkedCommands } from "../../native-snapshot/commands/read-commands.ts";
+import { beginningOf, measured, type StreamBytes } from "../../native-snapshot/snapshot.ts";
+import { BODY_HEAD } from "../../native-snapshot/snapshot-body.ts";
 import { FLUSH_COMMANDS } from "./file-survey.ts";
 
 const STAMP_END = FRAME_AT.stamp + 8;

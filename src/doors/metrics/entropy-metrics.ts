@@ -1,7 +1,7 @@
 // Metrics of the entropy channel, which transfers snapshots.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
-import type { CycleCounts, EntropyChannel } from "../../snapshot/channel.ts";
+import type { CycleCounts, EntropyChannel } from "../../native-snapshot/channel.ts";
 
 export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChannel): void {
   metrics.add({

@@ -1,8 +1,8 @@
 // The BF.* commands that servers log and replicate.
 
 import type { RespValue } from "../../codec/resp-value.ts";
-import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
-import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { type Command, nameOf } from "../../native-snapshot/commands/read-commands.ts";
+import { errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { keyword } from "./rewrite.ts";
 
 /** Redis also logs the items that a full filter has refused. */

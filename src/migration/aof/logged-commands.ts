@@ -2,9 +2,9 @@
 // and annotation lines such as "#TS:1700000000". Unlike a client, a file has no inline commands.
 // readCommands() differs on purpose: it accepts inline commands and rejects a truncated stream.
 
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
 
 export interface LoggedCommand {
   readonly command: Command;

@@ -3,10 +3,10 @@
 
 import { randomUUID } from "node:crypto";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { expiring, words } from "../../native-snapshot/commands/command-words.ts";
+import { type Command, nameOf } from "../../native-snapshot/commands/read-commands.ts";
 import { VALKEY_FILTER_TYPE } from "../../rdb/bloom/format.ts";
 import { ARRAY_TYPE_NAME } from "../../rdb/read-file.ts";
-import { expiring, words } from "../../snapshot/commands/command-words.ts";
-import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { UnsupportedKeys } from "../rdb/unsupported-keys.ts";
 import type { StagingNode } from "./staging-node.ts";

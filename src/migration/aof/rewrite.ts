@@ -3,8 +3,8 @@
 // A server logs a conditional command only if its condition held, so conditions are dropped.
 
 import { latin1 } from "../../base/latin1.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 
 /** Returns the commands that replace a command, or undefined to run it unchanged. */
 type Rewrite = (command: Command) => readonly Command[] | undefined;

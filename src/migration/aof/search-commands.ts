@@ -1,7 +1,7 @@
 // Translates the internal commands with which RediSearch logs changes to its indexes.
 
-import { word } from "../../snapshot/commands/command-words.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { keyword } from "./rewrite.ts";
 
 export interface IndexChange {

@@ -4,11 +4,11 @@
 // to its own keys, with expiry turned on, and only empties each key before its first command.
 
 import { latin1 } from "../../base/latin1.ts";
+import { keysOf } from "../../native-snapshot/commands/command-facts.ts";
+import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
+import { type Command, nameOf } from "../../native-snapshot/commands/read-commands.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { nodeCommands } from "../../runtime/node/all-commands.ts";
-import { keysOf } from "../../snapshot/commands/command-facts.ts";
-import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
-import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";
 import type { Command as KeyspaceCommand } from "../../store/command.ts";
 import type { RdbFile } from "../rdb/rdb-file.ts";
 import { type LoggedCommand, readLoggedCommands } from "./logged-commands.ts";

@@ -3,8 +3,8 @@
 
 import { fnv1a } from "../../base/fnv1a.ts";
 import { clockDifference } from "../../digest/difference-rules.ts";
+import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
 import { performance } from "../../runtime/node/real-time.ts";
-import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import { DATABASES, MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { Progress } from "../progress.ts";
 import { compareIndexes, compareLibraries } from "./definitions.ts";

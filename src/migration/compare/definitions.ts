@@ -3,7 +3,7 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Bytes } from "../../client/text/bytes.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf, errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { Finding, Findings } from "./findings.ts";
 import type { Sides } from "./read-both.ts";
 import type { Server } from "./server.ts";

@@ -4,7 +4,12 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { DigestBuilder, STRING_BLOCK_BYTES } from "../../digest/digest-builder.ts";
 import type { ContentDigest } from "../../digest/key-digest.ts";
-import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import {
+  bytesOf,
+  errorOf,
+  itemsOf,
+  numberOf,
+} from "../../native-snapshot/commands/reply-values.ts";
 import type { Request, Server } from "./server.ts";
 
 /** Converts the expiry time of a hash field, in ms since the epoch. */

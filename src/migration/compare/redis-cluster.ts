@@ -3,7 +3,7 @@
 import type { HostPort } from "../../base/host-port.ts";
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
 import { stringOf } from "../../codec/resp-value.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { type Layout, readLayout } from "../replication/cluster/layout.ts";
 import { SourceError } from "../replication/errors.ts";
 import { CompareError, type Server } from "./server.ts";

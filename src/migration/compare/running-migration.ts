@@ -2,7 +2,7 @@
 // all expiry times (see deferred-expiry.ts).
 
 import { sameBytes } from "../../base/same-bytes.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
 import { isRunning, MARKER_KEY, readMarker } from "../replication/marker.ts";
 import type { Findings } from "./findings.ts";
 import type { Side } from "./side.ts";

@@ -5,13 +5,13 @@ import { isPermanent } from "../../client/stream-client.ts";
 import { shown, bytesOf as utf8Of } from "../../client/text/bytes.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import { errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import {
   clearInterval,
   type RealTimer,
   realNow,
   setInterval,
 } from "../../runtime/node/real-time.ts";
-import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { Progress } from "../progress.ts";
 import type { Client } from "../rdb/node-connection.ts";
 import { Outages } from "../rdb/outage.ts";

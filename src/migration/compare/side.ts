@@ -1,6 +1,6 @@
 // One side of a comparison: a server or cluster, with a connection to each part that has its own keys.
 
-import { bytesOf, errorOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf, errorOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { unshifted } from "../replication/expiry-shift.ts";
 import type { SideName } from "./findings.ts";
 import { type KeyState, MISSING } from "./key-state.ts";

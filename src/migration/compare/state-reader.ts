@@ -4,10 +4,10 @@
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
 import { type ContentDigest, decodeDigest } from "../../digest/key-digest.ts";
+import { errorOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { digestOfBody } from "../../rdb/digest-value.ts";
 import { openPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { exists, type KeyState, MISSING, TORN, unreadable } from "./key-state.ts";
 import { canReadInParts, type PartOptions, PartReader, RefusedRead } from "./part-reader.ts";
 import type { Request, Server } from "./server.ts";

@@ -4,7 +4,7 @@
 import { latin1 } from "../../base/latin1.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { horizonOf } from "../../digest/difference-rules.ts";
-import { bytesOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { describeElements, excerpt, inBoth } from "./element-differences.ts";
 import { canReadInParts, PartReader, RefusedRead } from "./part-reader.ts";
 import { clocksOf, type Sides } from "./read-both.ts";

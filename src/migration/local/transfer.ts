@@ -11,12 +11,12 @@ import type {
   RdbSource,
   Transfer,
 } from "../../local/transfer-api.ts";
+import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
+import { mebibytes } from "../../native-snapshot/free-memory.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadKernel } from "../../runtime/web/load-kernel.ts";
 import { rdbText } from "../../runtime/web/local/rdb-text.ts";
 import { bytesOf } from "../../runtime/web/module-text.ts";
-import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
-import { mebibytes } from "../../snapshot/free-memory.ts";
 import { Progress } from "../progress.ts";
 import { saveKeys } from "../rdb/export-rdb.ts";
 import { misfit } from "../rdb/fit.ts";

@@ -4,7 +4,7 @@
 import { latin1 } from "../../base/latin1.ts";
 import { CHANGES_TOPIC } from "../../client/changes.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
-import { bytesOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf } from "../../native-snapshot/commands/reply-values.ts";
 import { MARKER_KEY } from "../replication/marker.ts";
 import type { ChangedKeys } from "./changed-keys.ts";
 import type { SideConnection } from "./side-connection.ts";

@@ -3,8 +3,8 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
+import { bytesOf, errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { openPayload } from "../../rdb/payload.ts";
-import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { MigrationError } from "../replication/errors.ts";
 import { clauseOf, isOutage, type SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";

@@ -3,8 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { stringOf } from "../../codec/resp-value.ts";
 import { clockDifference } from "../../digest/difference-rules.ts";
+import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { performance } from "../../runtime/node/real-time.ts";
-import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { MigrationError } from "../replication/errors.ts";
 import { awaitWritable, MARKER_KEY, requireNotRunning } from "../replication/marker.ts";
 import { identityOf } from "./members.ts";

@@ -5,11 +5,11 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { stringOf } from "../../codec/resp-value.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
+import { bytesOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { openPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { performance } from "../../runtime/node/real-time.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
-import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { isMarker } from "../compare/running-migration.ts";
 import { moduleOf } from "../rdb/for-server.ts";
 import type { FirstMark } from "../rdb/part-reader.ts";

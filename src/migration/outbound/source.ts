@@ -1,7 +1,7 @@
 // The source of an outbound migration: a standalone node, or unsharded strict databases.
 
+import { numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
-import { numberOf } from "../../snapshot/commands/reply-values.ts";
 import { countDatabases } from "../../store/count-databases.ts";
 import { MigrationError } from "../replication/errors.ts";
 import { MARKER_KEY, readMarker } from "../replication/marker.ts";

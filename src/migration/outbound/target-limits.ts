@@ -2,7 +2,7 @@
 // before the target is changed.
 
 import { stringOf } from "../../codec/resp-value.ts";
-import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf, errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { JSON_TYPE } from "../../store/json/type.ts";
 import { SUGGESTIONS_TYPE } from "../../store/suggestions/type.ts";

@@ -3,9 +3,9 @@
 
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
 import { stringOf } from "../../codec/resp-value.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
+import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
-import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { countDatabases } from "../../store/count-databases.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { ExportTarget } from "../rdb/for-server.ts";

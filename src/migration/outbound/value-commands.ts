@@ -1,12 +1,12 @@
 // Turns a value of the source into the commands that replace its key on the target.
 
+import { restoring } from "../../native-snapshot/commands/key-commands.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { openValue } from "../../rdb/digest-value.ts";
 import { sealPayload } from "../../rdb/payload.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { isStreamType, TYPE, unknownModule, versionOf } from "../../rdb/value-types.ts";
-import { restoring } from "../../snapshot/commands/key-commands.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
 import type { ReadableFile } from "../rdb/files.ts";
 import type { ExportTarget } from "../rdb/for-server.ts";
 import { dividedCommandsOf } from "../rdb/long-values.ts";

@@ -3,8 +3,8 @@
 
 import { hasCode } from "../../base/errors.ts";
 import { shownKey } from "../../base/shown-key.ts";
+import { integerOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { integerOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { type Census, censusAfter, type DatabaseCounts } from "./census.ts";
 import type { FileCounts, KeyTally } from "./key-tally.ts";
 import { NoAnswerError, type NodeConnection } from "./node-connection.ts";

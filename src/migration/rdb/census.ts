@@ -2,8 +2,8 @@
 // compares its file with them, because they do not depend on the code that lists and sends the keys.
 
 import { stringOf } from "../../codec/resp-value.ts";
+import { errorOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { ActivityReport } from "../../server/commands/ringlet/activity.ts";
-import { errorOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { NodeConnection } from "./node-connection.ts";
 

@@ -4,6 +4,15 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { MAX_EXPIRY_MS } from "../../commands/parse.ts";
 import { scoreText } from "../../commands/score-text.ts";
+import { expiring, word, words } from "../../native-snapshot/commands/command-words.ts";
+import {
+  Additions,
+  expiringField,
+  type IsFull,
+  restoring,
+} from "../../native-snapshot/commands/key-commands.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { commandsOfModule } from "../../native-snapshot/commands/value-commands.ts";
 import { sealPayload } from "../../rdb/payload.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
@@ -11,15 +20,6 @@ import type { FilePart } from "../../rdb/read-file.ts";
 import { readStream } from "../../rdb/read-stream.ts";
 import { readElements } from "../../rdb/read-value.ts";
 import { versionOf } from "../../rdb/value-types.ts";
-import { expiring, word, words } from "../../snapshot/commands/command-words.ts";
-import {
-  Additions,
-  expiringField,
-  type IsFull,
-  restoring,
-} from "../../snapshot/commands/key-commands.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { commandsOfModule } from "../../snapshot/commands/value-commands.ts";
 import type { ReadableFile } from "./files.ts";
 
 export type KeyPart = Extract<FilePart, { readonly is: "key" }>;

@@ -4,8 +4,8 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { RDB_PART } from "../../base/layouts/rdb.ts";
 import { concat } from "../../codec/concat.ts";
+import { NamedKeys } from "../../native-snapshot/named-keys.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
-import { NamedKeys } from "../../snapshot/named-keys.ts";
 import { DIGEST_FIELD, NO_SEAL, SealList, StatedDigests } from "./digest-fields.ts";
 import { NameParity } from "./name-parity.ts";
 import { groupOf, MAX_LISTED_KEYS, missingKeys, sealsIn } from "./seal-check.ts";

@@ -4,14 +4,19 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { Verification } from "../../digest/verification.ts";
+import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
+import {
+  bytesOf,
+  errorOf,
+  itemsOf,
+  numberOf,
+} from "../../native-snapshot/commands/reply-values.ts";
 import { FUNCTIONS_VERSION } from "../../rdb/functions.ts";
 import { type OpenPayload, openPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { encodeSearchCommand, SEARCH_FIELD } from "../../rdb/search-commands.ts";
 import { FIRST_OF_VALKEY } from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
-import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
-import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { type Census, censusBefore } from "./census.ts";

@@ -3,9 +3,7 @@
 
 import { shownKey } from "../../base/shown-key.ts";
 import { stringOf } from "../../codec/resp-value.ts";
-import { readFile } from "../../rdb/read-file.ts";
-import { sleep } from "../../runtime/web/turns.ts";
-import { itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import {
   ceilingFor,
   freeMemory,
@@ -16,7 +14,9 @@ import {
   moreMembers,
   occupiedBytes,
   withIndexesOf,
-} from "../../snapshot/free-memory.ts";
+} from "../../native-snapshot/free-memory.ts";
+import { readFile } from "../../rdb/read-file.ts";
+import { sleep } from "../../runtime/web/turns.ts";
 import { MAX_SPREAD, pageCapacity } from "../../store/capacity.ts";
 import { isStrictIn } from "../../store/strict-setting.ts";
 import { type LoadKernel, Scale } from "../scale.ts";

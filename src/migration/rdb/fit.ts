@@ -2,11 +2,11 @@
 // the answer is right for rings, strict databases and backends.
 
 import { shownKey } from "../../base/shown-key.ts";
+import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 import { sealPayload } from "../../rdb/payload.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { howToGetDatabase } from "../../store/count-databases.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";

@@ -2,7 +2,7 @@
 
 import { stringOf } from "../../codec/resp-value.ts";
 import type { Verification } from "../../digest/verification.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { StampRules } from "./own-writes.ts";

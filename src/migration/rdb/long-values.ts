@@ -4,6 +4,9 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { MAX_DELIVERIES, NO_CONSUMER } from "../../commands/stream/groups.ts";
 import { formatId, ZERO_ID } from "../../commands/stream/ids.ts";
+import { expiring, words } from "../../native-snapshot/commands/command-words.ts";
+import { restoring } from "../../native-snapshot/commands/key-commands.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { sealPayload } from "../../rdb/payload.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
@@ -17,9 +20,6 @@ import {
 } from "../../rdb/read-stream.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
-import { expiring, words } from "../../snapshot/commands/command-words.ts";
-import { restoring } from "../../snapshot/commands/key-commands.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { commandsOf, hasPassed, type KeyPart } from "./commands-of.ts";
 import type { ReadableFile } from "./files.ts";
 

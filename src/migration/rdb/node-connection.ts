@@ -4,11 +4,11 @@ import type { RingletError } from "../../base/errors.ts";
 import type { NodeConnection as Connection } from "../../client/pipelined-client.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import type { CommandConnection } from "../../native-snapshot/commands/command-runner.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { realTimer } from "../../runtime/web/real-time.ts";
-import type { CommandConnection } from "../../snapshot/commands/command-runner.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { Progress } from "../progress.ts";
 import { Outages, UNAVAILABLE } from "./outage.ts";
 

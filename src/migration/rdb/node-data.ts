@@ -1,7 +1,7 @@
 // Counts and deletes the keys and functions of a node.
 
 import { stringOf } from "../../codec/resp-value.ts";
-import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { bytesOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import { ringDatabasesOf } from "./fit-memory.ts";
 import type { NodeConnection } from "./node-connection.ts";

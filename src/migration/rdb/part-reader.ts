@@ -2,8 +2,13 @@
 
 import { shownKey } from "../../base/shown-key.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import {
+  bytesOf,
+  errorOf,
+  itemsOf,
+  numberOf,
+} from "../../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { bytesOf, errorOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import type { ExportTarget } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { Outages } from "./outage.ts";

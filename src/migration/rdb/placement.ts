@@ -2,9 +2,9 @@
 // one connection, and only their Worker knows which shard owns a key.
 
 import { shownKey } from "../../base/shown-key.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { readFile } from "../../rdb/read-file.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
 import { commandsOf } from "./commands-of.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection, Shards } from "./node-connection.ts";

@@ -1,13 +1,13 @@
 // Reads a large Bloom filter with BF.SCANDUMP, for an export without DUMPPART: from a Durable Object,
 // release 0.7.0, or a cluster before its format switch. The reply of DUMP could exceed their limits.
 
+import { bytesOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { FILTER_FORMAT } from "../../rdb/bloom/format.ts";
 import { FilterImage } from "../../rdb/bloom/image.ts";
 import { beginModuleValue } from "../../rdb/module-values.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { OLDEST_VERSION, TYPE } from "../../rdb/value-types.ts";
-import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { decodeHeaderChunk, FIRST_ITERATOR } from "../../store/bloom/chunks.ts";
 import { type FilterRange, hasAllBits, idOf, isZero } from "../../store/bloom/elements.ts";
 import {

@@ -2,8 +2,8 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
+import { bytesOf, errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { SearchCommand } from "../../rdb/search-commands.ts";
-import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import type { NodeConnection } from "./node-connection.ts";
 

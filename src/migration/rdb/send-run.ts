@@ -1,9 +1,9 @@
 // Sends the commands of a KeyRun. Successful replies are only counted.
 
 import type { RingletError } from "../../base/errors.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { readLoggedCommands } from "../aof/logged-commands.ts";
 import type { KeyRun } from "./key-reader.ts";
 import type { Client } from "./node-connection.ts";

@@ -2,7 +2,7 @@
 // shard(key), or from a change of shardBy. A file can hold each key only once.
 
 import { shownKey } from "../../base/shown-key.ts";
-import { numberOf } from "../../snapshot/commands/reply-values.ts";
+import { numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { Shards } from "./node-connection.ts";
 import { ownersOf } from "./placement.ts";
 

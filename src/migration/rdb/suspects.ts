@@ -15,8 +15,8 @@ import {
   type StoredDigest,
 } from "../../digest/key-digest.ts";
 import type { Verification } from "../../digest/verification.ts";
+import { errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { sleep } from "../../runtime/web/turns.ts";
-import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { KeyBoundary } from "./key-reader.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { type OtherClients, watchOtherClients } from "./other-clients.ts";

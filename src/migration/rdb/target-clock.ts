@@ -2,7 +2,7 @@
 
 import { stringOf } from "../../codec/resp-value.ts";
 import { type Clocks, clockDifference } from "../../digest/difference-rules.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 export interface ImportClocks extends Clocks {

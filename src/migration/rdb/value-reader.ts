@@ -6,9 +6,14 @@ import { shownKey } from "../../base/shown-key.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { EXPIRY_BYTES, OMITTED } from "../../commands/generic/mdump.ts";
 import { DIGEST_BYTES } from "../../commands/generic/mexport.ts";
+import {
+  errorOf,
+  integerOf,
+  itemsOf,
+  numberOf,
+} from "../../native-snapshot/commands/reply-values.ts";
 import type { OpenPayload } from "../../rdb/payload.ts";
 import { broken, RdbError } from "../../rdb/rdb-error.ts";
-import { errorOf, integerOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { NO_DIGESTS } from "./digest-fields.ts";
 import type { ExportTarget } from "./for-server.ts";

@@ -7,12 +7,12 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
+import type { CommandFailure } from "../../native-snapshot/commands/command-runner.ts";
+import { selecting, word } from "../../native-snapshot/commands/command-words.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 import { digestOfEncoded } from "../../rdb/digest-value.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
-import type { CommandFailure } from "../../snapshot/commands/command-runner.ts";
-import { selecting, word } from "../../snapshot/commands/command-words.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { TimeSlice } from "../time-slice.ts";
 import { hasPassed, type KeyPart, weightOf } from "./commands-of.ts";
 import { sealOf } from "./digest-fields.ts";

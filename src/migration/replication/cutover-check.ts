@@ -7,7 +7,7 @@
 import type { HostPort } from "../../base/host-port.ts";
 import { clockDifference, isDamage } from "../../digest/difference-rules.ts";
 import { Verification } from "../../digest/verification.ts";
-import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
+import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
 import { compareSides } from "../compare/comparison.ts";
 import { CHANGING, mismatchOf, verdictOf } from "../compare/key-state.ts";
 import { clockErrorOf, clocksOf, readBoth, type Sides } from "../compare/read-both.ts";

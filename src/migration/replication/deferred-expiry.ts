@@ -8,9 +8,9 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { stringOf } from "../../codec/resp-value.ts";
-import { word } from "../../snapshot/commands/command-words.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { bytesOf, itemsOf, numberOf } from "../../snapshot/commands/reply-values.ts";
+import { word } from "../../native-snapshot/commands/command-words.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { bytesOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
 import type { ExpiryShift } from "../rdb/key-reader.ts";

@@ -1,6 +1,6 @@
 // Moves expiry times into the far future and back. deferred-expiry.ts gives the reason.
 
-import type { Command } from "../../snapshot/commands/read-commands.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
 import { keyword } from "../aof/rewrite.ts";
 

@@ -7,12 +7,12 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import { selecting } from "../../native-snapshot/commands/command-words.ts";
+import { type Command, nameOf, selected } from "../../native-snapshot/commands/read-commands.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { clearTimeout, performance, setTimeout, sleep } from "../../runtime/node/real-time.ts";
 import { loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
-import { selecting } from "../../snapshot/commands/command-words.ts";
-import { type Command, nameOf, selected } from "../../snapshot/commands/read-commands.ts";
 import { readLoggedCommands } from "../aof/logged-commands.ts";
 import { keyword } from "../aof/rewrite.ts";
 import type { CrossSlot } from "../cross-slot.ts";

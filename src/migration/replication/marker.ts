@@ -2,9 +2,9 @@
 // and it outlives the process that wrote it.
 
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { clearTimeout, setTimeout, sleep } from "../../runtime/node/real-time.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { NodeConnection } from "../rdb/node-connection.ts";
 import { clear } from "../rdb/node-data.ts";
 import { MigrationError } from "./errors.ts";

@@ -1,10 +1,10 @@
 // Translates a write in the replication stream into commands that any node runs.
 
 import { latin1 } from "../../base/latin1.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { openPayload } from "../../rdb/payload.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { TYPE } from "../../rdb/value-types.ts";
-import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { rewrite } from "../aof/rewrite.ts";
 import { indexChangeOf } from "../aof/search-commands.ts";
 import { commandsOf } from "../rdb/commands-of.ts";

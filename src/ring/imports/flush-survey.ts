@@ -3,7 +3,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import type { FlushCounts } from "../../snapshot/flush-question.ts";
+import type { FlushCounts } from "../../native-snapshot/flush-question.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { countFlushed, type FlushQuery } from "../../store/flushed-keys.ts";
 import type { Member } from "../placement/topology.ts";

@@ -204,7 +204,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     entropy:
       entropyListen === undefined && wanted.get("entropyPeers") === ""
         ? undefined
-        : (await import("./snapshot/entropy.ts")).entropyOf(wanted, {
+        : (await import("./native-snapshot/entropy.ts")).entropyOf(wanted, {
             codec: await loadCodec(),
             listen: entropyListen,
             // Snapshots only arrive after `served` has been created.

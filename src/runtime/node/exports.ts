@@ -38,6 +38,14 @@ export {
   type GivenCapability,
   ProgramCapabilities as CapabilityRegistry,
 } from "../../link/given-capabilities.ts";
+export {
+  ReceivedSnapshot,
+  type SizedBytes,
+  type SnapshotContent,
+  type SnapshotSink,
+  type SnapshotSource,
+} from "../../native-snapshot/program-snapshots.ts";
+export type { SentSnapshot } from "../../native-snapshot/send-snapshot.ts";
 export type { NodeMap } from "../../node/node-map.ts";
 export type { CapabilityEvent, MemberReference } from "../../ring/peers/member-capabilities.ts";
 export type { MemberEvent } from "../../ring/peers/peers.ts";
@@ -47,14 +55,6 @@ export type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
 export type { ClusterHealth } from "../../ring/report/health.ts";
 export type { Tolerance } from "../../ring/report/tolerance.ts";
 export type { MemberState, MemberView } from "../../ring/report/view.ts";
-export {
-  ReceivedSnapshot,
-  type SizedBytes,
-  type SnapshotContent,
-  type SnapshotSink,
-  type SnapshotSource,
-} from "../../snapshot/program-snapshots.ts";
-export type { SentSnapshot } from "../../snapshot/send-snapshot.ts";
 export type { CreateEdgeNodeOptions } from "../web/create-node.ts";
 export type { LeaveOptions } from "./cluster/leave.ts";
 export { createNode } from "./create-any-node.ts";
@@ -69,13 +69,13 @@ export type {
   JoinClusterOptions,
 } from "./instance/instance-api.ts";
 export { joinCluster } from "./instance/join-cluster.ts";
-export { ListenError } from "./net/listen-error.ts";
-export { type CreateNodeOptions, DEFAULT_LISTEN, type ListenAddress } from "./node-options.ts";
-export { sharedNode } from "./shared-node.ts";
 export type {
   ReceiveSnapshotsOptions,
   SendSnapshotOptions,
   SnapshotReceiver,
-} from "./snapshot/snapshot-channel.ts";
-export { receiveSnapshots, sendSnapshot } from "./snapshot/snapshots.ts";
+} from "./native-snapshot/snapshot-channel.ts";
+export { receiveSnapshots, sendSnapshot } from "./native-snapshot/snapshots.ts";
+export { ListenError } from "./net/listen-error.ts";
+export { type CreateNodeOptions, DEFAULT_LISTEN, type ListenAddress } from "./node-options.ts";
+export { sharedNode } from "./shared-node.ts";
 export type { NodeReadyOptions } from "./until-ready.ts";

@@ -11,7 +11,7 @@ import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
 import { encodeRequest } from "../../engine/kernel-driver.ts";
 import type { EndedTransaction } from "../../engine/transaction.ts";
 import { decodeWrite, FRAME, frameHead } from "../../link/frame.ts";
-import { EntropyError } from "../../snapshot/entropy-error.ts";
+import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import { splitFrames } from "../../store/replication/state-frames.ts";

@@ -4,7 +4,7 @@ import { ELEMENT, ELEMENT_BYTES, LIST_RUN_AT } from "../../../src/base/layouts/c
 import { AUX, FRAME_AT } from "../../../src/base/layouts/frames.ts";
 import { setU32 } from "../../../src/base/little-endian.ts";
 import { encodeWrite, FRAME_BYTES, frameLength } from "../../../src/link/frame.ts";
-import { inParts } from "../../../src/snapshot/old-files/whole-frames.ts";
+import { inParts } from "../../../src/native-snapshot/old-files/whole-frames.ts";
 import { ChangeStreams } from "../../../src/store/changes/streams.ts";
 import { KIND } from "../../../src/store/kernel/kernel-types.ts";
 import { splitFrames } from "../../../src/store/replication/state-frames.ts";

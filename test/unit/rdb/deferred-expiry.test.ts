@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
 import { DeferredExpiry } from "../../../src/migration/replication/deferred-expiry.ts";
 import { unshifted } from "../../../src/migration/replication/expiry-shift.ts";
-import { words } from "../../../src/snapshot/commands/command-words.ts";
+import { words } from "../../../src/native-snapshot/commands/command-words.ts";
 import { expiryTime, storedExpiry } from "../../../src/store/far-expiry.ts";
 
 const inYear = (year: number) => Date.UTC(year, 5, 1) + 7;

@@ -8,6 +8,7 @@ import { KeyReader, type KeyReaderOptions } from "../../../src/migration/rdb/key
 import { lookThrough } from "../../../src/migration/rdb/look-through.ts";
 import { DeferredExpiry } from "../../../src/migration/replication/deferred-expiry.ts";
 import { Scale } from "../../../src/migration/scale.ts";
+import { type Command, nameOf } from "../../../src/native-snapshot/commands/read-commands.ts";
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 import { RdbError } from "../../../src/rdb/rdb-error.ts";
 import { RdbInput } from "../../../src/rdb/rdb-input.ts";
@@ -15,7 +16,6 @@ import { RdbOutput } from "../../../src/rdb/rdb-output.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";
 import { loadKernelOf } from "../../../src/runtime/node/wasm/kernel.ts";
 import { loadRdbModule } from "../../../src/runtime/node/wasm/rdb.ts";
-import { type Command, nameOf } from "../../../src/snapshot/commands/read-commands.ts";
 import { breadth } from "../../breadth.ts";
 import { damaged, fileOf, generatedFile, NOW } from "./generated-files.ts";
 

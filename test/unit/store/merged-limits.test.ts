@@ -1,7 +1,7 @@
 // Tests replicas at the memory limit, and streams whose frames arrive out of order.
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
-import { applyRecord } from "../../../src/snapshot/merge-states.ts";
+import { applyRecord } from "../../../src/native-snapshot/merge-states.ts";
 import { elementFrame, recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { type Argument, Harness } from "./harness.ts";
 import { Replica } from "./replica.ts";

@@ -10,9 +10,9 @@ import {
   type StoredGroup,
 } from "../../../commands/stream/groups.ts";
 import { formatId, numberIn, type StreamId } from "../../../commands/stream/ids.ts";
+import type { Words } from "../../../native-snapshot/commands/command-words.ts";
+import { itemsOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import { RELEASED_MS } from "../../../rdb/read-stream.ts";
-import type { Words } from "../../../snapshot/commands/command-words.ts";
-import { itemsOf, numberOf } from "../../../snapshot/commands/reply-values.ts";
 import { decodeChange, type NamedChange } from "./element-changes.ts";
 import { commandsEndingWith, commandsWith, type PatchedKey, requirePatch } from "./patcher.ts";
 

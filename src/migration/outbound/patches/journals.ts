@@ -3,9 +3,9 @@
 
 import { latin1 } from "../../../base/latin1.ts";
 import { KIND } from "../../../base/layouts/collections.ts";
+import { bytesOf } from "../../../native-snapshot/commands/reply-values.ts";
 import { RdbInput } from "../../../rdb/rdb-input.ts";
 import { TYPE } from "../../../rdb/value-types.ts";
-import { bytesOf } from "../../../snapshot/commands/reply-values.ts";
 import { hasReached } from "../../../store/changes/streams.ts";
 import type { Value } from "../value-commands.ts";
 import { ElementChanges } from "./element-changes.ts";

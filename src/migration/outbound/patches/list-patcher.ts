@@ -2,8 +2,8 @@
 // a unique marker there.
 
 import { randomUUID } from "node:crypto";
-import type { Words } from "../../../snapshot/commands/command-words.ts";
-import { bytesOf, numberOf } from "../../../snapshot/commands/reply-values.ts";
+import type { Words } from "../../../native-snapshot/commands/command-words.ts";
+import { bytesOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import type { ElementChanges } from "./element-changes.ts";
 import { lengthOf, type Run, type Splice, splicesOf } from "./list-numbers.ts";
 import { commandsEndingWith, type PatchedKey, type Patcher, requirePatch } from "./patcher.ts";

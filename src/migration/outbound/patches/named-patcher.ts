@@ -4,8 +4,8 @@ import { latin1 } from "../../../base/latin1.ts";
 import { KIND } from "../../../base/layouts/collections.ts";
 import { MAX_EXPIRY_MS } from "../../../commands/parse.ts";
 import { scoreText } from "../../../commands/score-text.ts";
-import type { Words } from "../../../snapshot/commands/command-words.ts";
-import { expiringFields } from "../../../snapshot/commands/key-commands.ts";
+import type { Words } from "../../../native-snapshot/commands/command-words.ts";
+import { expiringFields } from "../../../native-snapshot/commands/key-commands.ts";
 import { decodeChange, type NamedChange } from "./element-changes.ts";
 import { commandsEndingWith, commandsWith, type Patcher } from "./patcher.ts";
 

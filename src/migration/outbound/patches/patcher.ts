@@ -1,7 +1,7 @@
 // The common parts of the patches, which repeat the changes of a large key on the target.
 
 import type { RespValue } from "../../../codec/resp-value.ts";
-import type { Words } from "../../../snapshot/commands/command-words.ts";
+import type { Words } from "../../../native-snapshot/commands/command-words.ts";
 import type { SideConnection } from "../side-connection.ts";
 import type { ElementChanges } from "./element-changes.ts";
 

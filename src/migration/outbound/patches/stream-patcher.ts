@@ -14,8 +14,8 @@ import {
 } from "../../../commands/stream/ids.ts";
 import { readItems } from "../../../commands/stream/items.ts";
 import { factsPartOf } from "../../../commands/stream/stream-value.ts";
-import type { Words } from "../../../snapshot/commands/command-words.ts";
-import { itemsOf, numberOf } from "../../../snapshot/commands/reply-values.ts";
+import type { Words } from "../../../native-snapshot/commands/command-words.ts";
+import { itemsOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import type { ElementChanges } from "./element-changes.ts";
 import { GroupChanges } from "./group-changes.ts";
 import { commandsEndingWith, type PatchedKey, type Patcher, requirePatch } from "./patcher.ts";

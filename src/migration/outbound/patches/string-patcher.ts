@@ -2,8 +2,8 @@
 // string, and writes the blocks whose hashes differ from those of the copy.
 
 import { hash } from "node:crypto";
-import type { Words } from "../../../snapshot/commands/command-words.ts";
-import { bytesOf, integerOf, numberOf } from "../../../snapshot/commands/reply-values.ts";
+import type { Words } from "../../../native-snapshot/commands/command-words.ts";
+import { bytesOf, integerOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import type { ElementChanges } from "./element-changes.ts";
 import { type PatchedKey, type Patcher, requirePatch } from "./patcher.ts";
 

@@ -3,8 +3,8 @@
 
 import { sameBytes } from "../../../base/same-bytes.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
+import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
 import { readFunctions } from "../../../rdb/functions.ts";
-import type { Command } from "../../../snapshot/commands/read-commands.ts";
 import { keyword } from "../../aof/rewrite.ts";
 import { MigrationError, UnsafeCutover } from "../errors.ts";
 

@@ -6,7 +6,7 @@
 
 import { keySlot, SLOTS } from "../../../base/key-slot.ts";
 import { latin1 } from "../../../base/latin1.ts";
-import { type Command, selected } from "../../../snapshot/commands/read-commands.ts";
+import { type Command, selected } from "../../../native-snapshot/commands/read-commands.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
 import { shown } from "../../aof/replay.ts";
 import { keyword } from "../../aof/rewrite.ts";

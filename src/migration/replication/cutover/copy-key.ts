@@ -2,20 +2,20 @@
 // uses the connections of the comparison, so it works however the first copy was made.
 
 import { stringOf } from "../../../codec/resp-value.ts";
-import { openValue } from "../../../rdb/digest-value.ts";
-import { openPayload } from "../../../rdb/payload.ts";
-import { RdbError } from "../../../rdb/rdb-error.ts";
-import { RdbInput } from "../../../rdb/rdb-input.ts";
-import { words } from "../../../snapshot/commands/command-words.ts";
-import { expiringField } from "../../../snapshot/commands/key-commands.ts";
-import { type Command, nameOf } from "../../../snapshot/commands/read-commands.ts";
+import { words } from "../../../native-snapshot/commands/command-words.ts";
+import { expiringField } from "../../../native-snapshot/commands/key-commands.ts";
+import { type Command, nameOf } from "../../../native-snapshot/commands/read-commands.ts";
 import {
   bytesOf,
   errorOf,
   integerOf,
   itemsOf,
   numberOf,
-} from "../../../snapshot/commands/reply-values.ts";
+} from "../../../native-snapshot/commands/reply-values.ts";
+import { openValue } from "../../../rdb/digest-value.ts";
+import { openPayload } from "../../../rdb/payload.ts";
+import { RdbError } from "../../../rdb/rdb-error.ts";
+import { RdbInput } from "../../../rdb/rdb-input.ts";
 import type { Sides } from "../../compare/read-both.ts";
 import { CompareError, type Server } from "../../compare/server.ts";
 import { weightOf } from "../../rdb/commands-of.ts";

@@ -8,9 +8,9 @@
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
 import { CLOCK_SLACK_MS } from "../../../digest/difference-rules.ts";
+import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
+import { bytesOf, itemsOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import { performance } from "../../../runtime/node/real-time.ts";
-import type { Command } from "../../../snapshot/commands/read-commands.ts";
-import { bytesOf, itemsOf, numberOf } from "../../../snapshot/commands/reply-values.ts";
 import { MAX_DATABASES } from "../../../store/kernel/kernel.ts";
 import { keyword } from "../../aof/rewrite.ts";
 import type { NodeConnection } from "../../rdb/node-connection.ts";

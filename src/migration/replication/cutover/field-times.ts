@@ -2,8 +2,8 @@
 
 import { stringOf } from "../../../codec/resp-value.ts";
 import { decodeDigest } from "../../../digest/key-digest.ts";
-import { expiringFields } from "../../../snapshot/commands/key-commands.ts";
-import { bytesOf, itemsOf, numberOf } from "../../../snapshot/commands/reply-values.ts";
+import { expiringFields } from "../../../native-snapshot/commands/key-commands.ts";
+import { bytesOf, itemsOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import type { NodeConnection } from "../../rdb/node-connection.ts";
 
 /** The reply of HPEXPIRETIME for a field that does not exist. */

@@ -1,7 +1,7 @@
 // Finds the hash fields that a command of the replication stream writes.
 
 import { latin1 } from "../../../base/latin1.ts";
-import type { Command } from "../../../snapshot/commands/read-commands.ts";
+import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
 import { keyword } from "../../aof/rewrite.ts";
 
 /**

@@ -2,7 +2,7 @@
 // compared and copied again.
 
 import { stringOf } from "../../../codec/resp-value.ts";
-import { numberOf } from "../../../snapshot/commands/reply-values.ts";
+import { numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import { PartReader, RefusedRead } from "../../compare/part-reader.ts";
 import type { Server } from "../../compare/server.ts";
 import type { Side } from "../../compare/side.ts";

@@ -1,7 +1,7 @@
 // Finds the keys and databases that a command of the replication stream changes.
 
+import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
 import { nodeCommands } from "../../../runtime/node/all-commands.ts";
-import type { Command } from "../../../snapshot/commands/read-commands.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import { keyword } from "../../aof/rewrite.ts";
 

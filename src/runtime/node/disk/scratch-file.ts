@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Scratch } from "../../../snapshot/staged-bytes.ts";
+import type { Scratch } from "../../../native-snapshot/staged-bytes.ts";
 import { remove } from "../files/busy-files.ts";
 
 /**

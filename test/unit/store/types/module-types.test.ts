@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
-import { requireTypeOf } from "../../../../src/snapshot/needed-formats.ts";
-import { checkRecord } from "../../../../src/snapshot/snapshot-body.ts";
+import { requireTypeOf } from "../../../../src/native-snapshot/needed-formats.ts";
+import { checkRecord } from "../../../../src/native-snapshot/snapshot-body.ts";
 import { elementFrame } from "../../../../src/store/replication/record-frames.ts";
 import { Cluster } from "../../strict/cluster-under-test.ts";
 import { newDisk, PersistedStore } from "../disk/persisted.ts";

@@ -5,11 +5,11 @@ import {
   type SnapshotRequest,
   type StreamSource,
   streamOf,
-} from "../../../src/snapshot/snapshot.ts";
-import { readFrames } from "../../../src/snapshot/snapshot-body.ts";
-import { Staging } from "../../../src/snapshot/staged-bytes.ts";
-import type { TableGroupsParts } from "../../../src/snapshot/table-groups.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
+} from "../../../src/native-snapshot/snapshot.ts";
+import { readFrames } from "../../../src/native-snapshot/snapshot-body.ts";
+import { Staging } from "../../../src/native-snapshot/staged-bytes.ts";
+import type { TableGroupsParts } from "../../../src/native-snapshot/table-groups.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 
 /** `between` runs whenever the source lets clients run. */

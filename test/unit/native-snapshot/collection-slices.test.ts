@@ -1,14 +1,14 @@
 // A receiver without merge states must find the slices that belong to one collection.
 import { expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
+import { withWholeKeys } from "../../../src/native-snapshot/old-files/whole-keys.ts";
+import { plainSink } from "../../../src/native-snapshot/plain-records.ts";
+import { streamOf } from "../../../src/native-snapshot/snapshot.ts";
+import { MERGE_STATES_HEAD, readFrames } from "../../../src/native-snapshot/snapshot-body.ts";
+import { Staging } from "../../../src/native-snapshot/staged-bytes.ts";
+import { TableSink } from "../../../src/native-snapshot/table-sink.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
-import { withWholeKeys } from "../../../src/snapshot/old-files/whole-keys.ts";
-import { plainSink } from "../../../src/snapshot/plain-records.ts";
-import { streamOf } from "../../../src/snapshot/snapshot.ts";
-import { MERGE_STATES_HEAD, readFrames } from "../../../src/snapshot/snapshot-body.ts";
-import { Staging } from "../../../src/snapshot/staged-bytes.ts";
-import { TableSink } from "../../../src/snapshot/table-sink.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
 import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { Harness } from "../store/harness.ts";
 import { openKernel, START_MS } from "../store/store-under-test.ts";

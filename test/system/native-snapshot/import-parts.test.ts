@@ -1,9 +1,9 @@
 // Tests that large collections arrive whole, and that an import leaves no partial value unreported.
 
 import { expect, it, vi } from "vitest";
+import { EntropyError } from "../../../src/native-snapshot/entropy-error.ts";
+import { withoutMarks } from "../../../src/native-snapshot/old-senders/unmarked-stream.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { EntropyError } from "../../../src/snapshot/entropy-error.ts";
-import { withoutMarks } from "../../../src/snapshot/old-senders/unmarked-stream.ts";
 import { unfriendlyText } from "../../unfriendly-data.ts";
 import { places } from "../cluster-harness.ts";
 import { contentsOf } from "../migration/contents.ts";

@@ -3,16 +3,16 @@
 
 import { readdirSync } from "node:fs";
 import { describe, expect, it, onTestFinished } from "vitest";
-import {
-  type ReceiveSnapshotsOptions,
-  receiveSnapshots,
-  sendSnapshot,
-} from "../../../src/runtime/node/snapshot/snapshot-channel.ts";
 import type {
   ReceivedSnapshot,
   SnapshotContent,
   SnapshotSink,
-} from "../../../src/snapshot/program-snapshots.ts";
+} from "../../../src/native-snapshot/program-snapshots.ts";
+import {
+  type ReceiveSnapshotsOptions,
+  receiveSnapshots,
+  sendSnapshot,
+} from "../../../src/runtime/node/native-snapshot/snapshot-channel.ts";
 import { breadth } from "../../breadth.ts";
 import { peerReceives, peerSaysBytes, peerSends } from "../../reference/entropy-peer.ts";
 import { temporaryFolder } from "../restartable-server.ts";

@@ -14,18 +14,18 @@ import { SETTING_READERS } from "../../../base/settings/setting-options.ts";
 import type { SettingName, SettingValues } from "../../../base/settings/setting-table.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { EntropyCipher } from "../../../codec/entropy-format.ts";
-import { readSendAddress } from "../../../snapshot/addresses.ts";
-import { EntropyChannel } from "../../../snapshot/channel.ts";
-import { EntropyError } from "../../../snapshot/entropy-error.ts";
-import { MATERIAL_BYTES } from "../../../snapshot/key-material.ts";
+import { readSendAddress } from "../../../native-snapshot/addresses.ts";
+import { EntropyChannel } from "../../../native-snapshot/channel.ts";
+import { EntropyError } from "../../../native-snapshot/entropy-error.ts";
+import { MATERIAL_BYTES } from "../../../native-snapshot/key-material.ts";
 import {
   programSink,
   programSource,
   type SnapshotContent,
   type SnapshotSink,
-} from "../../../snapshot/program-snapshots.ts";
-import type { SentSnapshot } from "../../../snapshot/send-snapshot.ts";
-import { Staging } from "../../../snapshot/staged-bytes.ts";
+} from "../../../native-snapshot/program-snapshots.ts";
+import type { SentSnapshot } from "../../../native-snapshot/send-snapshot.ts";
+import { Staging } from "../../../native-snapshot/staged-bytes.ts";
 import { loadCodec } from "../codec.ts";
 import { scratchFiles } from "../disk/scratch-file.ts";
 import { tcpTransport } from "../net/tcp-transport.ts";

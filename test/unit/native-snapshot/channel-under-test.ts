@@ -3,10 +3,10 @@
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { Settings as NodeSettings, type Settings } from "../../../src/base/settings/settings.ts";
 import type { EntropyCipher } from "../../../src/codec/entropy-format.ts";
-import { EntropyChannel } from "../../../src/snapshot/channel.ts";
-import { Staging } from "../../../src/snapshot/staged-bytes.ts";
-import { type SnapshotRing, TableSink } from "../../../src/snapshot/table-sink.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
+import { EntropyChannel } from "../../../src/native-snapshot/channel.ts";
+import { Staging } from "../../../src/native-snapshot/staged-bytes.ts";
+import { type SnapshotRing, TableSink } from "../../../src/native-snapshot/table-sink.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import { codec } from "../codec/codec-under-test.ts";

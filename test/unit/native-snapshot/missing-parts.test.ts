@@ -1,15 +1,15 @@
 // Tests that the readers of a stream notice any missing piece of a collection or filter in parts.
 import { describe, expect, it } from "vitest";
 import { concat } from "../../../src/codec/concat.ts";
+import { annotationOf } from "../../../src/native-snapshot/commands/annotations.ts";
+import { readMarkedCommands } from "../../../src/native-snapshot/commands/read-commands.ts";
+import { TableCommands } from "../../../src/native-snapshot/commands/table-commands.ts";
+import { countRecords } from "../../../src/native-snapshot/count-records.ts";
+import { decodeMark, isMark } from "../../../src/native-snapshot/marks.ts";
+import { streamOf } from "../../../src/native-snapshot/snapshot.ts";
+import { BODY_HEAD, readMarkedFrames } from "../../../src/native-snapshot/snapshot-body.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
-import { annotationOf } from "../../../src/snapshot/commands/annotations.ts";
-import { readMarkedCommands } from "../../../src/snapshot/commands/read-commands.ts";
-import { TableCommands } from "../../../src/snapshot/commands/table-commands.ts";
-import { countRecords } from "../../../src/snapshot/count-records.ts";
-import { decodeMark, isMark } from "../../../src/snapshot/marks.ts";
-import { streamOf } from "../../../src/snapshot/snapshot.ts";
-import { BODY_HEAD, readMarkedFrames } from "../../../src/snapshot/snapshot-body.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { Harness } from "../store/harness.ts";
 import { sentBytes, sourceParts } from "./sent-streams.ts";

@@ -2,13 +2,20 @@
 import { setTimeout } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { decodeWrite, encodeWrite, FRAME, frameHead } from "../../../src/link/frame.ts";
+import { annotationOf } from "../../../src/native-snapshot/commands/annotations.ts";
+import {
+  type Command,
+  readMarkedCommands,
+} from "../../../src/native-snapshot/commands/read-commands.ts";
+import { encodeMark } from "../../../src/native-snapshot/marks.ts";
+import { beginningOf } from "../../../src/native-snapshot/snapshot.ts";
+import {
+  BODY_HEAD,
+  readFrames,
+  readMarkedFrames,
+} from "../../../src/native-snapshot/snapshot-body.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { annotationOf } from "../../../src/snapshot/commands/annotations.ts";
-import { type Command, readMarkedCommands } from "../../../src/snapshot/commands/read-commands.ts";
-import { encodeMark } from "../../../src/snapshot/marks.ts";
-import { beginningOf } from "../../../src/snapshot/snapshot.ts";
-import { BODY_HEAD, readFrames, readMarkedFrames } from "../../../src/snapshot/snapshot-body.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
 import { until } from "../until.ts";

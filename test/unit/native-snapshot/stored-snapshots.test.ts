@@ -1,7 +1,7 @@
 // Tests that a snapshot is acknowledged only when the disk has it, as the fsync mode promises.
 import { expect, it } from "vitest";
-import { NOTHING_TAKEN, type StreamBytes } from "../../../src/snapshot/snapshot.ts";
-import { sinkOnDisk } from "../../../src/snapshot/stored-snapshots.ts";
+import { NOTHING_TAKEN, type StreamBytes } from "../../../src/native-snapshot/snapshot.ts";
+import { sinkOnDisk } from "../../../src/native-snapshot/stored-snapshots.ts";
 import type { FsyncMode } from "../../../src/store/disk/persisted-table.ts";
 import { PersistedStore } from "../store/disk/persisted.ts";
 

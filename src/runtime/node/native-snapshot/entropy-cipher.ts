@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import type { Logger } from "../../../base/logger.ts";
 import type { EntropyCipher } from "../../../codec/entropy-format.ts";
-import { EntropyError } from "../../../snapshot/entropy-error.ts";
-import { hasInvisibleMaterial, readMaterial } from "../../../snapshot/key-material.ts";
+import { EntropyError } from "../../../native-snapshot/entropy-error.ts";
+import { hasInvisibleMaterial, readMaterial } from "../../../native-snapshot/key-material.ts";
 import { whyNot } from "../files/named-file.ts";
 
 /**

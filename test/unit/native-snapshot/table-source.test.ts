@@ -5,18 +5,18 @@ import { LOG_VERSION } from "../../../src/base/log-version.ts";
 import { RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { digestNow } from "../../../src/digest/stored-digest.ts";
 import { Verification } from "../../../src/digest/verification.ts";
-import { loadCodec } from "../../../src/runtime/node/codec.ts";
-import { checkDigests } from "../../../src/snapshot/check/check-digests.ts";
-import { readCommands } from "../../../src/snapshot/commands/read-commands.ts";
-import { TableCommands } from "../../../src/snapshot/commands/table-commands.ts";
-import { applyRecord } from "../../../src/snapshot/merge-states.ts";
+import { checkDigests } from "../../../src/native-snapshot/check/check-digests.ts";
+import { readCommands } from "../../../src/native-snapshot/commands/read-commands.ts";
+import { TableCommands } from "../../../src/native-snapshot/commands/table-commands.ts";
+import { applyRecord } from "../../../src/native-snapshot/merge-states.ts";
 import {
   type SnapshotRequest,
   type StreamBytes,
   streamOf,
-} from "../../../src/snapshot/snapshot.ts";
-import { readFrames } from "../../../src/snapshot/snapshot-body.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
+} from "../../../src/native-snapshot/snapshot.ts";
+import { readFrames } from "../../../src/native-snapshot/snapshot-body.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
+import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { HeldElements } from "../../../src/store/slices/held-elements.ts";
 import { type Argument, Harness } from "../store/harness.ts";
 import { sentBytes, sourceParts } from "./sent-streams.ts";

@@ -1,7 +1,7 @@
 // Tests the set of known keys that the entropy channel keeps for each database.
 
 import { expect, it } from "vitest";
-import { KnownKeys } from "../../../src/snapshot/commands/known-keys.ts";
+import { KnownKeys } from "../../../src/native-snapshot/commands/known-keys.ts";
 
 it("KnownKeys.add() returns true only the first time for each database and key", () => {
   const bytes = (text: string) => new TextEncoder().encode(text);

@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
+import { withoutMarks } from "../../../src/native-snapshot/old-senders/unmarked-stream.ts";
 import { nextStamp } from "../../../src/ring/stamps/stamp-limit.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { withoutMarks } from "../../../src/snapshot/old-senders/unmarked-stream.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";

@@ -1,13 +1,13 @@
 // Sends the snapshot of a ring member to a standalone node while a client writes.
 import { expect, it } from "vitest";
+import { withWholeKeys } from "../../../src/native-snapshot/old-files/whole-keys.ts";
+import { plainSink } from "../../../src/native-snapshot/plain-records.ts";
+import { type StreamBytes, streamOf } from "../../../src/native-snapshot/snapshot.ts";
+import { BODY_HEAD, readFrames } from "../../../src/native-snapshot/snapshot-body.ts";
+import { Staging } from "../../../src/native-snapshot/staged-bytes.ts";
+import { TableSink } from "../../../src/native-snapshot/table-sink.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
-import { withWholeKeys } from "../../../src/snapshot/old-files/whole-keys.ts";
-import { plainSink } from "../../../src/snapshot/plain-records.ts";
-import { type StreamBytes, streamOf } from "../../../src/snapshot/snapshot.ts";
-import { BODY_HEAD, readFrames } from "../../../src/snapshot/snapshot-body.ts";
-import { Staging } from "../../../src/snapshot/staged-bytes.ts";
-import { TableSink } from "../../../src/snapshot/table-sink.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
 import { Harness } from "../store/harness.ts";
 import { openKernel, START_MS } from "../store/store-under-test.ts";
 

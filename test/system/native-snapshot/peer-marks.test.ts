@@ -1,9 +1,9 @@
 // Tests that the periodic snapshots of --entropy-peers have marks if the peer reads them.
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
+import { LargeValue } from "../../../src/native-snapshot/large-value.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { receiveSnapshots } from "../../../src/runtime/node/native-snapshot/snapshots.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { receiveSnapshots } from "../../../src/runtime/node/snapshot/snapshots.ts";
-import { LargeValue } from "../../../src/snapshot/large-value.ts";
 import { FrozenParts } from "../../../src/store/replication/frozen-parts.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";
 import { until } from "../until.ts";

@@ -3,10 +3,10 @@
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { SnapshotReader, SnapshotWriter } from "../../../src/cli/snapshot/file.ts";
+import { type StreamBytes, streamOf } from "../../../src/native-snapshot/snapshot.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { type StreamBytes, streamOf } from "../../../src/snapshot/snapshot.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
 import type { Place } from "../cluster-harness.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";

@@ -1,8 +1,8 @@
 // Tests streams in the snapshot of a standalone node, both as records and as commands for Redis
 // servers.
 import { describe, expect, it } from "vitest";
-import { RecordTranslator } from "../../../src/snapshot/commands/record-commands.ts";
-import { checkRecord } from "../../../src/snapshot/snapshot-body.ts";
+import { RecordTranslator } from "../../../src/native-snapshot/commands/record-commands.ts";
+import { checkRecord } from "../../../src/native-snapshot/snapshot-body.ts";
 import { Harness } from "../store/harness.ts";
 import { recordsOf } from "./sent-streams.ts";
 

@@ -1,13 +1,13 @@
 // Tests that clients excuse a difference in an import only if they have changed that very key.
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { AnySnapshot } from "../../../src/native-snapshot/any-snapshot.ts";
+import { CommandRunner } from "../../../src/native-snapshot/commands/command-runner.ts";
+import { FitCheck } from "../../../src/native-snapshot/fit-check.ts";
+import { isMark } from "../../../src/native-snapshot/marks.ts";
+import { beginningOf, streamOf } from "../../../src/native-snapshot/snapshot.ts";
+import { readMarkedFrames } from "../../../src/native-snapshot/snapshot-body.ts";
+import { StagedBytes } from "../../../src/native-snapshot/staged-bytes.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { AnySnapshot } from "../../../src/snapshot/any-snapshot.ts";
-import { CommandRunner } from "../../../src/snapshot/commands/command-runner.ts";
-import { FitCheck } from "../../../src/snapshot/fit-check.ts";
-import { isMark } from "../../../src/snapshot/marks.ts";
-import { beginningOf, streamOf } from "../../../src/snapshot/snapshot.ts";
-import { readMarkedFrames } from "../../../src/snapshot/snapshot-body.ts";
-import { StagedBytes } from "../../../src/snapshot/staged-bytes.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
 import { ask, exported, importTo, QUORUM, range, startNode, startRing } from "./import-rig.ts";

@@ -1,7 +1,7 @@
 // Tests how the key of an entropy channel is read from text and PEM files.
 
 import { describe, expect, it } from "vitest";
-import { readMaterial } from "../../../src/snapshot/key-material.ts";
+import { readMaterial } from "../../../src/native-snapshot/key-material.ts";
 import { codeOf } from "../codec/codec-under-test.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

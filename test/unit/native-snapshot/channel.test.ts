@@ -3,8 +3,8 @@
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { frameKey } from "../../../src/link/frame.ts";
-import { EntropyError } from "../../../src/snapshot/entropy-error.ts";
-import { TableSource } from "../../../src/snapshot/table-source.ts";
+import { EntropyError } from "../../../src/native-snapshot/entropy-error.ts";
+import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { breadth } from "../../breadth.ts";

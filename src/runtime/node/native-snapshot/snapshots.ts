@@ -2,8 +2,8 @@
  * The public functions that transfer application snapshots without a node. They load the entropy
  * channel on first use.
  */
-import type { SnapshotContent, SnapshotSink } from "../../../snapshot/program-snapshots.ts";
-import type { SentSnapshot } from "../../../snapshot/send-snapshot.ts";
+import type { SnapshotContent, SnapshotSink } from "../../../native-snapshot/program-snapshots.ts";
+import type { SentSnapshot } from "../../../native-snapshot/send-snapshot.ts";
 import type {
   ReceiveSnapshotsOptions,
   SendSnapshotOptions,
