@@ -1,6 +1,6 @@
 // Entry point of rdb.wasm, which reads and writes the keys of RDB files and computes their
 // checksums. Each instance serves one reader or writer. The host side is in
-// src/migration/rdb/key-reader.ts, src/migration/rdb/rdb-writer.ts and src/rdb/value-batch.ts.
+// src/backup/rdb/key-reader.ts, src/backup/rdb/rdb-writer.ts and src/rdb/value-batch.ts.
 
 export { addToChecksum } from "./rdb/checksum";
 export { commandCount, outputLength } from "./rdb/commands";

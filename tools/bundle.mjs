@@ -150,7 +150,15 @@ function requireLibraryWithoutCli(chunks) {
 
 /** The module that guardLateImports() applies, and the folders whose imports it guards. */
 const LATE_IMPORT = join(dist, "runtime/node/descriptors/late-import.js");
-const GUARDED = ["runtime/node", "migration", "doors", "server", "cli/serve", "cli/probes"];
+const GUARDED = [
+  "runtime/node",
+  "backup",
+  "migration",
+  "doors",
+  "server",
+  "cli/serve",
+  "cli/probes",
+];
 
 /** Passes each import() of a file or package through lateImport(), which explains the reason. */
 function guardLateImports() {

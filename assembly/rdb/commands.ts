@@ -1,4 +1,4 @@
-// Writes the RESP requests that create a key, with the limits of src/migration/rdb/commands-of.ts.
+// Writes the RESP requests that create a key, with the limits of src/backup/rdb/commands-of.ts.
 
 import { putInteger, putNumber } from "../kernel/number";
 import { copyBytes, key, OUTPUT_BYTES, output, SLACK_BYTES } from "./regions";

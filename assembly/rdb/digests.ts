@@ -1,5 +1,5 @@
 // Collects the logical digests of the keys that readKeys() reads, and seals the digests of the keys
-// that are written. See src/migration/rdb/digest-fields.ts.
+// that are written. See src/backup/rdb/digest-fields.ts.
 
 import { DIGEST_TAG } from "../generated/digests";
 import { READ_KEY_AT } from "../generated/rdb";

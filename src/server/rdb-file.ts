@@ -1,4 +1,4 @@
-// The interfaces through which commands save and download RDB files. src/migration/save/ implements
+// The interfaces through which commands save and download RDB files. src/backup/save/ implements
 // them.
 
 import type { LaterReply } from "../engine/kernel-driver.ts";

@@ -38,7 +38,12 @@ const TIMER = /^(set|clear)(Timeout|Interval|Immediate)$/;
 const TIMER_MODULE = /^node:timers\b/;
 
 /** The platform layers that run inside an application. The CLI and the console do not. */
-const EMBEDDED_LAYERS: ReadonlySet<string> = new Set(["runtime", "migration", "adapters"]);
+const EMBEDDED_LAYERS: ReadonlySet<string> = new Set([
+  "runtime",
+  "backup",
+  "migration",
+  "adapters",
+]);
 
 /** The files of these layers that may use timers which a test can fake. */
 const TIMER_USERS: ReadonlySet<string> = new Set([
@@ -47,9 +52,9 @@ const TIMER_USERS: ReadonlySet<string> = new Set([
   // Only the simulator uses this file.
   "runtime/node/turns.ts",
   // Periodic saves follow fake timers.
-  "migration/save/saves.ts",
+  "backup/save/saves.ts",
   // An export renews its pause on the clock that ends the pause.
-  "migration/local/transfer.ts",
+  "backup/local/transfer.ts",
   // The application sets these timeouts, in the options of ioredis.
   "adapters/ioredis.ts",
   "adapters/ioredis-socket.ts",

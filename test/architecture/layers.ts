@@ -38,6 +38,7 @@ export const LAYERS = [
   "conf",
   "sim",
   "runtime",
+  "backup",
   "migration",
   "adapters",
   "testing",
@@ -48,6 +49,7 @@ export const LAYERS = [
 /** The platform-specific layers. All other layers run unchanged on every runtime. */
 const PLATFORM_LAYERS: ReadonlySet<string> = new Set([
   "runtime",
+  "backup",
   "migration",
   "adapters",
   "testing",
@@ -58,8 +60,10 @@ const PLATFORM_LAYERS: ReadonlySet<string> = new Set([
 /** Layers that may import only from some of the earlier layers. */
 const NARROW_LAYERS: Readonly<Record<string, readonly string[]>> = { raft: ["raft", "base"] };
 
-/** For a layer, a later layer that it may load on first use, and whose types it may name. */
-const LOADED_LATER: Readonly<Record<string, string>> = { runtime: "migration" };
+/** For a layer, the later layers that it may load on first use, and whose types it may name. */
+const LOADED_LATER: Readonly<Record<string, readonly string[]>> = {
+  runtime: ["backup", "migration"],
+};
 
 /** Runtime-neutral npm packages, which a neutral layer may import. */
 const NEUTRAL_PACKAGES: ReadonlySet<string> = new Set([
@@ -114,7 +118,7 @@ function checkImportsOf(source: Source, paths: ReadonlySet<string>): Violation[]
       continue;
     }
     const isDeferred = at.type === "ImportExpression" || isErased(one);
-    if (isDeferred && LOADED_LATER[layer] === layerOf(target)) continue;
+    if (isDeferred && LOADED_LATER[layer]?.includes(layerOf(target))) continue;
     const above = NARROW_LAYERS[layer] ?? LAYERS.slice(0, rank + 1);
     if (!above.includes(layerOf(target) as (typeof LAYERS)[number])) {
       report("layer-order", `${layer} may not import from ${layerOf(target)} (${specifier})`);

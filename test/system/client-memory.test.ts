@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Outages } from "../../src/migration/rdb/outage.ts";
+import { Outages } from "../../src/backup/rdb/outage.ts";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import { unfriendlyBytes } from "../unfriendly-data.ts";
 import { type Endpoint, exportFrom, importInto, startStandalone } from "./migration/servers.ts";

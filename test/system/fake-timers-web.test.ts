@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { mock } from "node:test";
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
-import { Outages } from "../../src/migration/rdb/outage.ts";
+import { Outages } from "../../src/backup/rdb/outage.ts";
 import { breadth } from "../breadth.ts";
 import { FREE, Site, TEXT } from "./bucket/nodes.ts";
 import { freePorts } from "./cluster-harness.ts";

@@ -7,7 +7,7 @@ import { charactersOf, type LoadedCode, loadedCode } from "./loaded-code.ts";
 /** The folders of src/ from which a standalone node must load nothing at startup. */
 const LOADED_ON_FIRST_USE = [
   ...["raft", "strict", "server/shards", "ring/anti-entropy", "ring/backends", "proxy"],
-  ...["search", "rdb", "migration", "commands/json", "commands/geo", "conf/redis"],
+  ...["search", "rdb", "backup", "migration", "commands/json", "commands/geo", "conf/redis"],
   ...[
     "doors/admin-http",
     "doors/memcached",

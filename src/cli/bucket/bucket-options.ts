@@ -1,7 +1,7 @@
 // Reads the options of `ringlet bucket`. URLs, keys and times are parsed when the command has loaded.
 
+import type { ExportTarget } from "../../backup/rdb/for-server.ts";
 import type { Flag } from "../../base/settings/flag.ts";
-import type { ExportTarget } from "../../migration/rdb/for-server.ts";
 import { type GivenFlags, readChoice, UsageError } from "../arguments/given.ts";
 import { BUCKET_FLAGS } from "./bucket-flags.ts";
 

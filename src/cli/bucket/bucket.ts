@@ -1,7 +1,7 @@
 // Runs `ringlet bucket status` and `restore`, with progress, interruption and the CLI's errors.
 
+import { Progress } from "../../backup/progress.ts";
 import { RingletError } from "../../base/errors.ts";
-import { Progress } from "../../migration/progress.ts";
 import { type Environment, UsageError } from "../arguments/given.ts";
 import type { Paint } from "../output/colours.ts";
 import { CannotSnapshotError } from "../refusals.ts";

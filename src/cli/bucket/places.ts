@@ -2,10 +2,10 @@
 
 import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join, sep } from "node:path";
+import type { Progress } from "../../backup/progress.ts";
 import { messageOf } from "../../base/errors.ts";
 import { SILENT } from "../../base/logger.ts";
 import { Bucket } from "../../bucket/bucket.ts";
-import type { Progress } from "../../migration/progress.ts";
 import {
   type BucketLocation,
   parseBucketKey,

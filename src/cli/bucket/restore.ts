@@ -4,6 +4,19 @@
 import { existsSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
+import { ExportFile } from "../../backup/rdb/export-file.ts";
+import { hasWrittenKeys } from "../../backup/rdb/import-error.ts";
+import { withAdvice } from "../../backup/rdb/import-rdb.ts";
+import { openSource } from "../../backup/rdb/import-source.ts";
+import {
+  countKeys,
+  deleteExpired,
+  newLoader,
+  readRdb,
+  verifiedBy,
+  withProgress,
+  writeRdb,
+} from "../../backup/staged-data.ts";
 import { hasCode, RingletError } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
 import { MISMATCH_ADVICE, mismatchText, partialRestore, timeText } from "../../bucket/errors.ts";
@@ -19,19 +32,6 @@ import {
 } from "../../bucket/restore.ts";
 import { functionsIn } from "../../bucket/table/server-values.ts";
 import { archiveOfLoaded, type LoadedData } from "../../bucket/table/table-loader.ts";
-import { ExportFile } from "../../migration/rdb/export-file.ts";
-import { hasWrittenKeys } from "../../migration/rdb/import-error.ts";
-import { withAdvice } from "../../migration/rdb/import-rdb.ts";
-import { openSource } from "../../migration/rdb/import-source.ts";
-import {
-  countKeys,
-  deleteExpired,
-  newLoader,
-  readRdb,
-  verifiedBy,
-  withProgress,
-  writeRdb,
-} from "../../migration/staged-data.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";

@@ -1,5 +1,6 @@
 // `ringlet bucket status`: describes a bucket, probes its store, and optionally loads all its data.
 
+import { newLoader, withProgress } from "../../backup/staged-data.ts";
 import { age } from "../../base/ages.ts";
 import { RingletError } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
@@ -13,7 +14,6 @@ import { retentionText } from "../../bucket/properties.ts";
 import { isUnfinishedRestore } from "../../bucket/restore.ts";
 import { withSession } from "../../bucket/session.ts";
 import { type UnrestorablePeriod, verifyBucket, verifyLatest } from "../../bucket/verify.ts";
-import { newLoader, withProgress } from "../../migration/staged-data.ts";
 import type { Colour, Paint } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
 import { count } from "../status/member-cells.ts";

@@ -1,9 +1,9 @@
 // Implements `ringlet compare`.
 
+import { Progress } from "../../backup/progress.ts";
 import { compareSides } from "../../migration/compare/comparison.ts";
 import { Findings, type Result } from "../../migration/compare/findings.ts";
 import type { Server } from "../../migration/compare/server.ts";
-import { Progress } from "../../migration/progress.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { CannotAskError } from "../refusals.ts";
 import { ProgressLines, type ProgressStream } from "../snapshot/progress.ts";

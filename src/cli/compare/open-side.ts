@@ -1,13 +1,13 @@
 // Opens the connections to one side of `ringlet compare`.
 
 import { isIP } from "node:net";
+import type { Progress } from "../../backup/progress.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { SideName } from "../../migration/compare/findings.ts";
 import { openCluster } from "../../migration/compare/redis-cluster.ts";
 import { CompareError, Server } from "../../migration/compare/server.ts";
 import { type Division, Side } from "../../migration/compare/side.ts";
-import type { Progress } from "../../migration/progress.ts";
 import { word } from "../../native-snapshot/commands/command-words.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { NodeSession } from "../connect/node-session.ts";

@@ -1,10 +1,10 @@
 // Defines what the supervisor of `--members` and its members ask of each other.
 
+import type { SaveTarget } from "../../backup/save/saves.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { HttpClient } from "../../doors/admin-http/page.ts";
-import type { SaveTarget } from "../../migration/save/saves.ts";
 import type { MachineOptions } from "../../ring/placement/cluster-options.ts";
 import type { Machine, Plan, RepairReport } from "../../server/machine.ts";
 import type { RdbFile, SaveStatus } from "../../server/rdb-file.ts";

@@ -1,11 +1,11 @@
 // Runs the members of one machine: decides when each starts, keeps their settings equal, and stops
 // them together.
 
+import { type RdbPlace, Saves } from "../../backup/save/saves.ts";
 import { capitalised } from "../../base/capitalised.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { type RdbPlace, Saves } from "../../migration/save/saves.ts";
 import { findAt, memberPeerAddress } from "../../ring/placement/peer-list.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import type { Plan, RepairReport } from "../../server/machine.ts";

@@ -2,6 +2,7 @@
 
 import { Socket } from "node:net";
 import { Worker } from "node:worker_threads";
+import { NodeRdbFile, writeRdbFile } from "../../backup/save/saves.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import { isSharedByOneServer } from "../../base/settings/one-server.ts";
 import type { Setting } from "../../base/settings/setting.ts";
@@ -16,7 +17,6 @@ import { listenStats } from "../../doors/admin-http/listen.ts";
 import { text } from "../../doors/admin-http/responses.ts";
 import type { HttpHandler } from "../../doors/admin-http/stats.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
-import { NodeRdbFile, writeRdbFile } from "../../migration/save/saves.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
 import type { Node } from "../../runtime/node/create-node.ts";
 import { admit } from "../../runtime/node/descriptors/admission.ts";

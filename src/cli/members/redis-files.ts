@@ -1,9 +1,9 @@
 // Decides what a server with `--members` does with the data files of Redis or Valkey in `dir`. A
 // single machine imports them as a standalone node does, and a cluster refuses them.
 
+import { FirstStart } from "../../backup/first-start.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { RedisFileNames } from "../../conf/redis/redis-configuration.ts";
-import { FirstStart } from "../../migration/first-start.ts";
 import { refuseUnfinishedImport } from "../../runtime/node/disk/data-folder.ts";
 
 export interface RedisImport {

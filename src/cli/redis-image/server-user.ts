@@ -12,7 +12,7 @@ import {
   statSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import { namesOf } from "../../migration/find.ts";
+import { namesOf } from "../../backup/find.ts";
 import type { ServeOptions } from "../serve/serve-options.ts";
 
 /** The user and the group of the images of Redis and Valkey, which own existing volumes. */

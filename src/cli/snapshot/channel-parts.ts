@@ -1,10 +1,10 @@
 // The parts that native exports and imports share: the key, the settings and the words of summaries.
 
+import type { Progress } from "../../backup/progress.ts";
 import { RingletError } from "../../base/errors.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { EntropyCipher } from "../../codec/entropy-format.ts";
-import type { Progress } from "../../migration/progress.ts";
 import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { loadEntropyCipher } from "../../runtime/node/native-snapshot/entropy-cipher.ts";

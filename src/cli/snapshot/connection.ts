@@ -1,10 +1,10 @@
 // Opens the client connection over which `ringlet snapshot` transfers RDB and append-only files.
 
+import type { Progress } from "../../backup/progress.ts";
+import { NoAnswerError, NodeConnection } from "../../backup/rdb/node-connection.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { stringOf } from "../../codec/resp-value.ts";
-import type { Progress } from "../../migration/progress.ts";
-import { NoAnswerError, NodeConnection } from "../../migration/rdb/node-connection.ts";
 import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { NodeSession } from "../connect/node-session.ts";

@@ -1,7 +1,7 @@
 // Validates the contents of an exported snapshot as an import does, and counts its keys.
 
+import { KeyTally } from "../../backup/rdb/key-tally.ts";
 import { shownKey } from "../../base/shown-key.ts";
-import { KeyTally } from "../../migration/rdb/key-tally.ts";
 import type { StreamObserver } from "../../native-snapshot/check/check-digests.ts";
 import { isDigestible } from "../../native-snapshot/check/command-digest.ts";
 import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";

@@ -1,8 +1,8 @@
 // Sends the streams and the questions of an import to entropy channels.
 
 import { writeFile } from "node:fs/promises";
+import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../backup/rdb/rdb-file.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
-import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rdb-file.ts";
 import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import { isUnsupportedQuestion, sendOneStream } from "../../native-snapshot/send-snapshot.ts";
 import type { ImportCounts, StreamBytes, TakenStream } from "../../native-snapshot/snapshot.ts";

@@ -2,10 +2,10 @@
 // its keys by hash slot. Each member sends and receives only its own keys.
 
 import { setTimeout } from "node:timers/promises";
+import type { Progress } from "../../backup/progress.ts";
+import { readOwners } from "../../backup/rdb/owners.ts";
 import { type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
-import type { Progress } from "../../migration/progress.ts";
-import { readOwners } from "../../migration/rdb/owners.ts";
 import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import type { OwnersReport } from "../../server/clustering/key-owners.ts";
 import type { NodeAccess } from "../connect/node-access.ts";

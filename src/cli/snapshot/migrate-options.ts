@@ -1,6 +1,6 @@
 // Reads the options of `ringlet migrate`.
 
-import type { ExportTarget } from "../../migration/rdb/for-server.ts";
+import type { ExportTarget } from "../../backup/rdb/for-server.ts";
 import { MIGRATE_FLAGS, SOURCE_TLS_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, readChoice, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess, readSourceAccess } from "../connect/node-access.ts";

@@ -1,10 +1,10 @@
 // Connects `ringlet migrate` to its two sides if the source is a Ringlet node.
 
+import type { Progress } from "../../backup/progress.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { OutboundMigration } from "../../migration/outbound/outbound-migration.ts";
 import type { Endpoint, SideName } from "../../migration/outbound/side-connection.ts";
-import type { Progress } from "../../migration/progress.ts";
 import { addressOf, type NodeAccess } from "../connect/node-access.ts";
 import { NodeSession } from "../connect/node-session.ts";
 import type { MigrateOptions } from "./migrate-options.ts";

@@ -2,14 +2,7 @@
 // migration through its marker key on the target, so they work from any machine.
 
 import { setTimeout } from "node:timers/promises";
-import { RingletError } from "../../base/errors.ts";
-import type { HostPort } from "../../base/host-port.ts";
-import type { Codec } from "../../codec/codec.ts";
-import type { OutboundMigration } from "../../migration/outbound/outbound-migration.ts";
-import { Progress } from "../../migration/progress.ts";
-import { NoAnswerError, NodeConnection } from "../../migration/rdb/node-connection.ts";
-import type { OpenSides } from "../../migration/replication/cutover-check.ts";
-import { MigrationError } from "../../migration/replication/errors.ts";
+import { MigrationError } from "../../backup/migration-errors.ts";
 import {
   findMarker,
   isRunning,
@@ -18,7 +11,14 @@ import {
   readMarker,
   removeMarker,
   writeMarker,
-} from "../../migration/replication/marker.ts";
+} from "../../backup/migration-marker.ts";
+import { Progress } from "../../backup/progress.ts";
+import { NoAnswerError, NodeConnection } from "../../backup/rdb/node-connection.ts";
+import { RingletError } from "../../base/errors.ts";
+import type { HostPort } from "../../base/host-port.ts";
+import type { Codec } from "../../codec/codec.ts";
+import type { OutboundMigration } from "../../migration/outbound/outbound-migration.ts";
+import type { OpenSides } from "../../migration/replication/cutover-check.ts";
 import { Migration } from "../../migration/replication/migration.ts";
 import { type Source, SourceConnection } from "../../migration/replication/source-connection.ts";
 import { errorOf } from "../../native-snapshot/commands/reply-values.ts";

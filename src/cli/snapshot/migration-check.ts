@@ -1,6 +1,7 @@
 /** Stops an export during a migration into the node, whose expiry times are then shifted. */
-import type { NodeConnection } from "../../migration/rdb/node-connection.ts";
-import { MARKER_KEY, markerOf, requireNoMigration } from "../../migration/replication/marker.ts";
+
+import { MARKER_KEY, markerOf, requireNoMigration } from "../../backup/migration-marker.ts";
+import type { NodeConnection } from "../../backup/rdb/node-connection.ts";
 import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 
 /** Matches the errors which show that there is no marker: another type, or a Redis Cluster node. */

@@ -1,8 +1,8 @@
+import { type Census, censusBefore } from "../../backup/rdb/census.ts";
+import { checkCensus, UNCOUNTED_NOTE } from "../../backup/rdb/census-check.ts";
 import { hasCode, RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
-import { type Census, censusBefore } from "../../migration/rdb/census.ts";
-import { checkCensus, UNCOUNTED_NOTE } from "../../migration/rdb/census-check.ts";
 import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import { InTurn } from "../../native-snapshot/in-turn.ts";
 import { encodeMark, salvageMarks } from "../../native-snapshot/marks.ts";
@@ -176,7 +176,7 @@ async function requireReads(access: NodeAccess): Promise<void> {
 /** Returns a warning if an empty node with the same settings might refuse the file. */
 async function capacityNote(options: SnapshotOptions, parts: Parts): Promise<string> {
   if (options.salvages) return "";
-  const { restoreNote } = await import("../../migration/rdb/fit-memory.ts");
+  const { restoreNote } = await import("../../backup/rdb/fit-memory.ts");
   // The file is complete by now, so the export succeeds even if the node does not answer.
   return withConnection(options, parts, (node) => restoreNote([node])).catch(() => "");
 }

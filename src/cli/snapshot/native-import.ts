@@ -1,10 +1,10 @@
 // Imports a snapshot file or an append-only file over the entropy channel.
 
+import type { Progress } from "../../backup/progress.ts";
+import type { ImportSource } from "../../backup/rdb/import-source.ts";
+import type { RdbFile } from "../../backup/rdb/rdb-file.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import { ENTROPY } from "../../base/layouts/codec.ts";
-import type { Progress } from "../../migration/progress.ts";
-import type { ImportSource } from "../../migration/rdb/import-source.ts";
-import type { RdbFile } from "../../migration/rdb/rdb-file.ts";
 import { EntropyError } from "../../native-snapshot/entropy-error.ts";
 import { FLUSH_QUESTION_HEAD } from "../../native-snapshot/flush-question.ts";
 import { withoutMarks } from "../../native-snapshot/old-senders/unmarked-stream.ts";
@@ -166,8 +166,8 @@ export async function importAof(
   options: SnapshotOptions,
   parts: Parts,
 ): Promise<string> {
-  const { replayAsCommands } = await import("../../migration/aof/as-commands.ts");
-  const { replayNotes } = await import("../../migration/rdb/import-rdb.ts");
+  const { replayAsCommands } = await import("../../backup/aof/as-commands.ts");
+  const { replayNotes } = await import("../../backup/rdb/import-rdb.ts");
   const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
   const replayed = await replayAsCommands(source, parts.codec, parts.progress).catch(
     (error: unknown) => {
@@ -178,7 +178,7 @@ export async function importAof(
   );
   // A backend may have commands that Ringlet does not. The node checks that before it runs any.
   const sendUnchanged = async () => {
-    const { requireSafeUnchanged } = await import("../../migration/aof/unchanged-file.ts");
+    const { requireSafeUnchanged } = await import("../../backup/aof/unchanged-file.ts");
     const { file } = source.parts[0]!;
     requireSafeUnchanged(file, Date.now());
     return sendCommands(file, false, options, parts);

@@ -1,6 +1,6 @@
 // Shows the progress of `ringlet snapshot`: one live line on a terminal, or else occasional lines.
 
-import type { ProgressOutput } from "../../migration/progress.ts";
+import type { ProgressOutput } from "../../backup/progress.ts";
 
 /** Moves the cursor to the start of the line, and erases the line. */
 const ERASE_LINE = "\r\x1b[K";

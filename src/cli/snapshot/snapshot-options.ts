@@ -1,9 +1,9 @@
 // Reads the options of `ringlet snapshot`.
 
 import { existsSync } from "node:fs";
+import type { ExportTarget } from "../../backup/rdb/for-server.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
-import type { ExportTarget } from "../../migration/rdb/for-server.ts";
 import { SNAPSHOT_FLAGS, SNAPSHOT_SETTINGS } from "../arguments/flags.ts";
 import { type GivenFlags, readChoice, readHostPort, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess } from "../connect/node-access.ts";

@@ -2,12 +2,12 @@
 // of Redis and Valkey over a client connection.
 
 import { readFileSync, statSync } from "node:fs";
+import { Progress } from "../../backup/progress.ts";
+import { openSource } from "../../backup/rdb/import-source.ts";
+import { NoAnswerError, type NodeConnection } from "../../backup/rdb/node-connection.ts";
+import { clocksFrom } from "../../backup/rdb/target-clock.ts";
+import type { ReadableCopy } from "../../backup/rdb/unreadable-keys.ts";
 import { RingletError } from "../../base/errors.ts";
-import { Progress } from "../../migration/progress.ts";
-import { openSource } from "../../migration/rdb/import-source.ts";
-import { NoAnswerError, type NodeConnection } from "../../migration/rdb/node-connection.ts";
-import { clocksFrom } from "../../migration/rdb/target-clock.ts";
-import type { ReadableCopy } from "../../migration/rdb/unreadable-keys.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
@@ -71,8 +71,8 @@ async function writeExport(
 ): Promise<string> {
   const { file, target, writesRdb, skipsFunctions } = options;
   if (!writesRdb) return exportTo(file, options, channelOf(options, progress), migration);
-  const { exportRdb } = await import("../../migration/rdb/export-rdb.ts");
-  const { ExportFile } = await import("../../migration/rdb/export-file.ts");
+  const { exportRdb } = await import("../../backup/rdb/export-rdb.ts");
+  const { ExportFile } = await import("../../backup/rdb/export-file.ts");
   const { loadRdbModule } = await import("../../runtime/node/wasm/rdb.ts");
   const needsDefinitions = options.web !== undefined || mayBeRestricted(options);
   return withConnection(options, { codec: loadCodec(), progress }, async (node) => {
@@ -82,7 +82,7 @@ async function writeExport(
       needsDefinitions,
       check: migration.run,
     });
-    const { restoreNote } = await import("../../migration/rdb/fit-memory.ts");
+    const { restoreNote } = await import("../../backup/rdb/fit-memory.ts");
     // The file is complete by now, so the export succeeds even if the node does not answer.
     return line + (await restoreNote(node.shards?.nodes ?? [node]).catch(() => ""));
   });
@@ -121,7 +121,7 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
     const summary = await importSnapshot(options, channelOf(options, progress, context));
     return summary + (await clockNote(options));
   }
-  const { checkRdb, importRdb, withAdvice } = await import("../../migration/rdb/import-rdb.ts");
+  const { checkRdb, importRdb, withAdvice } = await import("../../backup/rdb/import-rdb.ts");
   let copy: ReadableCopy | undefined;
   try {
     if (options.flush !== undefined) {
@@ -129,7 +129,7 @@ async function runImport(options: SnapshotOptions, progress: Progress): Promise<
         `--flush is for native and command snapshots. ${options.file} is a file of Redis, whose import never flushes the target`,
       );
     }
-    const unreadable = () => import("../../migration/rdb/unreadable-keys.ts");
+    const unreadable = () => import("../../backup/rdb/unreadable-keys.ts");
     if (options.skipsUnreadable) copy = await (await unreadable()).withoutUnreadable(source);
     const checked = await checkRdb(copy?.source ?? source, progress).catch(async (error) => {
       if (options.skipsUnreadable) throw error;

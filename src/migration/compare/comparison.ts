@@ -1,12 +1,12 @@
 // Compares two servers by content. For each database, it reads every key that A lists on both sides,
 // and then the keys that only B lists.
 
+import type { Progress } from "../../backup/progress.ts";
 import { fnv1a } from "../../base/fnv1a.ts";
 import { clockDifference } from "../../digest/difference-rules.ts";
 import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
 import { performance } from "../../runtime/node/real-time.ts";
 import { DATABASES, MAX_DATABASES } from "../../store/kernel/kernel.ts";
-import type { Progress } from "../progress.ts";
 import { compareIndexes, compareLibraries } from "./definitions.ts";
 import type { Findings } from "./findings.ts";
 import { type JudgeOptions, KeyJudge, type ReadBoth } from "./key-judge.ts";

@@ -1,11 +1,11 @@
 // Finds the primaries of a Redis Cluster, so that a comparison covers all of its keys.
 
+import { SourceError } from "../../backup/migration-errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { type Layout, readLayout } from "../replication/cluster/layout.ts";
-import { SourceError } from "../replication/errors.ts";
 import { CompareError, type Server } from "./server.ts";
 import type { Division } from "./side.ts";
 

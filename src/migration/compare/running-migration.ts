@@ -1,9 +1,9 @@
 // Hides the traces of a running `ringlet migrate` on its target: the marker key, and the shift of
 // all expiry times (see deferred-expiry.ts).
 
+import { isRunning, MARKER_KEY, readMarker } from "../../backup/migration-marker.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
 import { word } from "../../native-snapshot/commands/command-words.ts";
-import { isRunning, MARKER_KEY, readMarker } from "../replication/marker.ts";
 import type { Findings } from "./findings.ts";
 import type { Side } from "./side.ts";
 

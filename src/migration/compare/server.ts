@@ -1,5 +1,8 @@
 // The connection of a comparison to one Ringlet node, or to one Redis or Valkey server.
 
+import type { Progress } from "../../backup/progress.ts";
+import type { Client } from "../../backup/rdb/node-connection.ts";
+import { Outages } from "../../backup/rdb/outage.ts";
 import { RingletError } from "../../base/errors.ts";
 import { isPermanent } from "../../client/stream-client.ts";
 import { shown, bytesOf as utf8Of } from "../../client/text/bytes.ts";
@@ -12,9 +15,6 @@ import {
   realNow,
   setInterval,
 } from "../../runtime/node/real-time.ts";
-import type { Progress } from "../progress.ts";
-import type { Client } from "../rdb/node-connection.ts";
-import { Outages } from "../rdb/outage.ts";
 
 export type Request = readonly RequestArgument[];
 

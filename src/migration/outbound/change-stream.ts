@@ -1,11 +1,11 @@
 // Follows one database of a Ringlet node with RINGLET CHANGES. The stream has a connection of its
 // own, because a large reply would delay the events until the node has discarded them.
 
+import { MARKER_KEY } from "../../backup/migration-marker.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { CHANGES_TOPIC } from "../../client/changes.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { bytesOf } from "../../native-snapshot/commands/reply-values.ts";
-import { MARKER_KEY } from "../replication/marker.ts";
 import type { ChangedKeys } from "./changed-keys.ts";
 import type { SideConnection } from "./side-connection.ts";
 

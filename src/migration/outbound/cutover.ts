@@ -1,11 +1,11 @@
 // The cut-over of an outbound migration. It compares all keys while clients write, and then pauses
 // the source, copies the last changes, and compares those.
 
+import { MigrationError, UnsafeCutover } from "../../backup/migration-errors.ts";
+import type { Progress } from "../../backup/progress.ts";
 import { performance } from "../../runtime/node/real-time.ts";
-import type { Progress } from "../progress.ts";
 import { countedKeys } from "../replication/cutover/outcome.ts";
 import { CutoverCheck, type OpenSides } from "../replication/cutover-check.ts";
-import { MigrationError, UnsafeCutover } from "../replication/errors.ts";
 import { FINAL_PAUSE_HOURS } from "../replication/source-pause.ts";
 import type { LargeCopy } from "./changed-keys.ts";
 import { MembersPause } from "./members-pause.ts";

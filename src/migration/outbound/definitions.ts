@@ -1,11 +1,11 @@
 // Copies the functions and the search definitions of an outbound migration. Change streams do not
 // report them, so they are read again periodically, and at the cut-over.
 
+import { MigrationError } from "../../backup/migration-errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
 import { bytesOf, errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { openPayload } from "../../rdb/payload.ts";
-import { MigrationError } from "../replication/errors.ts";
 import { clauseOf, isOutage, type SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";
 import type { CopyTarget } from "./target.ts";

@@ -1,12 +1,12 @@
 // The checks before an outbound migration changes its target.
 
 import { randomUUID } from "node:crypto";
+import { MigrationError } from "../../backup/migration-errors.ts";
+import { awaitWritable, MARKER_KEY, requireNotRunning } from "../../backup/migration-marker.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { clockDifference } from "../../digest/difference-rules.ts";
 import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { performance } from "../../runtime/node/real-time.ts";
-import { MigrationError } from "../replication/errors.ts";
-import { awaitWritable, MARKER_KEY, requireNotRunning } from "../replication/marker.ts";
 import { identityOf } from "./members.ts";
 import type { SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";

@@ -2,8 +2,8 @@
 // receives the requests of `ringlet migrate cutover` through it.
 
 import { randomUUID } from "node:crypto";
+import { type Marker, markerLost, readMarker, writeMarker } from "../../backup/migration-marker.ts";
 import { sleep } from "../../runtime/node/real-time.ts";
-import { type Marker, markerLost, readMarker, writeMarker } from "../replication/marker.ts";
 import type { SideConnection } from "./side-connection.ts";
 
 const BEAT_MS = 100;

@@ -2,6 +2,11 @@
 // value and replaces the key, so every step can be repeated after a failure. A large collection or
 // string is then patched with its changes, until a patch fails.
 
+import { MigrationError } from "../../backup/migration-errors.ts";
+import { moduleOf } from "../../backup/rdb/for-server.ts";
+import type { FirstMark } from "../../backup/rdb/part-reader.ts";
+import { unknownFormat } from "../../backup/rdb/streamed-dump.ts";
+import { partsOf, ValueReader } from "../../backup/rdb/value-reader.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { stringOf } from "../../codec/resp-value.ts";
@@ -11,11 +16,6 @@ import { openPayload } from "../../rdb/payload.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { performance } from "../../runtime/node/real-time.ts";
 import { isMarker } from "../compare/running-migration.ts";
-import { moduleOf } from "../rdb/for-server.ts";
-import type { FirstMark } from "../rdb/part-reader.ts";
-import { unknownFormat } from "../rdb/streamed-dump.ts";
-import { partsOf, ValueReader } from "../rdb/value-reader.ts";
-import { MigrationError } from "../replication/errors.ts";
 import type { ChangedKeys, Scan } from "./changed-keys.ts";
 import { KeyWriter, unstorable } from "./key-writer.ts";
 import { applyPatch } from "./patches/apply-patch.ts";

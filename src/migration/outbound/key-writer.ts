@@ -1,13 +1,13 @@
 // Sends the pipelined commands of keys to one node of the target, and checks every reply.
 
+import { MigrationError } from "../../backup/migration-errors.ts";
+import { weightOf } from "../../backup/rdb/commands-of.ts";
 import type { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
-import { weightOf } from "../rdb/commands-of.ts";
-import { MigrationError } from "../replication/errors.ts";
 import { clauseOf, isOutage, type SideConnection } from "./side-connection.ts";
 
 /** At most twice this many bytes of commands are in flight. */

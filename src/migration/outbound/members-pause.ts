@@ -1,11 +1,11 @@
 // Pauses writes on every member of a Ringlet source during a cut-over. CLIENT PAUSE affects only the
 // member that receives it, and each member accepts writes.
 
+import { UnsafeCutover } from "../../backup/migration-errors.ts";
+import { MARKER_KEY } from "../../backup/migration-marker.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import { clearInterval, type RealTimer, setInterval } from "../../runtime/node/real-time.ts";
-import { UnsafeCutover } from "../replication/errors.ts";
-import { MARKER_KEY } from "../replication/marker.ts";
 import { clientAddressOf, describeCluster, identityOf, selfOf } from "./members.ts";
 import { SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";

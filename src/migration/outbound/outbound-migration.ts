@@ -2,16 +2,7 @@
 // replication stream, so the migration follows the names of changed keys, and copies their values.
 // The target equals a state of the source only at the cut-over.
 
-import { RingletError } from "../../base/errors.ts";
-import type { HostPort } from "../../base/host-port.ts";
-import { shellWord } from "../../base/shell-word.ts";
-import { performance, sleep } from "../../runtime/node/real-time.ts";
-import type { Server } from "../compare/server.ts";
-import type { Progress } from "../progress.ts";
-import type { ExportTarget } from "../rdb/for-server.ts";
-import { Outages } from "../rdb/outage.ts";
-import type { OpenSides } from "../replication/cutover-check.ts";
-import { MigrationError, UnsafeCutover } from "../replication/errors.ts";
+import { MigrationError, UnsafeCutover } from "../../backup/migration-errors.ts";
 import {
   completeMarker,
   MARKER_KEY,
@@ -21,7 +12,16 @@ import {
   removeMarker,
   USERS_NOTE,
   writeMarker,
-} from "../replication/marker.ts";
+} from "../../backup/migration-marker.ts";
+import type { Progress } from "../../backup/progress.ts";
+import type { ExportTarget } from "../../backup/rdb/for-server.ts";
+import { Outages } from "../../backup/rdb/outage.ts";
+import { RingletError } from "../../base/errors.ts";
+import type { HostPort } from "../../base/host-port.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import { performance, sleep } from "../../runtime/node/real-time.ts";
+import type { Server } from "../compare/server.ts";
+import type { OpenSides } from "../replication/cutover-check.ts";
 import { Cutover, describeCopies } from "./cutover.ts";
 import { Definitions } from "./definitions.ts";
 import { checkSides } from "./first-checks.ts";

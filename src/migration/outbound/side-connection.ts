@@ -1,6 +1,9 @@
 // A connection to the source or the target of an outbound migration. Its errors name the side, and
 // separate outages from refusals.
 
+import { MigrationError, shortClause } from "../../backup/migration-errors.ts";
+import type { Progress } from "../../backup/progress.ts";
+import { type Client, NodeConnection } from "../../backup/rdb/node-connection.ts";
 import { messageOf } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { replyError } from "../../client/plain-reply.ts";
@@ -9,9 +12,6 @@ import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import type { Progress } from "../progress.ts";
-import { type Client, NodeConnection } from "../rdb/node-connection.ts";
-import { MigrationError, shortClause } from "../replication/errors.ts";
 import { isTemporary } from "../replication/target-writer.ts";
 
 export type SideName = "source" | "target";

@@ -1,10 +1,10 @@
 // The source of an outbound migration: a standalone node, or unsharded strict databases.
 
+import { MigrationError } from "../../backup/migration-errors.ts";
+import { MARKER_KEY, readMarker } from "../../backup/migration-marker.ts";
 import { numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { countDatabases } from "../../store/count-databases.ts";
-import { MigrationError } from "../replication/errors.ts";
-import { MARKER_KEY, readMarker } from "../replication/marker.ts";
 import { ChangeStream } from "./change-stream.ts";
 import { ChangedKeys } from "./changed-keys.ts";
 import { describeCluster, Route } from "./members.ts";

@@ -1,13 +1,13 @@
 // Knows which keys the target of an outbound migration cannot store, and finds them in the source
 // before the target is changed.
 
+import { MARKER_KEY } from "../../backup/migration-marker.ts";
+import { ringDatabasesOf } from "../../backup/rdb/fit-memory.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { bytesOf, errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { JSON_TYPE } from "../../store/json/type.ts";
 import { SUGGESTIONS_TYPE } from "../../store/suggestions/type.ts";
-import { ringDatabasesOf } from "../rdb/fit-memory.ts";
-import { MARKER_KEY } from "../replication/marker.ts";
 import { unstorable } from "./key-writer.ts";
 import type { SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";

@@ -1,6 +1,10 @@
 // The target of an outbound migration: Ringlet in any mode, a Redis or Valkey server, or all
 // primaries of a Redis Cluster.
 
+import { MigrationError, SourceError } from "../../backup/migration-errors.ts";
+import { MARKER_KEY } from "../../backup/migration-marker.ts";
+import type { ExportTarget } from "../../backup/rdb/for-server.ts";
+import { clear } from "../../backup/rdb/node-data.ts";
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { word } from "../../native-snapshot/commands/command-words.ts";
@@ -8,11 +12,7 @@ import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.t
 import type { RingDescription } from "../../ring/report/view.ts";
 import { countDatabases } from "../../store/count-databases.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
-import type { ExportTarget } from "../rdb/for-server.ts";
-import { clear } from "../rdb/node-data.ts";
 import { type ClusterPrimary, readLayout } from "../replication/cluster/layout.ts";
-import { MigrationError, SourceError } from "../replication/errors.ts";
-import { MARKER_KEY } from "../replication/marker.ts";
 import { describeCluster, Route } from "./members.ts";
 import { type Endpoint, SideConnection, Unavailable } from "./side-connection.ts";
 

@@ -1,5 +1,10 @@
 // Turns a value of the source into the commands that replace its key on the target.
 
+import type { ReadableFile } from "../../backup/rdb/files.ts";
+import type { ExportTarget } from "../../backup/rdb/for-server.ts";
+import { dividedCommandsOf } from "../../backup/rdb/long-values.ts";
+import { MisreadStreams } from "../../backup/rdb/misread-streams.ts";
+import type { FirstMark } from "../../backup/rdb/part-reader.ts";
 import { restoring } from "../../native-snapshot/commands/key-commands.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { openValue } from "../../rdb/digest-value.ts";
@@ -7,11 +12,6 @@ import { sealPayload } from "../../rdb/payload.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { isStreamType, TYPE, unknownModule, versionOf } from "../../rdb/value-types.ts";
-import type { ReadableFile } from "../rdb/files.ts";
-import type { ExportTarget } from "../rdb/for-server.ts";
-import { dividedCommandsOf } from "../rdb/long-values.ts";
-import { MisreadStreams } from "../rdb/misread-streams.ts";
-import type { FirstMark } from "../rdb/part-reader.ts";
 
 export interface Value {
   readonly key: Uint8Array;

@@ -6,10 +6,10 @@ import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { MigrationError } from "../../backup/migration-errors.ts";
 import { removeSync } from "../../runtime/node/files/busy-files.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { temporaryVariable } from "../../runtime/node/local-shell.ts";
-import { MigrationError } from "./errors.ts";
 
 const MEMORY_BYTES = 32 * 1024 * 1024;
 const MAX_FILE_BYTES = 16 * 1024 ** 3;

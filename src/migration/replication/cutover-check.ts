@@ -4,6 +4,8 @@
 // that have been written since the comparison began, are *open*. They are compared again, in the end
 // with a paused source (cutover/final-comparison.ts). The check does not depend on how the copy is made.
 
+import { UnsafeCutover } from "../../backup/migration-errors.ts";
+import type { Progress } from "../../backup/progress.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { clockDifference, isDamage } from "../../digest/difference-rules.ts";
 import { Verification } from "../../digest/verification.ts";
@@ -13,7 +15,6 @@ import { CHANGING, mismatchOf, verdictOf } from "../compare/key-state.ts";
 import { clockErrorOf, clocksOf, readBoth, type Sides } from "../compare/read-both.ts";
 import { isMarker } from "../compare/running-migration.ts";
 import { CompareError, type Server } from "../compare/server.ts";
-import type { Progress } from "../progress.ts";
 import { copyFields } from "./cutover/copy-key.ts";
 import { FinalComparison, isUnreplicated, selectBoth } from "./cutover/final-comparison.ts";
 import { findLarge } from "./cutover/large-keys.ts";
@@ -21,7 +22,6 @@ import { OpenKeys } from "./cutover/open-keys.ts";
 import { CutoverOutcome } from "./cutover/outcome.ts";
 import type { WriteListener } from "./cutover/written-keys.ts";
 import type { DeferredExpiry } from "./deferred-expiry.ts";
-import { UnsafeCutover } from "./errors.ts";
 
 /**
  * Connects to the source and the target, and adds the connections to `opened`. For a Redis Cluster,

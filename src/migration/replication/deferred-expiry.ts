@@ -6,6 +6,8 @@
 // is moved into the far future during the migration, and moved back at the cut-over. The
 // shift keeps the order of times, so options such as GT and KEEPTTL have their usual effect.
 
+import type { ExpiryShift } from "../../backup/rdb/key-reader.ts";
+import type { NodeConnection } from "../../backup/rdb/node-connection.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { word } from "../../native-snapshot/commands/command-words.ts";
@@ -13,8 +15,6 @@ import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { bytesOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
-import type { ExpiryShift } from "../rdb/key-reader.ts";
-import type { NodeConnection } from "../rdb/node-connection.ts";
 import { ExpiringHashes } from "./cutover/expiring-hashes.ts";
 import { convertFieldTimes, mayHaveExpiringFields } from "./cutover/field-times.ts";
 import { positionOfTime, SHIFT_MS, shifted, unshifted } from "./expiry-shift.ts";

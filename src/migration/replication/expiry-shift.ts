@@ -1,8 +1,8 @@
 // Moves expiry times into the far future and back. deferred-expiry.ts gives the reason.
 
+import { keyword } from "../../backup/aof/rewrite.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { NEAR_MS } from "../../store/far-expiry.ts";
-import { keyword } from "../aof/rewrite.ts";
 
 /** About 279 years. */
 export const SHIFT_MS = 2 ** 43;

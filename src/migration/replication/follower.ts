@@ -5,6 +5,21 @@
 // starts again with a new snapshot. The target's data is replaced only after the whole snapshot has
 // arrived and has been checked, and from then on the source is not needed to complete it.
 
+import { readLoggedCommands } from "../../backup/aof/logged-commands.ts";
+import { keyword } from "../../backup/aof/rewrite.ts";
+import type { CrossSlot } from "../../backup/cross-slot.ts";
+import { MigrationError } from "../../backup/migration-errors.ts";
+import { weightOf } from "../../backup/rdb/commands-of.ts";
+import { requireFit } from "../../backup/rdb/fit.ts";
+import { requireMemory, requireMemoryWhenEmpty } from "../../backup/rdb/fit-memory.ts";
+import { loadFunctions, modulesNote, watchEvictions } from "../../backup/rdb/import-checked.ts";
+import { type ExpiryShift, KeyReader } from "../../backup/rdb/key-reader.ts";
+import { dividedCommandsOf } from "../../backup/rdb/long-values.ts";
+import { type CheckedFile, lookThrough } from "../../backup/rdb/look-through.ts";
+import { NoAnswerError, type NodeConnection } from "../../backup/rdb/node-connection.ts";
+import { clear } from "../../backup/rdb/node-data.ts";
+import type { RdbFile } from "../../backup/rdb/rdb-file.ts";
+import { TimeSlice } from "../../backup/time-slice.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { selecting } from "../../native-snapshot/commands/command-words.ts";
@@ -13,21 +28,6 @@ import { RdbInput } from "../../rdb/rdb-input.ts";
 import { clearTimeout, performance, setTimeout, sleep } from "../../runtime/node/real-time.ts";
 import { loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
-import { readLoggedCommands } from "../aof/logged-commands.ts";
-import { keyword } from "../aof/rewrite.ts";
-import type { CrossSlot } from "../cross-slot.ts";
-import { weightOf } from "../rdb/commands-of.ts";
-import { requireFit } from "../rdb/fit.ts";
-import { requireMemory, requireMemoryWhenEmpty } from "../rdb/fit-memory.ts";
-import { loadFunctions, modulesNote, watchEvictions } from "../rdb/import-checked.ts";
-import { type ExpiryShift, KeyReader } from "../rdb/key-reader.ts";
-import { dividedCommandsOf } from "../rdb/long-values.ts";
-import { type CheckedFile, lookThrough } from "../rdb/look-through.ts";
-import { NoAnswerError, type NodeConnection } from "../rdb/node-connection.ts";
-import { clear } from "../rdb/node-data.ts";
-import type { RdbFile } from "../rdb/rdb-file.ts";
-import { TimeSlice } from "../time-slice.ts";
-import { MigrationError } from "./errors.ts";
 import { Recovery } from "./recovery.ts";
 import { HELLO_CHANNEL } from "./sentinels.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";

@@ -1,27 +1,15 @@
 // Runs a live migration from a server or a Redis Cluster, from the first checks to the cut-over. The
-// target has a marker key (marker.ts) until the cut-over has succeeded.
+// target has a marker key (backup/migration-marker.ts) until the cut-over has succeeded.
 
 import { randomUUID } from "node:crypto";
-import { RingletError } from "../../base/errors.ts";
-import { shellWord } from "../../base/shell-word.ts";
-import type { Codec } from "../../codec/codec.ts";
-import type { Command } from "../../native-snapshot/commands/read-commands.ts";
-import { RdbError } from "../../rdb/rdb-error.ts";
-import { performance, sleep } from "../../runtime/node/real-time.ts";
-import { CrossSlot } from "../cross-slot.ts";
-import type { Progress } from "../progress.ts";
-import { ringDatabasesOf } from "../rdb/fit-memory.ts";
-import type { NodeConnection } from "../rdb/node-connection.ts";
-import { countKeys, hasData } from "../rdb/node-data.ts";
-import { readOwners } from "../rdb/owners.ts";
-import { ClusterFollower } from "./cluster/cluster-follower.ts";
-import { LayoutWatch } from "./cluster/layout-watch.ts";
-import { countedKeys } from "./cutover/outcome.ts";
-import { noteWrite } from "./cutover/written-keys.ts";
-import { CutoverCheck, type OpenSides } from "./cutover-check.ts";
-import { DeferredExpiry } from "./deferred-expiry.ts";
-import { MigrationError, reasonOf, SourceError, UnknownOutcome, UnsafeCutover } from "./errors.ts";
-import { Follower, type Target } from "./follower.ts";
+import { CrossSlot } from "../../backup/cross-slot.ts";
+import {
+  MigrationError,
+  reasonOf,
+  SourceError,
+  UnknownOutcome,
+  UnsafeCutover,
+} from "../../backup/migration-errors.ts";
 import {
   awaitWritable,
   completeMarker,
@@ -35,7 +23,25 @@ import {
   requireNotRunning,
   USERS_NOTE,
   writeMarker,
-} from "./marker.ts";
+} from "../../backup/migration-marker.ts";
+import type { Progress } from "../../backup/progress.ts";
+import { ringDatabasesOf } from "../../backup/rdb/fit-memory.ts";
+import type { NodeConnection } from "../../backup/rdb/node-connection.ts";
+import { countKeys, hasData } from "../../backup/rdb/node-data.ts";
+import { readOwners } from "../../backup/rdb/owners.ts";
+import { RingletError } from "../../base/errors.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import type { Codec } from "../../codec/codec.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { performance, sleep } from "../../runtime/node/real-time.ts";
+import { ClusterFollower } from "./cluster/cluster-follower.ts";
+import { LayoutWatch } from "./cluster/layout-watch.ts";
+import { countedKeys } from "./cutover/outcome.ts";
+import { noteWrite } from "./cutover/written-keys.ts";
+import { CutoverCheck, type OpenSides } from "./cutover-check.ts";
+import { DeferredExpiry } from "./deferred-expiry.ts";
+import { Follower, type Target } from "./follower.ts";
 import { type HasRestarted, watchRestarts } from "./restarts.ts";
 import { HELLO_CHANNEL, HELLO_SILENCE_MS, SENTINEL_ADVICE } from "./sentinels.ts";
 import { type Source, SourceConnection } from "./source-connection.ts";

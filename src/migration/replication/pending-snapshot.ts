@@ -3,6 +3,12 @@
 
 import { open } from "node:fs/promises";
 import { join } from "node:path";
+import { importPath } from "../../backup/load-files.ts";
+import { MigrationError } from "../../backup/migration-errors.ts";
+import { progressIn } from "../../backup/progress.ts";
+import { NodeConnection } from "../../backup/rdb/node-connection.ts";
+import { clear } from "../../backup/rdb/node-data.ts";
+import { PIECE_BYTES, type RdbFile } from "../../backup/rdb/rdb-file.ts";
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
@@ -11,12 +17,6 @@ import { DiskFolder } from "../../runtime/node/disk/disk-folder.ts";
 import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
 import { loadCodec } from "../../runtime/node/wasm/whole-codec.ts";
 import { syncAll } from "../../server/sync-disks.ts";
-import { importPath } from "../load-files.ts";
-import { progressIn } from "../progress.ts";
-import { NodeConnection } from "../rdb/node-connection.ts";
-import { clear } from "../rdb/node-data.ts";
-import { PIECE_BYTES, type RdbFile } from "../rdb/rdb-file.ts";
-import { MigrationError } from "./errors.ts";
 
 /** Does nothing on a node without persistence. */
 export class PendingSnapshot {

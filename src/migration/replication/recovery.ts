@@ -1,11 +1,11 @@
 // Decides whether all data is copied again after a failure of the target.
 
+import { MigrationError, reasonOf, UnknownOutcome } from "../../backup/migration-errors.ts";
+import type { Progress } from "../../backup/progress.ts";
+import { NoAnswerError } from "../../backup/rdb/node-connection.ts";
 import { replyError } from "../../client/plain-reply.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { sleep } from "../../runtime/node/real-time.ts";
-import type { Progress } from "../progress.ts";
-import { NoAnswerError } from "../rdb/node-connection.ts";
-import { MigrationError, reasonOf, UnknownOutcome } from "./errors.ts";
 import { isTemporary } from "./target-writer.ts";
 
 /** Following stops after this many unknown outcomes without catching up in between. */

@@ -1,6 +1,11 @@
 // Implements REPLICAOF: a standalone node follows a Redis or Valkey server over an in-process
 // connection, and is read-only for all other clients.
 
+import { MigrationError, reasonOf } from "../../backup/migration-errors.ts";
+import { discardCopy, writeMarker } from "../../backup/migration-marker.ts";
+import { type Progress, progressIn } from "../../backup/progress.ts";
+import { NodeConnection } from "../../backup/rdb/node-connection.ts";
+import type { RdbFile } from "../../backup/rdb/rdb-file.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
@@ -11,13 +16,8 @@ import { dialPrograms } from "../../runtime/node/net/tcp-transport.ts";
 import { performance } from "../../runtime/node/real-time.ts";
 import { syncFields } from "../../server/commands/info/replication.ts";
 import type { Primary } from "../../server/serving-state.ts";
-import { type Progress, progressIn } from "../progress.ts";
-import { NodeConnection } from "../rdb/node-connection.ts";
-import type { RdbFile } from "../rdb/rdb-file.ts";
 import { readLayout } from "./cluster/layout.ts";
-import { MigrationError, reasonOf } from "./errors.ts";
 import { Follower, type Target } from "./follower.ts";
-import { discardCopy, writeMarker } from "./marker.ts";
 import { PendingSnapshot } from "./pending-snapshot.ts";
 import { type Source, SourceConnection } from "./source-connection.ts";
 

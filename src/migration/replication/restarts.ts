@@ -1,7 +1,7 @@
 // Detects whether the target of a migration has restarted, and may therefore have lost writes.
 
+import type { NodeConnection } from "../../backup/rdb/node-connection.ts";
 import { performance } from "../../runtime/node/real-time.ts";
-import type { NodeConnection } from "../rdb/node-connection.ts";
 
 /** A restart that closed a connection is more recent than this, so clock drift does not matter. */
 const RECENT_SECONDS = 300;

@@ -1,7 +1,7 @@
 // Detects the Sentinels that monitor the source. A Sentinel considers a paused primary to be down,
 // and promotes a replica whose writes the migration would never see.
 
-import { UnsafeCutover } from "./errors.ts";
+import { UnsafeCutover } from "../../backup/migration-errors.ts";
 import type { SourceConnection } from "./source-connection.ts";
 
 /** Each Sentinel subscribes to this channel, and publishes on it every two seconds. */

@@ -1,18 +1,18 @@
 // Reads the keys of a replica's snapshot back from the node, and compares them with the snapshot. No
 // other client writes to a replica, and nothing expires there, so every difference is a failure.
 
+import { MigrationError } from "../../backup/migration-errors.ts";
+import type { KeyPart } from "../../backup/rdb/commands-of.ts";
+import type { KeyRun } from "../../backup/rdb/key-reader.ts";
+import type { NodeConnection } from "../../backup/rdb/node-connection.ts";
+import { StampRules } from "../../backup/rdb/own-writes.ts";
+import { holdersIn } from "../../backup/rdb/owners.ts";
+import { ReadBack } from "../../backup/rdb/read-back.ts";
+import { inSlices } from "../../backup/rdb/seal-check.ts";
+import type { TimeSlice } from "../../backup/time-slice.ts";
 import { Verification } from "../../digest/verification.ts";
 import { digestOfEncoded } from "../../rdb/digest-value.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
-import type { KeyPart } from "../rdb/commands-of.ts";
-import type { KeyRun } from "../rdb/key-reader.ts";
-import type { NodeConnection } from "../rdb/node-connection.ts";
-import { StampRules } from "../rdb/own-writes.ts";
-import { holdersIn } from "../rdb/owners.ts";
-import { ReadBack } from "../rdb/read-back.ts";
-import { inSlices } from "../rdb/seal-check.ts";
-import type { TimeSlice } from "../time-slice.ts";
-import { MigrationError } from "./errors.ts";
 
 export class SnapshotCheck {
   readonly #readBack: ReadBack;

@@ -1,11 +1,11 @@
 // A connection to the Redis or Valkey server that is the source of a migration. It reads lines and
 // raw bytes, because a snapshot transfer is not valid RESP.
 
+import { SourceError, shortClause } from "../../backup/migration-errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { clearTimeout, setTimeout } from "../../runtime/node/real-time.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
-import { SourceError, shortClause } from "./errors.ts";
 
 export interface Source {
   /** The address, for messages. It never contains credentials. */

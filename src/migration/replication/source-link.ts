@@ -3,12 +3,12 @@
 // resynchronization), so its reader sees each byte exactly once.
 
 import { closeSync, openSync, writeFileSync } from "node:fs";
+import { SourceError } from "../../backup/migration-errors.ts";
+import type { Progress } from "../../backup/progress.ts";
+import { type RdbFile, temporaryFile } from "../../backup/rdb/rdb-file.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { clearInterval, performance, setInterval, sleep } from "../../runtime/node/real-time.ts";
-import type { Progress } from "../progress.ts";
-import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
 import { Backlog } from "./backlog.ts";
-import { SourceError } from "./errors.ts";
 import { type Source, SourceConnection } from "./source-connection.ts";
 
 /** The result of one full synchronization. */

@@ -1,8 +1,8 @@
 // Pauses writes on the source during a cut-over.
 
+import { SourceError, UnsafeCutover } from "../../backup/migration-errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
-import { SourceError, UnsafeCutover } from "./errors.ts";
 import { requireNoSentinel } from "./sentinels.ts";
 import { type Source, SourceConnection } from "./source-connection.ts";
 

@@ -1,6 +1,12 @@
 // Sends pipelined commands to the target of a migration, and checks every reply. No command is ever
 // sent twice.
 
+import { createsValkeyFilter, replayErrorOf } from "../../backup/aof/filter-commands.ts";
+import { shown } from "../../backup/aof/replay.ts";
+import { MigrationError, shortClause, UnknownOutcome } from "../../backup/migration-errors.ts";
+import type { KeyRun } from "../../backup/rdb/key-reader.ts";
+import type { Client } from "../../backup/rdb/node-connection.ts";
+import { sendRun } from "../../backup/rdb/send-run.ts";
 import type { RingletError } from "../../base/errors.ts";
 import { replyError } from "../../client/plain-reply.ts";
 import { isPermanent } from "../../client/stream-client.ts";
@@ -8,12 +14,6 @@ import type { RespValue } from "../../codec/resp-value.ts";
 import { type Command, nameOf } from "../../native-snapshot/commands/read-commands.ts";
 import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { nextTurn } from "../../runtime/node/real-time.ts";
-import { createsValkeyFilter, replayErrorOf } from "../aof/filter-commands.ts";
-import { shown } from "../aof/replay.ts";
-import type { KeyRun } from "../rdb/key-reader.ts";
-import type { Client } from "../rdb/node-connection.ts";
-import { sendRun } from "../rdb/send-run.ts";
-import { MigrationError, shortClause, UnknownOutcome } from "./errors.ts";
 
 /** Matches errors that isPermanent() lets a client retry, but that a new copy would not fix. */
 const LASTING = /^(OOM|MISCONF) |^ERR Dynomite: .*(different owners|hash tag)/;

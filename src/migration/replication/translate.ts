@@ -1,13 +1,13 @@
 // Translates a write in the replication stream into commands that any node runs.
 
+import { rewrite } from "../../backup/aof/rewrite.ts";
+import { indexChangeOf } from "../../backup/aof/search-commands.ts";
+import { commandsOf } from "../../backup/rdb/commands-of.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { openPayload } from "../../rdb/payload.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { TYPE } from "../../rdb/value-types.ts";
-import { rewrite } from "../aof/rewrite.ts";
-import { indexChangeOf } from "../aof/search-commands.ts";
-import { commandsOf } from "../rdb/commands-of.ts";
 
 const WITH_EXPIRING_FIELDS: ReadonlySet<number | undefined> = new Set([
   TYPE.hashExpiring,

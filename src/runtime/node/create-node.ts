@@ -166,7 +166,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   }
   const firstStart =
     given.redisFiles &&
-    new (await import("../../migration/first-start.ts")).FirstStart(given.redisFiles, {
+    new (await import("../../backup/first-start.ts")).FirstStart(given.redisFiles, {
       folder,
       isMember: member !== undefined,
       hasBackend: backend !== undefined,
@@ -315,7 +315,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       clients: new WeakSet(),
       running: 0,
       send: async (session) =>
-        (await import("../../migration/save/download.ts")).download(served, session),
+        (await import("../../backup/save/download.ts")).download(served, session),
     };
   }
   let replicas: ReplicaSwitch | undefined;

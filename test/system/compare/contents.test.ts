@@ -1,10 +1,10 @@
 // `ringlet compare` finds equal data equal, and finds each damage, however it has to read a server.
 import { expect, it, onTestFinished } from "vitest";
+import { Progress } from "../../../src/backup/progress.ts";
 import { openSide } from "../../../src/cli/compare/open-side.ts";
 import { compareSides } from "../../../src/migration/compare/comparison.ts";
 import { Findings } from "../../../src/migration/compare/findings.ts";
 import type { Server } from "../../../src/migration/compare/server.ts";
-import { Progress } from "../../../src/migration/progress.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
 import { places } from "../cluster-harness.ts";

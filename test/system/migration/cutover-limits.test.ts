@@ -1,7 +1,7 @@
 /** The cut-over repairs keys of every type, but neither large keys in its pause, nor an eviction. */
 import { expect, it, onTestFinished, type TestContext } from "vitest";
+import { Progress } from "../../../src/backup/progress.ts";
 import { openSide } from "../../../src/cli/compare/open-side.ts";
-import { Progress } from "../../../src/migration/progress.ts";
 import { CutoverCheck, type OpenSides } from "../../../src/migration/replication/cutover-check.ts";
 import { SourcePause } from "../../../src/migration/replication/source-pause.ts";
 import { TargetWriter } from "../../../src/migration/replication/target-writer.ts";

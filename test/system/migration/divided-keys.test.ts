@@ -1,11 +1,11 @@
 /** Backups, imports and migrations through one address of a cluster that divides its keys by slot. */
 import { readdirSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { replay } from "../../../src/migration/aof/replay.ts";
-import { StagingNode } from "../../../src/migration/aof/staging-node.ts";
-import { Progress } from "../../../src/migration/progress.ts";
-import { openSource } from "../../../src/migration/rdb/import-source.ts";
-import { MARKER_KEY } from "../../../src/migration/replication/marker.ts";
+import { replay } from "../../../src/backup/aof/replay.ts";
+import { StagingNode } from "../../../src/backup/aof/staging-node.ts";
+import { MARKER_KEY } from "../../../src/backup/migration-marker.ts";
+import { Progress } from "../../../src/backup/progress.ts";
+import { openSource } from "../../../src/backup/rdb/import-source.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";
 import { loadCodec } from "../../../src/runtime/node/wasm/whole-codec.ts";
 import { breadth } from "../../breadth.ts";

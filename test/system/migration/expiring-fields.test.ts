@@ -1,8 +1,8 @@
 /** A migration from Redis restores the expiry times of a large hash before its pause. */
 
 import { expect, it, type TestContext } from "vitest";
+import { UnsafeCutover } from "../../../src/backup/migration-errors.ts";
 import { CutoverCheck } from "../../../src/migration/replication/cutover-check.ts";
-import { UnsafeCutover } from "../../../src/migration/replication/errors.ts";
 import { SourcePause } from "../../../src/migration/replication/source-pause.ts";
 import { breadth } from "../../breadth.ts";
 import { replace } from "../moves/faults.ts";

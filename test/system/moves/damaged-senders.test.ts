@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it, type TestContext } from "vitest";
-import { PartWriter } from "../../../src/migration/rdb/part-writer.ts";
-import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
-import { Spool } from "../../../src/migration/save/spool.ts";
+import { PartWriter } from "../../../src/backup/rdb/part-writer.ts";
+import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
+import { Spool } from "../../../src/backup/save/spool.ts";
 import { Additions } from "../../../src/native-snapshot/commands/key-commands.ts";
 import { RecordTranslator } from "../../../src/native-snapshot/commands/record-commands.ts";
 import { LargeValue } from "../../../src/native-snapshot/large-value.ts";

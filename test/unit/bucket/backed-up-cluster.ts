@@ -7,7 +7,7 @@ import { loadAt, writeRestored } from "../../../src/bucket/restore.ts";
 import { bucketStatus, type WriterStatus } from "../../../src/bucket/status.ts";
 import { archiveOfLoaded } from "../../../src/bucket/table/table-loader.ts";
 // The members load this module on first use, while virtual time would race ahead.
-import "../../../src/migration/import-restored.ts";
+import "../../../src/backup/import-restored.ts";
 import { nodeCommands } from "../../../src/runtime/node/all-commands.ts";
 import { StrictHooks } from "../../../src/runtime/node/bucket/strict-node.ts";
 import { followImports, openStrict } from "../../../src/runtime/node/cluster/strict.ts";

@@ -1,12 +1,12 @@
 // Tests the RDB encoding of Bloom filters, and the parts in which large filters are transferred.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { scanFilter } from "../../../src/backup/rdb/scan-filter.ts";
 import { latin1 } from "../../../src/base/latin1.ts";
 import { DISK_ENTRY_AT } from "../../../src/base/layouts/disk.ts";
 import { u32At } from "../../../src/base/little-endian.ts";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
 import { concat } from "../../../src/codec/concat.ts";
-import { scanFilter } from "../../../src/migration/rdb/scan-filter.ts";
 import { RecordTranslator } from "../../../src/native-snapshot/commands/record-commands.ts";
 import { checkRecord } from "../../../src/native-snapshot/snapshot-body.ts";
 import { FILTER_FORMAT } from "../../../src/rdb/bloom/format.ts";

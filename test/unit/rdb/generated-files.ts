@@ -1,5 +1,5 @@
 // Generates RDB files with every encoding of strings, lists, sets, hashes and sorted sets.
-import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
+import { MemoryFile } from "../../../src/backup/rdb/memory-file.ts";
 import { ListpackWriter } from "../../../src/rdb/listpack-writer.ts";
 import { RdbOutput } from "../../../src/rdb/rdb-output.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";

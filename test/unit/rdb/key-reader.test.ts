@@ -1,13 +1,13 @@
 // Compares rdb.wasm with the host's reader, on valid and on damaged files.
 import { expect, it } from "vitest";
+import { readLoggedCommands } from "../../../src/backup/aof/logged-commands.ts";
+import { commandsOf } from "../../../src/backup/rdb/commands-of.ts";
+import { KeyReader, type KeyReaderOptions } from "../../../src/backup/rdb/key-reader.ts";
+import { lookThrough } from "../../../src/backup/rdb/look-through.ts";
+import { Scale } from "../../../src/backup/scale.ts";
 import { keySlot } from "../../../src/base/key-slot.ts";
 import { latin1 } from "../../../src/base/latin1.ts";
-import { readLoggedCommands } from "../../../src/migration/aof/logged-commands.ts";
-import { commandsOf } from "../../../src/migration/rdb/commands-of.ts";
-import { KeyReader, type KeyReaderOptions } from "../../../src/migration/rdb/key-reader.ts";
-import { lookThrough } from "../../../src/migration/rdb/look-through.ts";
 import { DeferredExpiry } from "../../../src/migration/replication/deferred-expiry.ts";
-import { Scale } from "../../../src/migration/scale.ts";
 import { type Command, nameOf } from "../../../src/native-snapshot/commands/read-commands.ts";
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 import { RdbError } from "../../../src/rdb/rdb-error.ts";

@@ -1,11 +1,11 @@
 // Tests the commands that import a long stream or string, and the advice for data that does not fit.
 import { expect, it } from "vitest";
+import { restoreNote } from "../../../src/backup/rdb/fit-memory.ts";
+import { dividedCommandsOf } from "../../../src/backup/rdb/long-values.ts";
+import { MemoryFile } from "../../../src/backup/rdb/memory-file.ts";
+import { NodeConnection } from "../../../src/backup/rdb/node-connection.ts";
 import { latin1 } from "../../../src/base/latin1.ts";
 import { digestNow } from "../../../src/digest/stored-digest.ts";
-import { restoreNote } from "../../../src/migration/rdb/fit-memory.ts";
-import { dividedCommandsOf } from "../../../src/migration/rdb/long-values.ts";
-import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
-import { NodeConnection } from "../../../src/migration/rdb/node-connection.ts";
 import { lackOfMemory } from "../../../src/native-snapshot/free-memory.ts";
 import { redisValues } from "../../../src/rdb/redis-values.ts";
 import { pageCapacity } from "../../../src/store/capacity.ts";

@@ -1,7 +1,7 @@
 // Tests the messages of the connection that imports and exports use.
 import { expect, it } from "vitest";
-import { Progress } from "../../../src/migration/progress.ts";
-import { NodeConnection } from "../../../src/migration/rdb/node-connection.ts";
+import { Progress } from "../../../src/backup/progress.ts";
+import { NodeConnection } from "../../../src/backup/rdb/node-connection.ts";
 
 it.each(["the node", "the staging node", "10.0.0.1:6379"])(
   "names %s once when the connection fails",

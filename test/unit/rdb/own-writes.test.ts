@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
+import { watchOtherClients } from "../../../src/backup/rdb/other-clients.ts";
+import { StampRules } from "../../../src/backup/rdb/own-writes.ts";
 import type { StoredDigest } from "../../../src/digest/key-digest.ts";
-import { watchOtherClients } from "../../../src/migration/rdb/other-clients.ts";
-import { StampRules } from "../../../src/migration/rdb/own-writes.ts";
 
 const at = (stamp: number, more: Partial<StoredDigest> = {}): StoredDigest => ({
   ...{ digest: 1n, expiry: 0n, fieldExpiry: 0, node: 0 },

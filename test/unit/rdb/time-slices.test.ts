@@ -1,9 +1,9 @@
 // Each step of an import pauses according to the clock, however few bytes it has handled.
 import { afterEach, expect, it, vi } from "vitest";
-import { lookThrough } from "../../../src/migration/rdb/look-through.ts";
-import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
-import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
-import { writeKeys } from "../../../src/migration/rdb/write-keys.ts";
+import { lookThrough } from "../../../src/backup/rdb/look-through.ts";
+import { MemoryFile } from "../../../src/backup/rdb/memory-file.ts";
+import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
+import { writeKeys } from "../../../src/backup/rdb/write-keys.ts";
 import { RdbOutput } from "../../../src/rdb/rdb-output.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";
 import { loadRdbModule } from "../../../src/runtime/node/wasm/rdb.ts";

@@ -1,9 +1,9 @@
 /** Compares the encoder in rdb.wasm with the host's encoder and reader, on generated values. */
 import { describe, expect, it } from "vitest";
+import { MemoryFile } from "../../../src/backup/rdb/memory-file.ts";
+import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
-import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
-import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 import { withBatches } from "../../../src/rdb/dump-batches.ts";
 import { sealPayload } from "../../../src/rdb/payload.ts";

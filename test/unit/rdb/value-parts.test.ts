@@ -1,14 +1,14 @@
 // Tests DUMPPART, and the reader that turns its parts into a key of an RDB file.
 import { createHash } from "node:crypto";
 import { describe, expect, it } from "vitest";
+import { KeyTally } from "../../../src/backup/rdb/key-tally.ts";
+import { MemoryFile } from "../../../src/backup/rdb/memory-file.ts";
+import { PartReader } from "../../../src/backup/rdb/part-reader.ts";
+import { PartWriter } from "../../../src/backup/rdb/part-writer.ts";
+import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
 import { latin1 } from "../../../src/base/latin1.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
 import { digestNow } from "../../../src/digest/stored-digest.ts";
-import { KeyTally } from "../../../src/migration/rdb/key-tally.ts";
-import { MemoryFile } from "../../../src/migration/rdb/memory-file.ts";
-import { PartReader } from "../../../src/migration/rdb/part-reader.ts";
-import { PartWriter } from "../../../src/migration/rdb/part-writer.ts";
-import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 import { withBatches } from "../../../src/rdb/dump-batches.ts";
 import { sealPayload } from "../../../src/rdb/payload.ts";

@@ -1,9 +1,9 @@
 // Applies the changes of a large key to its copy on the target.
 
+import { MigrationError } from "../../../backup/migration-errors.ts";
 import type { RespValue } from "../../../codec/resp-value.ts";
 import type { Words } from "../../../native-snapshot/commands/command-words.ts";
 import { numberOf } from "../../../native-snapshot/commands/reply-values.ts";
-import { MigrationError } from "../../replication/errors.ts";
 import { type SideConnection, Unavailable } from "../side-connection.ts";
 import type { Patch } from "./journals.ts";
 import { type PatchedKey, PatchFailed } from "./patcher.ts";

@@ -1,13 +1,13 @@
 // Keeps a target equal to a Redis Cluster, with one follower for each shard (shard.ts).
 
+import { reasonOf, UnsafeCutover } from "../../../backup/migration-errors.ts";
+import type { Progress } from "../../../backup/progress.ts";
+import { loadFunctions } from "../../../backup/rdb/import-checked.ts";
+import { NoAnswerError, type NodeConnection } from "../../../backup/rdb/node-connection.ts";
+import { clear } from "../../../backup/rdb/node-data.ts";
 import type { Codec } from "../../../codec/codec.ts";
 import { RdbError } from "../../../rdb/rdb-error.ts";
 import { performance, sleep } from "../../../runtime/node/real-time.ts";
-import type { Progress } from "../../progress.ts";
-import { loadFunctions } from "../../rdb/import-checked.ts";
-import { NoAnswerError, type NodeConnection } from "../../rdb/node-connection.ts";
-import { clear } from "../../rdb/node-data.ts";
-import { reasonOf, UnsafeCutover } from "../errors.ts";
 import type { Follower, Target } from "../follower.ts";
 import { Recovery } from "../recovery.ts";
 import type { Source } from "../source-connection.ts";

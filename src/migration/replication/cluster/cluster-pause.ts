@@ -1,7 +1,7 @@
 // Pauses writes on all primaries of a Redis Cluster during a cut-over.
 
+import { UnsafeCutover } from "../../../backup/migration-errors.ts";
 import type { Codec } from "../../../codec/codec.ts";
-import { UnsafeCutover } from "../errors.ts";
 import type { Source } from "../source-connection.ts";
 import { type Pause, type Position, SourcePause } from "../source-pause.ts";
 import { type ClusterPrimary, readLayout, sourceFor } from "./layout.ts";

@@ -1,8 +1,8 @@
 // Discovers the primaries of a Redis Cluster, and polls for failovers and moved slots.
 
+import { MigrationError, SourceError } from "../../../backup/migration-errors.ts";
 import type { Codec } from "../../../codec/codec.ts";
 import { performance, sleep } from "../../../runtime/node/real-time.ts";
-import { MigrationError, SourceError } from "../errors.ts";
 import { type Source, SourceConnection } from "../source-connection.ts";
 import { type Layout, readLayout, sourceFor, unusablePrimary } from "./layout.ts";
 

@@ -1,9 +1,9 @@
 // Reads which primary of a Redis Cluster serves which hash slots, from CLUSTER NODES.
 
 import { isIP } from "node:net";
+import { SourceError } from "../../../backup/migration-errors.ts";
 import { formatHostPort, type HostPort } from "../../../base/host-port.ts";
 import { SLOTS } from "../../../base/key-slot.ts";
-import { SourceError } from "../errors.ts";
 import type { Source, SourceConnection } from "../source-connection.ts";
 
 export interface ClusterNode {

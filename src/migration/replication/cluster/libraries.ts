@@ -1,12 +1,12 @@
 // Tracks the function libraries of each primary. A Redis Cluster does not replicate them between
 // its primaries, whereas the target has one set for all keys.
 
+import { keyword } from "../../../backup/aof/rewrite.ts";
+import { MigrationError, UnsafeCutover } from "../../../backup/migration-errors.ts";
 import { sameBytes } from "../../../base/same-bytes.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
 import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
 import { readFunctions } from "../../../rdb/functions.ts";
-import { keyword } from "../../aof/rewrite.ts";
-import { MigrationError, UnsafeCutover } from "../errors.ts";
 
 export class Libraries {
   /** The code of each library, by name. */

@@ -4,19 +4,19 @@
 // at its new primary are ignored, and the deletions at its old primary are applied. The slot is
 // complete again when cluster-follower.ts has copied the shards whose slots have changed.
 
+import { shown } from "../../../backup/aof/replay.ts";
+import { keyword } from "../../../backup/aof/rewrite.ts";
+import { indexChangeOf } from "../../../backup/aof/search-commands.ts";
+import { MigrationError } from "../../../backup/migration-errors.ts";
+import { MARKER_KEY } from "../../../backup/migration-marker.ts";
+import { Progress } from "../../../backup/progress.ts";
+import type { NodeConnection } from "../../../backup/rdb/node-connection.ts";
+import { deleteKeys } from "../../../backup/rdb/node-data.ts";
 import { keySlot, SLOTS } from "../../../base/key-slot.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import { type Command, selected } from "../../../native-snapshot/commands/read-commands.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
-import { shown } from "../../aof/replay.ts";
-import { keyword } from "../../aof/rewrite.ts";
-import { indexChangeOf } from "../../aof/search-commands.ts";
-import { Progress } from "../../progress.ts";
-import type { NodeConnection } from "../../rdb/node-connection.ts";
-import { deleteKeys } from "../../rdb/node-data.ts";
-import { MigrationError } from "../errors.ts";
 import { Follower, type Part, type Target, type TargetWork } from "../follower.ts";
-import { MARKER_KEY } from "../marker.ts";
 import type { Source } from "../source-connection.ts";
 import type { LinkParts } from "../source-link.ts";
 import { type ClusterPrimary, sourceFor } from "./layout.ts";

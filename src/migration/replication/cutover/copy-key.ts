@@ -1,6 +1,9 @@
 // Copies one key, or some fields, from the paused source to the target, with ordinary commands. It
 // uses the connections of the comparison, so it works however the first copy was made.
 
+import { weightOf } from "../../../backup/rdb/commands-of.ts";
+import { dividedCommandsOf } from "../../../backup/rdb/long-values.ts";
+import { MemoryFile } from "../../../backup/rdb/memory-file.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
 import { words } from "../../../native-snapshot/commands/command-words.ts";
 import { expiringField } from "../../../native-snapshot/commands/key-commands.ts";
@@ -18,9 +21,6 @@ import { RdbError } from "../../../rdb/rdb-error.ts";
 import { RdbInput } from "../../../rdb/rdb-input.ts";
 import type { Sides } from "../../compare/read-both.ts";
 import { CompareError, type Server } from "../../compare/server.ts";
-import { weightOf } from "../../rdb/commands-of.ts";
-import { dividedCommandsOf } from "../../rdb/long-values.ts";
-import { MemoryFile } from "../../rdb/memory-file.ts";
 import { GONE } from "./field-times.ts";
 
 /** Shifts the expiry time in a command for the target. `name` is in lower case. */

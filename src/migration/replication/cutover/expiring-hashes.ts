@@ -5,6 +5,10 @@
 // applied in time. That matters only for a write that depends on the old field. These fields are
 // *doubted*, and the cut-over copies them again in its pause.
 
+import { keyword } from "../../../backup/aof/rewrite.ts";
+import { UnknownOutcome } from "../../../backup/migration-errors.ts";
+import type { NodeConnection } from "../../../backup/rdb/node-connection.ts";
+import { readClocks } from "../../../backup/rdb/target-clock.ts";
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
 import { CLOCK_SLACK_MS } from "../../../digest/difference-rules.ts";
@@ -12,10 +16,6 @@ import type { Command } from "../../../native-snapshot/commands/read-commands.ts
 import { bytesOf, itemsOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
 import { performance } from "../../../runtime/node/real-time.ts";
 import { MAX_DATABASES } from "../../../store/kernel/kernel.ts";
-import { keyword } from "../../aof/rewrite.ts";
-import type { NodeConnection } from "../../rdb/node-connection.ts";
-import { readClocks } from "../../rdb/target-clock.ts";
-import { UnknownOutcome } from "../errors.ts";
 import { positionOfTime, SHIFT_MS, shifted, unshifted } from "../expiry-shift.ts";
 import {
   convertFieldTimes,

@@ -1,10 +1,10 @@
 // Reads and changes the expiry times of hash fields on the target of a migration.
 
+import type { NodeConnection } from "../../../backup/rdb/node-connection.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
 import { decodeDigest } from "../../../digest/key-digest.ts";
 import { expiringFields } from "../../../native-snapshot/commands/key-commands.ts";
 import { bytesOf, itemsOf, numberOf } from "../../../native-snapshot/commands/reply-values.ts";
-import type { NodeConnection } from "../../rdb/node-connection.ts";
 
 /** The reply of HPEXPIRETIME for a field that does not exist. */
 export const GONE = -2;

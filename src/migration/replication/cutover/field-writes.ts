@@ -1,8 +1,8 @@
 // Finds the hash fields that a command of the replication stream writes.
 
+import { keyword } from "../../../backup/aof/rewrite.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
-import { keyword } from "../../aof/rewrite.ts";
 
 /**
  * - replaces: the result does not depend on the old field.

@@ -1,6 +1,7 @@
 // Compares the open keys while the source is paused, and copies the few that differ again. No client
 // can write meanwhile, so only expiry explains a difference.
 
+import { UnsafeCutover } from "../../../backup/migration-errors.ts";
 import type { Difference } from "../../../digest/verification.ts";
 import { performance } from "../../../runtime/node/real-time.ts";
 import type { Mismatch } from "../../compare/findings.ts";
@@ -8,7 +9,6 @@ import { mismatchOf, type Reading, verdictOf } from "../../compare/key-state.ts"
 import { readBoth, type Sides } from "../../compare/read-both.ts";
 import { CompareError } from "../../compare/server.ts";
 import type { DeferredExpiry } from "../deferred-expiry.ts";
-import { UnsafeCutover } from "../errors.ts";
 import { copyKey, type Defer } from "./copy-key.ts";
 import { findLarge } from "./large-keys.ts";
 import type { OpenReason } from "./open-keys.ts";

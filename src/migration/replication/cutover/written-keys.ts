@@ -1,9 +1,9 @@
 // Finds the keys and databases that a command of the replication stream changes.
 
+import { keyword } from "../../../backup/aof/rewrite.ts";
 import type { Command } from "../../../native-snapshot/commands/read-commands.ts";
 import { nodeCommands } from "../../../runtime/node/all-commands.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
-import { keyword } from "../../aof/rewrite.ts";
 
 export interface WriteListener {
   noteKey(database: number, key: Uint8Array): void;

@@ -48,7 +48,7 @@ export async function startHome(
   onAbort(signal, cancel);
   try {
     if (files !== undefined) {
-      const { importIntoHome } = await import("../../../migration/import-into-home.ts");
+      const { importIntoHome } = await import("../../../backup/import-into-home.ts");
       await importIntoHome(link, { files, settings, log, signal });
     }
     signal?.throwIfAborted();

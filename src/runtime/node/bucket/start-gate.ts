@@ -7,13 +7,14 @@
  *   a restore   the leader imports the data
  *   any other   the cluster waits, and names the command that restores the data
  */
+
+import type { ImportCache } from "../../../backup/import-restored.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import { notABackup, timeText, unfinishedRestore } from "../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../bucket/format.ts";
 import { readHead } from "../../../bucket/head.ts";
 import { isUnfinishedRestore } from "../../../bucket/restore.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import type { ImportCache } from "../../../migration/import-restored.ts";
 import type { StrictKeyspace } from "../../../strict/keyspace.ts";
 import { datasetIdOf } from "../../../strict/machine/archive-source.ts";
 import { beginningOf, currentBeginning, markUsed } from "../../../strict/machine/import-marker.ts";
@@ -220,7 +221,7 @@ export class StartGate extends ClientGate {
       state.setLoading(state.loading);
     };
     try {
-      const { importRestored } = await import("../../../migration/import-restored.ts");
+      const { importRestored } = await import("../../../backup/import-restored.ts");
       const [{ signal }, cache] = [this.#stop, this.#cache];
       await importRestored({ link: this.#link, served, dataset, head, signal, cache, admit });
     } catch (cause) {

@@ -3,7 +3,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { FoundFiles } from "../../../migration/find.ts";
+import type { FoundFiles } from "../../../backup/find.ts";
 import { removeSync, renameSync } from "../files/busy-files.ts";
 import { isPresent } from "../files/file-errors.ts";
 import { DiskFolder } from "./disk-folder.ts";

@@ -262,7 +262,7 @@ export class ClusterSource implements Source {
   async #watchRdbFile(pilot: Autopilot<HostingNode>, folder: string): Promise<void> {
     const { redisFiles: files, log } = this.#options;
     if (files === undefined) return;
-    const { watchStandby } = await import("../../../migration/save/stale-files.ts");
+    const { watchStandby } = await import("../../../backup/save/stale-files.ts");
     const update = watchStandby({ files, folder, isMember: true }, log);
     pilot.onChange(() => {
       if (this.#isClosed || pilot.owners.length === 0) return;

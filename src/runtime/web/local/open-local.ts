@@ -48,7 +48,7 @@ export async function openLocal(options: LocalOptions = {}): Promise<unknown> {
       ? accessTo(await start(FEATURES))
       : await (await loadShared()).openShared(name, FEATURES, start);
   const loadTransfer = async () =>
-    (await import("../../../migration/local/transfer.ts")).rdbTransfer(name !== undefined);
+    (await import("../../../backup/local/transfer.ts")).rdbTransfer(name !== undefined);
   return new LocalDatabase({ runtime, codec: loadClientCodec(), access, loadTransfer, as });
 }
 

@@ -1,9 +1,9 @@
 // Tests the rules of TableArchive and TableLoader one at a time, on whole nodes in virtual time.
 import { describe, expect, it } from "vitest";
+import { StagingNode } from "../../../../src/backup/aof/staging-node.ts";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { frameBytes } from "../../../../src/bucket/format.ts";
 import { archiveOfLoaded } from "../../../../src/bucket/table/table-loader.ts";
-import { StagingNode } from "../../../../src/migration/aof/staging-node.ts";
 import { TYPE } from "../../../../src/rdb/value-types.ts";
 import { loadCodec } from "../../../../src/runtime/node/codec.ts";
 import { archiveOf, commandsFor } from "../../../../src/server/archived-values.ts";

@@ -1,7 +1,7 @@
 // Tests the warning after the export of a full Durable Object.
 import { expect, it } from "vitest";
-import { restoreNote } from "../../../../src/migration/rdb/fit-memory.ts";
-import { NodeConnection } from "../../../../src/migration/rdb/node-connection.ts";
+import { restoreNote } from "../../../../src/backup/rdb/fit-memory.ts";
+import { NodeConnection } from "../../../../src/backup/rdb/node-connection.ts";
 
 it.each([
   ["a standalone object", "0", "needs more shards or a higher ceilingBytes"],

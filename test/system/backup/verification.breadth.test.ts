@@ -4,11 +4,17 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { startInProcess } from "../cluster/in-process.ts";
 import { places } from "../cluster-harness.ts";
+import { relayTo, replacingOnce } from "../migration/relay.ts";
+import {
+  connect,
+  exportFrom,
+  importInto,
+  runLines,
+  startStandalone,
+} from "../migration/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { SHARDED } from "../shards/sharded-cluster.ts";
 import { until } from "../until.ts";
-import { relayTo, replacingOnce } from "./relay.ts";
-import { connect, exportFrom, importInto, runLines, startStandalone } from "./servers.ts";
 
 it.each([
   ["a ring of six", []],

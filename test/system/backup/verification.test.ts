@@ -6,25 +6,21 @@ import { createConnection } from "node:net";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { ExportFile } from "../../../src/backup/rdb/export-file.ts";
+import { KeyReader } from "../../../src/backup/rdb/key-reader.ts";
+import { NodeConnection } from "../../../src/backup/rdb/node-connection.ts";
+import { Outages } from "../../../src/backup/rdb/outage.ts";
+import { StampRules } from "../../../src/backup/rdb/own-writes.ts";
+import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
+import { SealCheck } from "../../../src/backup/rdb/seal-check.ts";
+import { Spool } from "../../../src/backup/save/spool.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
 import { decodeDigest } from "../../../src/digest/key-digest.ts";
-import { ExportFile } from "../../../src/migration/rdb/export-file.ts";
-import { KeyReader } from "../../../src/migration/rdb/key-reader.ts";
-import { NodeConnection } from "../../../src/migration/rdb/node-connection.ts";
-import { Outages } from "../../../src/migration/rdb/outage.ts";
-import { StampRules } from "../../../src/migration/rdb/own-writes.ts";
-import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
-import { SealCheck } from "../../../src/migration/rdb/seal-check.ts";
-import { Spool } from "../../../src/migration/save/spool.ts";
 import { itemsOf } from "../../../src/native-snapshot/commands/reply-values.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
 import { breadth } from "../../breadth.ts";
 import { allCommands, LATER } from "../../unit/digest/values.ts";
-import { useMode } from "../modes.ts";
-import { freePort } from "../other-servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { type Interference, relayTo, replacingOnce } from "./relay.ts";
+import { type Interference, relayTo, replacingOnce } from "../migration/relay.ts";
 import {
   type Endpoint,
   exportFrom,
@@ -33,7 +29,11 @@ import {
   runLines,
   startServer,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { useMode } from "../modes.ts";
+import { freePort } from "../other-servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 const newPath = () => join(temporaryFolder(), "dump.rdb");
 const endpointOf = (client: Redis): Endpoint => ({ port: client.options.port!, client });

@@ -4,15 +4,22 @@ import { readdirSync, readFileSync } from "node:fs";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Progress } from "../../../src/backup/progress.ts";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import { ProgressLines } from "../../../src/cli/snapshot/progress.ts";
 import { snapshot } from "../../../src/cli/snapshot/snapshot.ts";
-import { Progress } from "../../../src/migration/progress.ts";
 import { places, startCluster } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
+import { contentsOf } from "../migration/contents.ts";
+import {
+  connect,
+  exportFrom,
+  HOST,
+  runLines,
+  runSnapshot,
+  startStandalone,
+} from "../migration/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
-import { contentsOf } from "./contents.ts";
-import { connect, exportFrom, HOST, runLines, runSnapshot, startStandalone } from "./servers.ts";
 
 /** Runs `ringlet snapshot` in this process. Returns its summary, and what a terminal receives. */
 async function onTerminal(args: string[], onWrite = (_text: string) => {}) {

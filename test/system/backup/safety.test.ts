@@ -4,9 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
   type Endpoint,
@@ -19,7 +17,9 @@ import {
   runSnapshotWith,
   startServer,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 function fileOf(name: string, data: string): string {
   const path = join(temporaryFolder(), name);

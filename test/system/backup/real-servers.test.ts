@@ -5,9 +5,7 @@ import { describe, expect, it, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { send } from "../cluster-ports/sentinel-client.ts";
 import { runRinglet, startNode } from "../harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   type Endpoint,
   exportFrom,
@@ -17,8 +15,10 @@ import {
   type ServerName,
   startServer,
   startStandalone,
-} from "./servers.ts";
-import { SHORT_MS, Workload } from "./workload.ts";
+} from "../migration/servers.ts";
+import { SHORT_MS, Workload } from "../migration/workload.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const SEEDS = Array.from({ length: breadth(1, 3) }, (_, index) => index + 1);

@@ -8,12 +8,12 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { runRinglet, startNode } from "../harness.ts";
+import { DIVISIONS, KEYS, startDivided } from "../migration/divided-cluster.ts";
+import { connect, HOST, runLines, startStandalone } from "../migration/servers.ts";
 import { freePort } from "../other-servers.ts";
 import { requireProgram } from "../programs.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
-import { DIVISIONS, KEYS, startDivided } from "./divided-cluster.ts";
-import { connect, HOST, runLines, startStandalone } from "./servers.ts";
 
 const IN_MEMORY = ["--appendonly", "no", "--save", ""];
 const keysIn = async (dir: string) =>

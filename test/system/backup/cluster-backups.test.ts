@@ -6,10 +6,10 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { startMachine } from "../members/machine.ts";
+import { connect, HOST, runLines, startStandalone } from "../migration/servers.ts";
 import { requireProgram } from "../programs.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
-import { connect, HOST, runLines, startStandalone } from "./servers.ts";
 
 const { createNode, joinCluster }: typeof import("../../../src/runtime/node/exports.ts") =
   await import(join(import.meta.dirname, "../../../dist/lib/node.js"));

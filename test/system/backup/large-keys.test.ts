@@ -5,9 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { startInProcess } from "../cluster/in-process.ts";
 import { type Place, places } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
   type Endpoint,
@@ -16,7 +14,9 @@ import {
   runLines,
   startServer,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 /** A reply from another member then has at most 1 MiB. */
 const LIMITS = ["--max-frame", "2mb", "--proto-max-bulk-len", "1mb"];

@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Redis } from "ioredis";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { ValueReader } from "../../../src/migration/rdb/value-reader.ts";
+import { ValueReader } from "../../../src/backup/rdb/value-reader.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
 import { Database } from "../../../src/store/database.ts";
 import { LATER } from "../../unit/digest/values.ts";
+import { relayTo } from "../migration/relay.ts";
+import { type Endpoint, exportFrom, runLines, startStandalone } from "../migration/servers.ts";
 import { useMode } from "../modes.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
-import { relayTo } from "./relay.ts";
-import { type Endpoint, exportFrom, runLines, startStandalone } from "./servers.ts";
 
 const newPath = () => join(temporaryFolder(), "dump.rdb");
 const KEYS = ["SET victim 1", `SET lease 1 PXAT ${LATER}`, `SET other 1 PXAT ${LATER}`];

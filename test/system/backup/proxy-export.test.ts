@@ -4,11 +4,11 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, type TestContext, vi } from "vitest";
-import { NodeConnection } from "../../../src/migration/rdb/node-connection.ts";
-import { RdbWriter } from "../../../src/migration/rdb/rdb-writer.ts";
+import { NodeConnection } from "../../../src/backup/rdb/node-connection.ts";
+import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
+import { relayTo, replacingOnce } from "../migration/relay.ts";
+import { exportFrom, HOST, runLines, startServer, startStandalone } from "../migration/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
-import { relayTo, replacingOnce } from "./relay.ts";
-import { exportFrom, HOST, runLines, startServer, startStandalone } from "./servers.ts";
 
 const MIB = 1024 * 1024;
 const EXPIRY = "4000000000123";

@@ -1,13 +1,13 @@
 // The key that marks a target as incomplete. It is a hash in database 0, so every member sees it,
 // and it outlives the process that wrote it.
 
-import { type RespValue, stringOf } from "../../codec/resp-value.ts";
-import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
-import { RdbError } from "../../rdb/rdb-error.ts";
-import { clearTimeout, setTimeout, sleep } from "../../runtime/node/real-time.ts";
-import type { NodeConnection } from "../rdb/node-connection.ts";
-import { clear } from "../rdb/node-data.ts";
-import { MigrationError } from "./errors.ts";
+import { type RespValue, stringOf } from "../codec/resp-value.ts";
+import { itemsOf } from "../native-snapshot/commands/reply-values.ts";
+import { RdbError } from "../rdb/rdb-error.ts";
+import { clearTimeout, setTimeout, sleep } from "../runtime/node/real-time.ts";
+import { MigrationError } from "./migration-errors.ts";
+import type { NodeConnection } from "./rdb/node-connection.ts";
+import { clear } from "./rdb/node-data.ts";
 
 export const MARKER_KEY = "ringlet:migration";
 export const USERS_NOTE = "ACL users and passwords are not migrated: create them on the target";

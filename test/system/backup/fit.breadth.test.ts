@@ -4,10 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { type StrictOptions, startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
   type Endpoint,
@@ -16,7 +13,10 @@ import {
   logOf,
   runSnapshot,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { type StrictOptions, startNodes } from "../strict/targets.ts";
+import { until } from "../until.ts";
 
 const QUORUM = { readConsistency: "dc_quorum", writeConsistency: "dc_safe_quorum" } as const;
 

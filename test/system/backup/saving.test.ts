@@ -15,16 +15,13 @@ import { createConnection } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished, type TestContext, vi } from "vitest";
-import { MARKER_KEY } from "../../../src/migration/replication/marker.ts";
-import { Spool } from "../../../src/migration/save/spool.ts";
+import { MARKER_KEY } from "../../../src/backup/migration-marker.ts";
+import { Spool } from "../../../src/backup/save/spool.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { DiskFolder } from "../../../src/runtime/node/disk/disk-folder.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { startMachine } from "../members/machine.ts";
-import { requireProgram } from "../programs.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
   type Endpoint,
@@ -35,7 +32,10 @@ import {
   runSnapshot,
   startServer,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { requireProgram } from "../programs.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 async function start(dir: string, options: CreateNodeOptions = {}) {
   const problems: string[] = [];

@@ -1,7 +1,7 @@
 // The errors of following a Redis or Valkey server.
 
-import { messageOf, RingletError } from "../../base/errors.ts";
-import { RdbError } from "../../rdb/rdb-error.ts";
+import { messageOf, RingletError } from "../base/errors.ts";
+import { RdbError } from "../rdb/rdb-error.ts";
 
 /** An error that stops a migration or a replica. docs/reference/snapshots.md lists the codes. */
 export class MigrationError extends RingletError {}

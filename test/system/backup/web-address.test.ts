@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { testDirectory } from "../certificates.ts";
-import { connect as clientOf, HOST, runSnapshot, runSnapshotWith } from "./servers.ts";
+import { connect as clientOf, HOST, runSnapshot, runSnapshotWith } from "../migration/servers.ts";
 
 async function start() {
   const node = await createNode({ listen: `${HOST}:0`, webListen: `${HOST}:0`, password: "pw" });

@@ -20,9 +20,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import type { RedisFiles } from "../../../src/runtime/node/redis-files-option.ts";
 import { breadth } from "../../breadth.ts";
 import { runRinglet, startNode } from "../harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
   exportFrom,
@@ -31,7 +29,9 @@ import {
   runLines,
   startServer,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const ALL_TYPES = [

@@ -6,9 +6,7 @@ import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { startInProcess } from "../cluster/in-process.ts";
 import { places } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
-import { contentsOf } from "./contents.ts";
+import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
   type Endpoint,
@@ -16,7 +14,9 @@ import {
   importInto,
   runLines,
   startStandalone,
-} from "./servers.ts";
+} from "../migration/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 
 const STRINGS = 3000;
 const EXPIRY = 4_000_000_000_123;
