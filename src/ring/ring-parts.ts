@@ -17,12 +17,12 @@ import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { RecordPages } from "./catch-up/copies.ts";
 import type { Votes } from "./membership/ballots.ts";
 import type { PersistedTopology } from "./membership/persisted.ts";
+import type { OldDirectory } from "./old-directories/decision.ts";
 import type { StoredFormat } from "./peers/format-switch.ts";
 import type { GuardedClock } from "./peers/guarded-clock.ts";
 import type { StorageKind } from "./peers/peer-admission.ts";
 import type { Placement } from "./placement/placement.ts";
 import type { RingPort } from "./ring-api.ts";
-import type { OldDirectory } from "./rollback/decision.ts";
 
 /** The dependencies of a ring member. */
 export interface RingParts {

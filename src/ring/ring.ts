@@ -29,6 +29,7 @@ import type { Gossip } from "./dynomite/gossip.ts";
 import type { Heartbeats } from "./dynomite/heartbeats.ts";
 import type { Hints } from "./hints/hints.ts";
 import type { TopologyKeeper } from "./membership/keeper.ts";
+import type { RollbackGuard } from "./old-directories/rollback-guard.ts";
 import type { GuardedClock } from "./peers/guarded-clock.ts";
 import type { DatacenterLag } from "./peers/lag-report.ts";
 import type { LongCommands } from "./peers/long-commands.ts";
@@ -58,7 +59,6 @@ import {
   type RingDriver,
 } from "./ring-assembly.ts";
 import { RingLife } from "./ring-life.ts";
-import type { RollbackGuard } from "./rollback/rollback-guard.ts";
 import type { RetryHandler } from "./turns.ts";
 
 export class Ring implements RingDriver {

@@ -11,7 +11,7 @@ import {
   keepSharedSettings,
   keepTopology,
 } from "../../src/ring/membership/persisted.ts";
-import { OwnMarks } from "../../src/ring/rollback/own-marks.ts";
+import { OwnMarks } from "../../src/ring/old-directories/own-marks.ts";
 import { nodeCommands } from "../../src/runtime/node/all-commands.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";

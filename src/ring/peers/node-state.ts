@@ -8,7 +8,7 @@ import { toHex } from "../../base/hex.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { FloorFrame } from "../../link/frame.ts";
-import { isMark, type Mark } from "../rollback/history.ts";
+import { isMark, type Mark } from "../old-directories/history.ts";
 import { floorsFromJson, floorsToJson } from "../stamps/floors.ts";
 import { readStamp } from "../stamps/stamp-text.ts";
 import { type ReportedLag, readLags } from "./lag-report.ts";

@@ -241,7 +241,7 @@ async function openLocked(
     },
     setAside: async (refillsSince) => {
       const { setOldFilesAside } = await import("./old-files.ts");
-      const rollback = await import("../../../ring/rollback/records.ts");
+      const rollback = await import("../../../ring/old-directories/records.ts");
       hasBegun = false;
       await persistence.sync();
       const aside = await setOldFilesAside(folder, refillsSince !== undefined).catch((cause) => {

@@ -7,8 +7,8 @@ import { latin1 } from "../../../../src/base/latin1.ts";
 import { type LogFields, SILENT } from "../../../../src/base/logger.ts";
 import { encodeRecord } from "../../../../src/gossip/member-record.ts";
 import { MemberTable, type OwnFacts } from "../../../../src/gossip/member-table.ts";
+import { predatesMarks } from "../../../../src/ring/old-directories/records.ts";
 import { PersistedRecords } from "../../../../src/ring/peers/persisted-records.ts";
-import { predatesMarks } from "../../../../src/ring/rollback/records.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
 import { AREA } from "../../../../src/store/persistence.ts";
 

@@ -26,7 +26,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "ring/placement/peer-list.ts":
     "--distribution --dyn-seeds --join --members --peers --rack --slices --tokens",
   "ring/report/health.ts": "--maxmemory",
-  "ring/rollback/decision.ts": "--accept-data-loss",
+  "ring/old-directories/decision.ts": "--accept-data-loss",
   "server/certificate-status.ts": "--",
   "server/commands/ringlet/group.ts": "--data",
   "server/commands/shutdown.ts": "--data",

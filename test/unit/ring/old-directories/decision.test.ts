@@ -5,7 +5,7 @@ import {
   MAJORITY_WAIT_MS,
   type OtherMember,
   type Situation,
-} from "../../../../src/ring/rollback/decision.ts";
+} from "../../../../src/ring/old-directories/decision.ts";
 
 const INTACT: OtherMember = { condition: "intact", hasData: true, aheadMs: 60_000 };
 

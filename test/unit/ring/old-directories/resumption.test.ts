@@ -1,6 +1,6 @@
 // Tests what a member on an old disk must not pass on when it returns to the cluster.
 import { expect, it } from "vitest";
-import { forgetOldTable } from "../../../../src/ring/rollback/records.ts";
+import { forgetOldTable } from "../../../../src/ring/old-directories/records.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
 import { AREA } from "../../../../src/store/persistence.ts";

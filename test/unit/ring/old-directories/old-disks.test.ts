@@ -1,7 +1,7 @@
 // Restores old disks in a simulated cluster that has a ring database (0) and a strict database (1).
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
-import { MAJORITY_WAIT_MS } from "../../../../src/ring/rollback/decision.ts";
+import { MAJORITY_WAIT_MS } from "../../../../src/ring/old-directories/decision.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { breadth } from "../../../breadth.ts";
 import { groupOf, SLOW_RAFT, strictRing } from "../membership/strict-ring.ts";
