@@ -141,7 +141,7 @@ export const REQUEST_KIND = {
   settings: 63,
   /** Runs a CLIENT command for `--one-server` (server/whole-server/cluster-links.ts). */
   clients: 80,
-  /** Reads the ACL users, and votes on changes to them (records/voted-record.ts). */
+  /** Reads the ACL users, and votes on changes to them (replicated-metadata/voted-record.ts). */
   users: 64,
   /** Asks a member to do its part in making a database strict (server/conversion/). */
   conversion: 73,

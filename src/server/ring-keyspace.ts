@@ -54,7 +54,7 @@ import {
   VotedRecord,
   type VotedRecordParts,
   type VotingRing,
-} from "../ring/records/voted-record.ts";
+} from "../ring/replicated-metadata/voted-record.ts";
 import type { MemberExtras, RingDescription } from "../ring/report/view.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";

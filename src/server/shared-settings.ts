@@ -16,7 +16,7 @@ import { SettingError, type Settings } from "../base/settings/settings.ts";
 import { broadcast, otherMembers } from "../ring/commands/broadcast.ts";
 import type { RingLinks } from "../ring/peers/ring-links.ts";
 import type { Member } from "../ring/placement/topology.ts";
-import { RecordSet } from "../ring/records/record-set.ts";
+import { RecordSet } from "../ring/replicated-metadata/record-set.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import { AREA, type Persistence } from "../store/persistence.ts";
 import type { Machine } from "./machine.ts";

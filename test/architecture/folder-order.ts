@@ -38,7 +38,7 @@ export const RING_ORDER: FolderOrder = {
     "membership",
     "commands",
     "growth",
-    "records",
+    "replicated-metadata",
     "all-keys",
     "server-interfaces.ts",
     "dynomite",

@@ -15,7 +15,7 @@ import { joinPair, splitPair } from "../../search/words/lists.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
 import { type WordEdit, WordLists } from "../../store/search/word-lists.ts";
-import type { NamedRecord, RecordSet } from "../records/record-set.ts";
+import type { NamedRecord, RecordSet } from "../replicated-metadata/record-set.ts";
 import { floorIn } from "../stamps/floors.ts";
 
 const NAME = /^(\d+) (word|list) (.*)$/s;

@@ -17,7 +17,7 @@ import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";
 import { waitMs } from "../quorum/speculative-retry.ts";
-import type { ReplicatedRecords } from "../records/replicated-records.ts";
+import type { ReplicatedRecords } from "../replicated-metadata/replicated-records.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import type { MemberParts } from "./search-ring.ts";
 

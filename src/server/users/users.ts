@@ -11,7 +11,7 @@ import { sameBytes } from "../../base/same-bytes.ts";
 import { UserFastRules } from "../../engine/permissions/fast-rules.ts";
 import { withImpliedDenials } from "../../engine/permissions/implied-denials.ts";
 import { UserPermissions } from "../../engine/permissions/user-permissions.ts";
-import type { StoredVote, VotedRecord } from "../../ring/records/voted-record.ts";
+import type { StoredVote, VotedRecord } from "../../ring/replicated-metadata/voted-record.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import { DEFAULT_USER, type User } from "../client-state.ts";
 import type { CommandHost } from "../session-command.ts";

@@ -144,7 +144,7 @@ export function storedRingFormat(disk: Disk): number {
 export interface RecordsContents {
   /** The ID of a durable transaction. A database that ends before it is damaged. */
   readonly transaction: number;
-  /** True if the database is a records file (records/file-persistence.ts) instead of LMDB. */
+  /** True if the database is a records file (records-file/file-persistence.ts) instead of LMDB. */
   readonly isFile?: boolean | undefined;
   /** The ID that the database must have stored. Releases up to 0.8.0 drop this field. */
   readonly directoryId?: string | undefined;

@@ -26,7 +26,7 @@ import type { Disk } from "../../../store/disk/disk.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
 import { knownTransaction, Manifest, readManifest } from "../../../store/disk/manifest.ts";
 import { AREA, type Persistence } from "../../../store/persistence.ts";
-import { RECORDS_FILE } from "../../../store/records/record-entries.ts";
+import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import { refuseLeftOut } from "../../../strict/left-out.ts";
 import { isOutOfDescriptors, isPresent, tooManyOpenFiles } from "../files/file-errors.ts";
 import { whyNot } from "../files/named-file.ts";

@@ -1,7 +1,7 @@
 /** Sets aside the files of a data directory that has gone back in time. */
 import { constants, copyFileSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { RECORDS_FILE } from "../../../store/records/record-entries.ts";
+import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import { renameSync } from "../files/busy-files.ts";
 import { DiskFolder } from "./disk-folder.ts";
 import { LMDB_FILE } from "./lmdb-persistence.ts";

@@ -12,8 +12,8 @@ import { DRAFT_END, persistedFiles, UNUSED_END } from "../../../store/disk/files
 import { recreateFile } from "../../../store/disk/leftovers.ts";
 import type { FoundManifest } from "../../../store/disk/manifest.ts";
 import type { Persistence } from "../../../store/persistence.ts";
-import { FilePersistence } from "../../../store/records/file-persistence.ts";
-import { RECORDS_FILE } from "../../../store/records/record-entries.ts";
+import { FilePersistence } from "../../../store/records-file/file-persistence.ts";
+import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import type { DiskFolder } from "./disk-folder.ts";
 import { LMDB_FILE } from "./lmdb-persistence.ts";

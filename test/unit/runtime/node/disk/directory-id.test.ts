@@ -11,7 +11,7 @@ import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
 import { Manifest } from "../../../../../src/store/disk/manifest.ts";
 import { AREA } from "../../../../../src/store/persistence.ts";
-import { FilePersistence } from "../../../../../src/store/records/file-persistence.ts";
+import { FilePersistence } from "../../../../../src/store/records-file/file-persistence.ts";
 
 const MEMBER = { cluster: { rack: "rack1", tokens: "0", listen: "127.0.0.1:0" } };
 

@@ -21,7 +21,7 @@ import { replaceFile } from "../../../../../src/runtime/node/files/replace-file.
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
 import { loadCodec } from "../../../../../src/runtime/node/wasm/whole-codec.ts";
 import { AREA } from "../../../../../src/store/persistence.ts";
-import { RECORDS_FILE } from "../../../../../src/store/records/record-entries.ts";
+import { RECORDS_FILE } from "../../../../../src/store/records-file/record-entries.ts";
 import { directorySyncs, RECORDS_SYNC, traceSyncs, traceSyncsAndRecords } from "./sync-trace.ts";
 
 const BYTES = Buffer.from("new");

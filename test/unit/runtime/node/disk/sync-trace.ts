@@ -9,7 +9,7 @@ import { setTimeout } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
 import type { Persistence } from "../../../../../src/store/persistence.ts";
-import { FilePersistence } from "../../../../../src/store/records/file-persistence.ts";
+import { FilePersistence } from "../../../../../src/store/records-file/file-persistence.ts";
 
 /** An asynchronous sync takes this much longer, so that a caller that does not wait overtakes it. */
 const SYNC_DELAY_MS = 10;

@@ -11,8 +11,8 @@ import type { Change, Persistence } from "../../../../src/store/persistence.ts";
 import {
   FilePersistence,
   type FilePersistenceParts,
-} from "../../../../src/store/records/file-persistence.ts";
-import { RECORDS_FILE } from "../../../../src/store/records/record-entries.ts";
+} from "../../../../src/store/records-file/file-persistence.ts";
+import { RECORDS_FILE } from "../../../../src/store/records-file/record-entries.ts";
 import { breadth } from "../../../breadth.ts";
 import { SEED } from "../../../seed.ts";
 import { persistenceContract } from "../persistence-contract.ts";

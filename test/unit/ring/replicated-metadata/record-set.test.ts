@@ -1,6 +1,6 @@
 /** Tests that replicated records converge in any order of delivery. */
 import { expect, it } from "vitest";
-import { RecordSet } from "../../../../src/ring/records/record-set.ts";
+import { RecordSet } from "../../../../src/ring/replicated-metadata/record-set.ts";
 
 const value = (text: string) => new TextEncoder().encode(text);
 
