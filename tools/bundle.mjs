@@ -51,7 +51,7 @@ const APART = {
   "workers-alone": "runtime/workers/standalone-object",
   "workers-member": "runtime/workers/member",
   "workers-regions": "runtime/workers/regions/regional-object",
-  machines: "node/groups",
+  machines: "node-lifecycle/groups",
   msgpack: "collections/codec/msgpack",
 };
 

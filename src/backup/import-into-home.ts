@@ -7,7 +7,7 @@ import { readRepairedHead } from "../bucket/ask-for-repair.ts";
 import { isImport } from "../bucket/format.ts";
 import { isUnfinishedRestore, writeRestored } from "../bucket/restore.ts";
 import { ServedNode } from "../doors/served-node.ts";
-import { RingletNode } from "../node/node.ts";
+import { RingletNode } from "../node-lifecycle/node.ts";
 import { nodeCommands, redisValues } from "../runtime/node/all-commands.ts";
 import type { BucketLink } from "../runtime/node/bucket/bucket-link.ts";
 import { localWord } from "../runtime/node/local-shell.ts";

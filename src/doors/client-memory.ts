@@ -2,7 +2,7 @@
 // it pauses long commands, delays large replies, refuses more state, and disconnects stalled clients.
 
 import { inNextTurn } from "../base/next-turn.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import type { ClientBudget } from "../server/clients.ts";
 import { isHidden, type OwnRole } from "../server/own-connections.ts";
 import { type ClientOutput, MANY_REPLY_BYTES } from "./client-output.ts";

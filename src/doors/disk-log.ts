@@ -1,6 +1,6 @@
 // Logs when a node is low on disk space, and when it has enough again.
 
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { diskWarning } from "../server/disk-use.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
 

@@ -3,7 +3,7 @@
  * Cluster and Sentinel clients find the members that take over. It serves all clients meanwhile.
  */
 import { sleep } from "../base/sleep.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { standingsOf } from "../server/clustering/standings.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
 

@@ -10,7 +10,7 @@ import {
 } from "../gossip/member-condition.ts";
 import { MAX_RECORD_BYTES } from "../gossip/member-record.ts";
 import type { GroupMember, GroupStatus } from "../group/status/status.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";

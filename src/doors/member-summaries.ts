@@ -2,7 +2,7 @@
 
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { DescribedGroupMember } from "../group/status/described-group.ts";
-import type { ClientActivity } from "../node/snapshot-parts.ts";
+import type { ClientActivity } from "../node-lifecycle/snapshot-parts.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import { type Writers, writersOf } from "../server/commands/ringlet/activity.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";

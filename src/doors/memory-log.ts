@@ -1,6 +1,6 @@
 // Logs when a node is nearly full, when it runs out of memory, and when it has free memory again.
 
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
 import {
   limitText,

@@ -7,7 +7,7 @@ import type { SettingValues } from "../base/settings/setting-table.ts";
 import { RINGLET_VERSION } from "../base/version.ts";
 import { commands } from "../commands/commands.ts";
 import { ServedNode } from "../doors/served-node.ts";
-import { type NodeParts, RingletNode } from "../node/node.ts";
+import { type NodeParts, RingletNode } from "../node-lifecycle/node.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { EMBEDDED_ADDRESS } from "../transport/embedded-address.ts";

@@ -1,5 +1,5 @@
 /** Adapts the eviction of a region to reads and writes that run in other regions. */
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { oldestOf } from "../ring/catch-up/oldest.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { Ledger } from "./ledger.ts";

@@ -15,7 +15,7 @@ import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { sleep } from "../base/sleep.ts";
 import type { LinkSession } from "../link/link.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { PATIENT_MS } from "../ring/catch-up/catch-up-driver.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";

@@ -2,7 +2,7 @@
 
 import { FRAME_AT } from "../base/layouts/frames.ts";
 import { FRAME, frameLength, view } from "../link/frame.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { after, nodeOf, stampFrom, timeOf } from "../store/replication/stamp.ts";
 
 /** The offsets of the stamp and of its node in WRITE and FLOOR frames. */

@@ -9,7 +9,7 @@
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { latin1 } from "../base/latin1.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import { REQUEST_KIND } from "../ring/ring-api.ts";
 import { type ListedKey, listedKeys } from "../store/listed-keys.ts";

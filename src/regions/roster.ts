@@ -3,7 +3,7 @@
  * starts these changes, so regions that run different versions of the lists cannot conflict.
  */
 import { messageOf } from "../base/errors.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { refused } from "../ring/membership/edits.ts";
 import type { Member } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";

@@ -5,7 +5,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import type { GroupStatus } from "../group/status/status.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import { placeName } from "../ring/placement/member.ts";
 import { DIRECTORY_LOST } from "../store/disk/disk.ts";
 import type { StrictMember } from "../strict/member.ts";

@@ -11,7 +11,7 @@ import { GroupDefinition } from "../group/definition.ts";
 import { OwnLinks } from "../group/links/own-links.ts";
 import { requireVoters, whoNow } from "../group/membership/who.ts";
 import { isSoleFounder } from "../group/storage/persisted-group.ts";
-import type { RingletNode } from "../node/node.ts";
+import type { RingletNode } from "../node-lifecycle/node.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Disk } from "../store/disk/disk.ts";

@@ -5,7 +5,7 @@ import type { HostPort } from "../base/host-port.ts";
 import { SILENT } from "../base/logger.ts";
 import { parseSetting } from "../base/settings/settings.ts";
 import { ServedNode } from "../doors/served-node.ts";
-import { RingletNode } from "../node/node.ts";
+import { RingletNode } from "../node-lifecycle/node.ts";
 import { PROCESS_FACTS } from "../runtime/node/process-facts.ts";
 import { loadTypes } from "../runtime/node/wasm/types-kernel.ts";
 import type { Access } from "../server/access.ts";

@@ -24,7 +24,7 @@ export const LAYERS = [
   "ring",
   "collections",
   "client",
-  "node",
+  "node-lifecycle",
   "edge",
   "offline",
   "scripts",

@@ -36,13 +36,13 @@ const OF_CHECKERS: Record<string, Control> = {
   },
   "a starting member trusts its clock": {
     actions: [],
-    change: { file: "node/node.ts", from: "member?.doubtsClock", to: "false" },
+    change: { file: "node-lifecycle/node.ts", from: "member?.doubtsClock", to: "false" },
     finding: /^expiry: .*gone before its true expiry/,
   },
   "moved members do not search the peer list": {
     actions: ["move-all"],
     change: {
-      file: "node/start/moved-directory.ts",
+      file: "node-lifecycle/start/moved-directory.ts",
       from: "addresses: listed,",
       to: "addresses: [],",
     },
@@ -56,7 +56,7 @@ const OF_ACTIONS: Record<string, Control> = {
     change: [
       { file: "link/admission.ts", from: "mayRunTogether(present.peer, facts)", to: "false" },
       {
-        file: "node/start/moved-directory.ts",
+        file: "node-lifecycle/start/moved-directory.ts",
         from: "if (before === undefined) return",
         to: "return",
       },

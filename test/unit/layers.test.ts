@@ -205,8 +205,11 @@ describe("a source that breaks a rule is reported:", () => {
     ],
     [
       "a re-export from a layer below",
-      { "node/a.ts": 'export * from "../doors/b.ts";', "doors/b.ts": "export const b = 1;" },
-      "layer-order node/a.ts:1",
+      {
+        "node-lifecycle/a.ts": 'export * from "../doors/b.ts";',
+        "doors/b.ts": "export const b = 1;",
+      },
+      "layer-order node-lifecycle/a.ts:1",
     ],
     [
       "a runtime that loads the migration at startup",

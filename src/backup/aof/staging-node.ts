@@ -10,7 +10,7 @@ import type { LoadedData } from "../../bucket/table/table-loader.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { ServedNode } from "../../doors/served-node.ts";
-import { RingletNode } from "../../node/node.ts";
+import { RingletNode } from "../../node-lifecycle/node.ts";
 import { dumpValue, dumpValues } from "../../rdb/dump-value.ts";
 import { nodeCommands, redisValues } from "../../runtime/node/all-commands.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";

@@ -2,7 +2,7 @@
 // members.
 
 import type { Logger } from "../../base/logger.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { TopologyKeeper } from "../../ring/membership/keeper.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 

@@ -10,7 +10,7 @@ import type { Groups } from "../../group/groups.ts";
 import type { DescribedGroup } from "../../group/status/described-group.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import type { LinkHub } from "../../link/hub.ts";
-import type { NodeMap } from "../../node/node-map.ts";
+import type { NodeMap } from "../../node-lifecycle/node-map.ts";
 import type { GrowthSurvey } from "../../ring/growth/growth-survey.ts";
 import {
   describeRing,

@@ -12,7 +12,7 @@ import type { MapEntry } from "../../gossip/map-entry.ts";
 import { countOne } from "../../link/counters.ts";
 import { hostOf } from "../../link/failure.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback } from "../open-connections.ts";
 import { type GossipClosing, GossipJsonConnection, type GossipJsonOwner } from "./connection.ts";

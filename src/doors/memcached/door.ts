@@ -5,7 +5,7 @@ import { uptimeMs } from "../../base/application-time.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { MemcachedFace, MemcachedRequests } from "../../codec/memcached.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { BackendStream } from "../../proxy/backend-stream.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { ByteStream } from "../../transport/stream.ts";

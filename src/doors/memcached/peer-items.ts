@@ -5,7 +5,7 @@
 import { concat } from "../../codec/concat.ts";
 import type { MemcachedFace } from "../../codec/memcached.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { PassedRequests } from "../../ring/backends/redis/passed-requests.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { MemcachedCommands } from "./commands.ts";

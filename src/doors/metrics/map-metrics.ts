@@ -2,7 +2,7 @@
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
-import type { NodeMap } from "../../node/node-map.ts";
+import type { NodeMap } from "../../node-lifecycle/node-map.ts";
 
 const STATES = ["new", "up", "silent", "down"] as const;
 

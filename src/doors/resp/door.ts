@@ -10,7 +10,7 @@ import { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
 import { KernelDriver } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { ClientState, type ConnectionInfo } from "../../server/client-state.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { isHidden, type OwnRole } from "../../server/own-connections.ts";

@@ -2,7 +2,7 @@
 // connection handling.
 
 import type { Release } from "../../engine/client.ts";
-import type { ProxyBackend } from "../../node/backend.ts";
+import type { ProxyBackend } from "../../node-lifecycle/backend.ts";
 import { BackendStream } from "../../proxy/backend-stream.ts";
 import { NAMED_COMMANDS } from "../../proxy/redis/backend-commands.ts";
 import { BackendRequests } from "../../proxy/redis/backend-requests.ts";

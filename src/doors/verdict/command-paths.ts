@@ -2,7 +2,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { isError } from "../../engine/encoded-replies.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { ReplicaSet } from "../../ring/placement/topology.ts";
 import { canStoreAt, isDiskOutdone } from "../../ring/report/tolerance.ts";
 import type { RingView } from "../../ring/report/view.ts";

@@ -3,7 +3,7 @@
  * pause, a long command or the transfer of a large value, because stepping aside would only move
  * that work to another member.
  */
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { Moment } from "./probes.ts";
 

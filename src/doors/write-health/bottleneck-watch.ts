@@ -1,6 +1,6 @@
 /** Finds the resources of this node that are slow, from the syncs, ticks and pings that happen anyway. */
 import { BOTTLENECKS, type Bottleneck } from "../../base/bottlenecks.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { NodeFacts } from "../../server/session-command.ts";
 import { LastingDelay } from "./lasting-delay.ts";
 

@@ -1,8 +1,8 @@
 /** Runs a node whose data is in a PageStore, for as long as its tab owns the database. */
 import { RingletError } from "../../base/errors.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
-import type { NodeParts } from "../../node/node.ts";
-import { openTable } from "../../node/open-disk-table.ts";
+import type { NodeParts } from "../../node-lifecycle/node.ts";
+import { openTable } from "../../node-lifecycle/open-disk-table.ts";
 import type { PageStore, PageWitness } from "../../offline/platform.ts";
 import { HeldStream } from "../../store/disk/held-stream.ts";
 import { readManifest } from "../../store/disk/manifest.ts";

@@ -46,7 +46,7 @@ export {
   type SnapshotSource,
 } from "../../native-snapshot/program-snapshots.ts";
 export type { SentSnapshot } from "../../native-snapshot/send-snapshot.ts";
-export type { NodeMap } from "../../node/node-map.ts";
+export type { NodeMap } from "../../node-lifecycle/node-map.ts";
 export type { CapabilityEvent, MemberReference } from "../../ring/peers/member-capabilities.ts";
 export type { MemberEvent } from "../../ring/peers/peers.ts";
 export type { ClusterOptions, Distribution } from "../../ring/placement/cluster-options.ts";

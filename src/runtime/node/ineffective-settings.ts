@@ -3,7 +3,7 @@ import { SILENT } from "../../base/logger.ts";
 import { type NodeMode, noEffectWarning } from "../../base/settings/requirements.ts";
 import { settingNames } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { afterRefusedSelect } from "../../node/database-rule.ts";
+import { afterRefusedSelect } from "../../node-lifecycle/database-rule.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { warnVisibly } from "./visible-warning.ts";
 

@@ -7,7 +7,7 @@ import type { AnyFormat } from "../../client/reply-format.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { GroupChoice } from "../../group/definition.ts";
 import type { MachineHost } from "../../group/state/hosted.ts";
-import type { NodeMap } from "../../node/node-map.ts";
+import type { NodeMap } from "../../node-lifecycle/node-map.ts";
 import type { CapabilityEvent, MemberReference } from "../../ring/peers/member-capabilities.ts";
 import type { MemberEvent } from "../../ring/peers/peers.ts";
 import type { ClusterHealth } from "../../ring/report/health.ts";

@@ -13,7 +13,7 @@ import {
   readNumber,
   readOptions,
 } from "../../client/call-options.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { ServingState } from "../../server/serving-state.ts";

@@ -1,6 +1,6 @@
 /** Lua scripting in a Durable Object. The interpreter is instantiated when the first script runs. */
 import lua from "../../lua.wasm";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import scripts from "../../scripts.wasm";
 import { allCommands } from "../../server/all-commands.ts";
 import type { CommandSet } from "../../server/command-set.ts";

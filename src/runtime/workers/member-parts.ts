@@ -1,8 +1,8 @@
 /** The interface between the node of a Durable Object and its ring membership. */
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import type { ServedNode, ServedNodeParts } from "../../doors/served-node.ts";
-import type { NodeParts } from "../../node/node.ts";
-import type { MeetClusterParts } from "../../node/start/meet-parts.ts";
+import type { NodeParts } from "../../node-lifecycle/node.ts";
+import type { MeetClusterParts } from "../../node-lifecycle/start/meet-parts.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { NodeStorage } from "./node-storage.ts";

@@ -5,7 +5,7 @@ import type { AddressOption } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import kernel from "../../kernel.wasm";
 import { capabilityList, type GivenCapability } from "../../link/given-capabilities.ts";
-import { collections, collectionsThatWarn } from "../../node/groups.ts";
+import { collections, collectionsThatWarn } from "../../node-lifecycle/groups.ts";
 import { CLUSTER_READERS, type GivenCluster } from "../../ring/placement/cluster-readers.ts";
 import type { MemberParts } from "./member-parts.ts";
 import { objectClass } from "./node-object.ts";

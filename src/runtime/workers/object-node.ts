@@ -11,7 +11,7 @@ import { instantiate } from "../../codec/instance.ts";
 import type { WebDoor } from "../../doors/http-api/door.ts";
 import { listenWeb } from "../../doors/http-api/listen.ts";
 import { ServedNode } from "../../doors/served-node.ts";
-import { type NodeParts, RingletNode } from "../../node/node.ts";
+import { type NodeParts, RingletNode } from "../../node-lifecycle/node.ts";
 import { redisValues } from "../../rdb/redis-values.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { persistFunctions } from "../../scripts/persisted-functions.ts";

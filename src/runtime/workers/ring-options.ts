@@ -4,7 +4,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { addressKey } from "../../base/host-port.ts";
-import { listedAddresses } from "../../node/start/meet-cluster.ts";
+import { listedAddresses } from "../../node-lifecycle/start/meet-cluster.ts";
 import {
   isProvisional,
   readSharedSettings,

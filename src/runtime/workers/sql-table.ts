@@ -1,6 +1,10 @@
 /** Persists the table of a node in the SQLite storage of its Durable Object. */
 import { RING_FORMAT } from "../../base/ring-format.ts";
-import { type Keeping, openTable, type PersistedStore } from "../../node/open-disk-table.ts";
+import {
+  type Keeping,
+  openTable,
+  type PersistedStore,
+} from "../../node-lifecycle/open-disk-table.ts";
 import { persistedFiles } from "../../store/disk/files.ts";
 import { storedRingFormat } from "../../store/disk/manifest.ts";
 import { SingleFile } from "../../store/disk/single-file.ts";

@@ -3,7 +3,7 @@
  * the standalone kernel, so a Worker with only ring members does not load it.
  */
 import { RingletError } from "../../base/errors.ts";
-import type { NodeParts } from "../../node/node.ts";
+import type { NodeParts } from "../../node-lifecycle/node.ts";
 import types from "../../types.wasm";
 import { objectClass } from "./node-object.ts";
 import type { AnyEnv, DurableNodeClass } from "./object-api.ts";

@@ -1,5 +1,5 @@
 /** The dependencies for making a database strict. */
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Dispatcher } from "../dispatcher.ts";
 

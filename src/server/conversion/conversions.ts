@@ -13,7 +13,7 @@
  * "fencing" step, and are loaded on first use.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { broadcast } from "../../ring/commands/broadcast.ts";
 import type { Conversion } from "../../ring/membership/document.ts";
 import type { TopologyKeeper } from "../../ring/membership/keeper.ts";

@@ -8,7 +8,7 @@ import { keySlot } from "../../base/key-slot.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Client, RequestDriver } from "../../engine/client.ts";
 import type { KernelDriver } from "../../engine/kernel-driver.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { ProposalClient } from "../../strict/clients/strict-driver.ts";
 import type { StrictKeyspace, StrictSeries } from "../../strict/keyspace.ts";
 import type { OwnedSlots } from "../../strict/shards/owned-slots.ts";

@@ -18,7 +18,7 @@ import {
   whoIsIn,
 } from "../../group/membership/who.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
-import type { RingletNode } from "../../node/node.ts";
+import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { requireQuiet } from "../../ring/membership/edits.ts";
 import { placeName } from "../../ring/placement/member.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";

@@ -4,11 +4,11 @@ import type { AutopilotParts, Owner, OwnerStart } from "../../../src/autopilot/p
 import type { LogFields, Logger } from "../../../src/base/logger.ts";
 import { memberDoors } from "../../../src/doors/member-doors.ts";
 import { ServedNode } from "../../../src/doors/served-node.ts";
-import { collections } from "../../../src/node/groups.ts";
-import { membership } from "../../../src/node/membership.ts";
-import { RingletNode } from "../../../src/node/node.ts";
-import { persistOn } from "../../../src/node/open-disk-table.ts";
-import { meetCluster } from "../../../src/node/start/meet-cluster.ts";
+import { collections } from "../../../src/node-lifecycle/groups.ts";
+import { membership } from "../../../src/node-lifecycle/membership.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
+import { persistOn } from "../../../src/node-lifecycle/open-disk-table.ts";
+import { meetCluster } from "../../../src/node-lifecycle/start/meet-cluster.ts";
 import { readTopology } from "../../../src/ring/membership/persisted.ts";
 import type { Ring } from "../../../src/ring/ring.ts";
 import { usersOf } from "../../../src/server/users/users.ts";

@@ -7,7 +7,7 @@ import type { Settings } from "../../../src/base/settings/settings.ts";
 import { commands } from "../../../src/commands/commands.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
 import type { GroupParts } from "../../../src/group/group.ts";
-import type { RingletNode } from "../../../src/node/node.ts";
+import type { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";

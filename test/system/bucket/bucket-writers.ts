@@ -6,7 +6,7 @@ import { Bucket, type BucketParts } from "../../../src/bucket/bucket.ts";
 import { openHome } from "../../../src/bucket/home.ts";
 import type { LoadedData } from "../../../src/bucket/table/table-loader.ts";
 import { ServedNode } from "../../../src/doors/served-node.ts";
-import { RingletNode } from "../../../src/node/node.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { nodeCommands, redisValues } from "../../../src/runtime/node/all-commands.ts";
 import { openBucket } from "../../../src/runtime/node/bucket/open-bucket.ts";
 import { tcpTransport } from "../../../src/runtime/node/net/tcp-transport.ts";

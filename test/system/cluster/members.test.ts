@@ -14,8 +14,8 @@ import {
   type MemberRecord,
 } from "../../../src/gossip/member-record.ts";
 import { encodeMembers } from "../../../src/link/host-frame.ts";
-import { membership } from "../../../src/node/membership.ts";
-import { RingletNode } from "../../../src/node/node.ts";
+import { membership } from "../../../src/node-lifecycle/membership.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";
 import { nodeLinkCrypto } from "../../../src/runtime/node/cluster/link-crypto.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";

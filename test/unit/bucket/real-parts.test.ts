@@ -12,7 +12,7 @@ import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { loadAt, writeRestored } from "../../../src/bucket/restore.ts";
 import { archiveOfLoaded, type LoadedData } from "../../../src/bucket/table/table-loader.ts";
 import { ServedNode } from "../../../src/doors/served-node.ts";
-import { RingletNode } from "../../../src/node/node.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { nodeCommands } from "../../../src/runtime/node/all-commands.ts";
 import { openBucket } from "../../../src/runtime/node/bucket/open-bucket.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";

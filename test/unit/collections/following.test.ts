@@ -13,7 +13,7 @@ import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.t
 import { breadth } from "../../breadth.ts";
 import { Random } from "../../fuzz/random.ts";
 import { done, machinesOf } from "../group/counting-group.ts";
-import { RemoteProgram } from "../node/remote-world.ts";
+import { RemoteProgram } from "../node-lifecycle/remote-world.ts";
 import { type AnyCollection, CONTRACTS } from "./contract.ts";
 import { type AnyContract, makeChanges } from "./contract-round.ts";
 import { TestGroup } from "./test-group.ts";

@@ -4,7 +4,7 @@ import { RingletError } from "../../../src/base/errors.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { ServedNode } from "../../../src/doors/served-node.ts";
-import { RingletNode } from "../../../src/node/node.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { openOfflinePage } from "../../../src/offline/page.ts";
 import type { OfflinePage } from "../../../src/offline/page-api.ts";
 import { type OfflinePageOptions, readPageOptions } from "../../../src/offline/page-options.ts";

@@ -10,9 +10,9 @@ import type { SettingValues } from "../../../src/base/settings/setting-table.ts"
 import { concat } from "../../../src/codec/concat.ts";
 import { serveFromBackend } from "../../../src/doors/resp/proxy-mode.ts";
 import { ServedNode } from "../../../src/doors/served-node.ts";
-import { proxyBackend } from "../../../src/node/backend.ts";
-import { collections } from "../../../src/node/groups.ts";
-import { RingletNode } from "../../../src/node/node.ts";
+import { proxyBackend } from "../../../src/node-lifecycle/backend.ts";
+import { collections } from "../../../src/node-lifecycle/groups.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { loadRelays } from "../../../src/runtime/node/wasm/relays.ts";
 import { allCommands } from "../../../src/server/all-commands.ts";

@@ -4,7 +4,7 @@ import { restoreState, takeState } from "../../../src/autopilot/forwarding/moved
 import { SILENT } from "../../../src/base/logger.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import type { RespConnection } from "../../../src/doors/resp/connection.ts";
-import { limitDatabases } from "../../../src/node/database-rule.ts";
+import { limitDatabases } from "../../../src/node-lifecycle/database-rule.ts";
 import { settle, TestNode } from "./node-under-test.ts";
 
 async function connectTo(databases: number) {

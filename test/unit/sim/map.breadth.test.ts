@@ -1,7 +1,7 @@
 // Tests that the cluster-wide map converges by last write wins in a simulated network, despite
 // partitions, kills and pauses.
 import { describe, expect, it } from "vitest";
-import type { NodeMap } from "../../../src/node/node-map.ts";
+import type { NodeMap } from "../../../src/node-lifecycle/node-map.ts";
 import { places, SimCluster } from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { World } from "../../../src/sim/world.ts";

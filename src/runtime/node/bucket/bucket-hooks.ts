@@ -1,6 +1,6 @@
 // The steps that a bucket adds to startNode().
 import type { ServedNode } from "../../../doors/served-node.ts";
-import type { NodeParts } from "../../../node/node.ts";
+import type { NodeParts } from "../../../node-lifecycle/node.ts";
 import type { Disk } from "../../../store/disk/disk.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 

@@ -20,7 +20,7 @@ import {
 } from "../../../bucket/table/table-loader.ts";
 import { HomeStream } from "../../../doors/resp/home-stream.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import type { NodeParts } from "../../../node/node.ts";
+import type { NodeParts } from "../../../node-lifecycle/node.ts";
 import { archiveOf, restoreValues } from "../../../server/archived-values.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 import { nodeRuntime } from "../node-runtime.ts";

@@ -7,7 +7,7 @@ import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { findMembers, type MemberSources } from "../../../conf/find-members.ts";
 import type { PeerSecurity } from "../../../link/dnode/peer-security.ts";
-import type { PeersStart } from "../../../node/start/meet-parts.ts";
+import type { PeersStart } from "../../../node-lifecycle/start/meet-parts.ts";
 import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
 import { checkPreviousSecret, checkSecret } from "../../../ring/placement/topology.ts";
 import { readNamedFile } from "../files/named-file.ts";

@@ -1,7 +1,7 @@
 /** Sets up Raft groups on Node.js, with member tickets and a fallback for warnings. */
 import { type Logger, SILENT } from "../../../base/logger.ts";
 import type { MemberTickets } from "../../../group/links/ticketed-links.ts";
-import { collections, collectionsThatWarn } from "../../../node/groups.ts";
+import { collections, collectionsThatWarn } from "../../../node-lifecycle/groups.ts";
 
 export function groupsWith(tickets: MemberTickets | undefined, log: Logger): typeof collections {
   const make = log === SILENT ? collectionsThatWarn(warnOfProcess) : collections;

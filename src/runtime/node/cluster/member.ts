@@ -9,8 +9,8 @@ import { SettingError, type Settings } from "../../../base/settings/settings.ts"
 import type { Codec } from "../../../codec/codec.ts";
 import { type MemberDoors, memberDoors } from "../../../doors/member-doors.ts";
 import type { Capability } from "../../../link/capability.ts";
-import { type ClusterParts, membership } from "../../../node/membership.ts";
-import type { NodeParts } from "../../../node/node.ts";
+import { type ClusterParts, membership } from "../../../node-lifecycle/membership.ts";
+import type { NodeParts } from "../../../node-lifecycle/node.ts";
 import { dynomitePeers } from "../../../ring/dynomite/dynomite-peers.ts";
 import type { OldDirectory } from "../../../ring/old-directories/decision.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts";
@@ -113,7 +113,7 @@ export async function memberOf(
     meet: async (persistence, explicit, endpoints) => {
       const isFromSeeds = (piloted ?? options.join ?? options.peers ?? persistence) === undefined;
       if (isFromSeeds) return {};
-      const { meetCluster } = await import("../../../node/start/meet-cluster.ts");
+      const { meetCluster } = await import("../../../node-lifecycle/start/meet-cluster.ts");
       const { peersStart } = cluster;
       const waiting = new WaitingEndpoints(settings, endpoints);
       const met = await meetCluster({

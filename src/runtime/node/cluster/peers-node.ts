@@ -8,7 +8,7 @@
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { unlessAborted } from "../../../base/unless-aborted.ts";
-import type { PeersStart, PendingFounding } from "../../../node/start/meet-parts.ts";
+import type { PeersStart, PendingFounding } from "../../../node-lifecycle/start/meet-parts.ts";
 import type { Ring } from "../../../ring/ring.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
 

@@ -2,7 +2,7 @@
 import { keySlot } from "../../../base/key-slot.ts";
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import type { RingletNode } from "../../../node/node.ts";
+import type { RingletNode } from "../../../node-lifecycle/node.ts";
 import { SearchEngine } from "../../../search/engine.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 import type { StrictKeyspace } from "../../../strict/keyspace.ts";

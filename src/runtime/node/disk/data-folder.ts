@@ -18,7 +18,7 @@ import {
   type Keeping,
   openTableInSlices,
   type PersistedStore,
-} from "../../../node/open-disk-table.ts";
+} from "../../../node-lifecycle/open-disk-table.ts";
 import { persistFunctions } from "../../../scripts/persisted-functions.ts";
 import type { Scripts } from "../../../scripts/scripts.ts";
 import { DataDamage } from "../../../store/disk/damage.ts";

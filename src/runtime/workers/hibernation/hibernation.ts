@@ -8,7 +8,7 @@
  */
 import type { Timer } from "../../../base/runtime.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import { TICK_MS } from "../../../node/tick-timer.ts";
+import { TICK_MS } from "../../../node-lifecycle/tick-timer.ts";
 import { restoreSession, saveSession } from "../../../server/saved-session.ts";
 import { EMBEDDED_ADDRESS } from "../../../transport/embedded-address.ts";
 import { TEXT_PING, TEXT_PONG } from "../../../transport/text-ping.ts";

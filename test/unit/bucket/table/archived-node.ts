@@ -6,8 +6,8 @@ import type { SettingValues } from "../../../../src/base/settings/setting-table.
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { type LoadedData, TableLoader } from "../../../../src/bucket/table/table-loader.ts";
 import { ServedNode } from "../../../../src/doors/served-node.ts";
-import { type NodeParts, RingletNode } from "../../../../src/node/node.ts";
-import { persistOn } from "../../../../src/node/open-disk-table.ts";
+import { type NodeParts, RingletNode } from "../../../../src/node-lifecycle/node.ts";
+import { persistOn } from "../../../../src/node-lifecycle/open-disk-table.ts";
 import { nodeCommands, redisValues } from "../../../../src/runtime/node/all-commands.ts";
 import { openStrict } from "../../../../src/runtime/node/cluster/strict.ts";
 import { PROCESS_FACTS } from "../../../../src/runtime/node/process-facts.ts";

@@ -20,7 +20,7 @@ const EXEMPT = [
 /** The flags that a file may name without asking the runtime. */
 const ALLOWED: Readonly<Record<string, string>> = {
   // A Worker cannot reach these messages, or they have their own wording for objects.
-  "node/start/meet-peers.ts": "--join --peers",
+  "node-lifecycle/start/meet-peers.ts": "--join --peers",
   "ring/membership/founding.ts":
     "--cluster-name --datacenter --hash --hash-tag --members --peers --replicas",
   "ring/placement/peer-list.ts":
@@ -40,7 +40,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "store/container-limit.ts": "--maxmemory",
   // These messages are about other nodes or a whole cluster, which may have servers.
   "group/membership/operator.ts": "--group-readers",
-  "node/start/meet-cluster.ts": "--dyn-listen --hash",
+  "node-lifecycle/start/meet-cluster.ts": "--dyn-listen --hash",
   "ring/growth/growth-report.ts": "--maxmemory --memory-ceiling",
   "ring/membership/agreed-members.ts": "--join",
   "ring/membership/hash-switch.ts": "--hash --hash-tag",

@@ -2,8 +2,8 @@
 import { SILENT } from "../../../../src/base/logger.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { ServedNode } from "../../../../src/doors/served-node.ts";
-import { RingletNode } from "../../../../src/node/node.ts";
-import { persistOn } from "../../../../src/node/open-disk-table.ts";
+import { RingletNode } from "../../../../src/node-lifecycle/node.ts";
+import { persistOn } from "../../../../src/node-lifecycle/open-disk-table.ts";
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
 import type { SimDisk } from "../../../../src/sim/disk.ts";
 import type { KernelExports } from "../../../../src/store/kernel/kernel.ts";

@@ -3,7 +3,7 @@ import { mock } from "node:test";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { Timer } from "../../../src/base/runtime.ts";
-import { RingletNode } from "../../../src/node/node.ts";
+import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { type TestClient, TestNode } from "../server/node-under-test.ts";
 import { openKernel } from "../store/store-under-test.ts";

@@ -1,7 +1,7 @@
 // Tests when a member of a ring that requires encryption may start.
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
-import { requireMeansToEncrypt } from "../../../src/node/encryption-rule.ts";
+import { requireMeansToEncrypt } from "../../../src/node-lifecycle/encryption-rule.ts";
 import { nodeLinkCrypto } from "../../../src/runtime/node/cluster/link-crypto.ts";
 
 const required = new Settings({ requireEncryption: true });

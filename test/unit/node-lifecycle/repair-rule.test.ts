@@ -1,7 +1,7 @@
 // How long a member of a ring must keep tombstones.
 import { expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
-import { requireTimeToSettle } from "../../../src/node/repair-rule.ts";
+import { requireTimeToSettle } from "../../../src/node-lifecycle/repair-rule.ts";
 
 it("a member does not start if repairSettleMs is too short for the allowed clock skew", () => {
   expect(() => requireTimeToSettle(new Settings())).not.toThrow();

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { SETTINGS } from "../../../src/base/settings/setting-table.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
-import { holdEvictionRule } from "../../../src/node/eviction-rule.ts";
+import { holdEvictionRule } from "../../../src/node-lifecycle/eviction-rule.ts";
 
 const EVICTING = SETTINGS.maxMemoryPolicy.choices.filter((policy) => policy !== "noeviction");
 
