@@ -8,7 +8,7 @@ import { WORKER_FLAGS } from "./test/v8-flags.ts";
 // Vite bundles the static imports of this file at every start, and this module leads to all commands.
 const { isFresh, parts } = await import(new URL("tools/build.mjs", import.meta.url).href);
 
-const BREADTH = "test/**/*.breadth.test.ts";
+const BREADTH = "test/{unit,system,long}/**/*.breadth.test.ts";
 /** The table of moves, which CI divides into parts of its own. */
 const MOVES = "test/system/moves/**/*.breadth.test.ts";
 

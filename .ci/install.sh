@@ -59,13 +59,12 @@ install_server() {
 }
 
 # Installs the versions of Node.js that run the build and the tests, and the other runtimes.
-install_runtimes() { install_folder tools/runtimes; }
+install_runtimes() { install_folder test/packages/runtimes; }
 
-# The other folders in tools/ that have a lock file. Only the breadth tests need api and those named
-# *-full.
+# The other packages. Only the breadth tests need tools/api and the folders named *-full.
 install_packages() {
-  for lock in tools/*/package-lock.json; do
-    if [ "$lock" = tools/runtimes/package-lock.json ]; then continue; fi
+  for lock in test/packages/*/package-lock.json tools/api/package-lock.json; do
+    if [ "$lock" = test/packages/runtimes/package-lock.json ]; then continue; fi
     if [[ $lock == *-full/* || $lock == tools/api/* ]] && ! $full; then continue; fi
     install_folder "$(dirname "$lock")" || return
   done

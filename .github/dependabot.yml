@@ -30,7 +30,9 @@ updates:
   # The packages that only tests, benchmarks and the API reference need.
   - package-ecosystem: npm
     directories:
-      - /tools/*
+      - /test/packages/*
+      - /bench/packages/*
+      - /tools/api
     schedule:
       interval: monthly
     cooldown:

@@ -11,7 +11,7 @@ import type { Goal } from "./section.ts";
 import { ask, REPLICATED, type Server, withReplicatedRedis, withServers } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
 
-const PACKAGES = new URL("../../tools/packages/", import.meta.url);
+const PACKAGES = new URL("../../test/packages/redis-libraries/", import.meta.url);
 const JOBS = 5000;
 /** The concurrency for adding jobs and for the worker. */
 const AT_A_TIME = 50;
@@ -60,7 +60,7 @@ export async function bullMqRows(
     return {
       rows: [],
       goals: [],
-      method: "BullMQ was skipped. Run: npm ci --prefix tools/packages",
+      method: "BullMQ was skipped. Run: npm ci --prefix test/packages/redis-libraries",
     };
   }
   say("programs: BullMQ");

@@ -127,7 +127,8 @@ class Run {
     const row = { name: "BullMQ", mode: this.#mode, depth: this.#depth };
     if (this.#mode === "ring") return { ...row, error: "its scripts need a strict database" };
     const bullMq = findBullMq();
-    if (bullMq === undefined) return { ...row, error: "run npm ci --prefix tools/packages" };
+    if (bullMq === undefined)
+      return { ...row, error: "run npm ci --prefix test/packages/redis-libraries" };
     const times = await lowestTimes(rounds, async (side) => {
       const servers = this.#pair[side]!;
       const used = () => sum(servers.map(({ pid }) => threadsCpuMicroseconds(pid)));

@@ -60,7 +60,8 @@ export async function cutoverBench(
 /** stop() resolves to the number of completed jobs. */
 function startJobs({ port }: Server): { stop(): Promise<number> } {
   const bullMq = findBullMq();
-  if (bullMq === undefined) throw new MissingProgramError("Run: npm ci --prefix tools/packages");
+  if (bullMq === undefined)
+    throw new MissingProgramError("Run: npm ci --prefix test/packages/redis-libraries");
   const connection = { host: "127.0.0.1", port };
   const queue = new bullMq.Queue("jobs", { connection });
   const worker = new bullMq.Worker("jobs", async () => {}, { connection, concurrency: 10 });

@@ -24,7 +24,7 @@ const WARM_UP_ROUNDS = 3;
 const KEYS = Array.from({ length: 1024 }, (_, i) => `key:${i}`);
 const VALUE = Buffer.alloc(100, "v").toString();
 
-const require = createRequire(new URL("../../tools/sqlite-peer/", import.meta.url));
+const require = createRequire(new URL("../../bench/packages/sqlite-peer/", import.meta.url));
 const sqlite: { prepare(sql: string): Statement } = new (require("better-sqlite3"))(":memory:");
 sqlite.prepare("CREATE TABLE t (k TEXT PRIMARY KEY, v TEXT, expires INTEGER) WITHOUT ROWID").run();
 sqlite.prepare("CREATE TABLE counters (k TEXT PRIMARY KEY, n INTEGER) WITHOUT ROWID").run();

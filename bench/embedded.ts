@@ -18,10 +18,12 @@ export function embeddedBench(options: BenchOptions): BenchSection {
   const isNewEnough = Number.parseInt(process.versions.node, 10) >= MIN_NODE_VERSION;
   const node = isNewEnough
     ? process.execPath
-    : pathOf("../../tools/runtimes/node_modules/node22/bin/node");
-  if (!existsSync(node)) return skipped("npm ci --prefix tools/runtimes");
-  if (!existsSync(pathOf("../../tools/sqlite-peer/node_modules/better-sqlite3"))) {
-    return skipped("npm install --no-package-lock --ignore-scripts --prefix tools/sqlite-peer");
+    : pathOf("../../test/packages/runtimes/node_modules/node22/bin/node");
+  if (!existsSync(node)) return skipped("npm ci --prefix test/packages/runtimes");
+  if (!existsSync(pathOf("../../bench/packages/sqlite-peer/node_modules/better-sqlite3"))) {
+    return skipped(
+      "npm install --no-package-lock --ignore-scripts --prefix bench/packages/sqlite-peer",
+    );
   }
   const args = [pathOf("embedded-calls.js"), String(3 * options.repetitions)];
   const run: EmbeddedRun = JSON.parse(execFileSync(node, args, { encoding: "utf8" }));

@@ -19,7 +19,7 @@ import { median } from "./quantile.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const PGLITE = "tools/pglite-full/node_modules/@electric-sql/pglite/dist";
+const PGLITE = "bench/packages/pglite-peer/node_modules/@electric-sql/pglite/dist";
 const JEST_FILES = 3;
 
 /** The times that one Jest file measures, in ms. */
@@ -33,9 +33,13 @@ interface FileTimes {
 
 export async function firstUseBench({ repetitions, flags }: BenchOptions): Promise<BenchSection> {
   needPrograms("chromium");
-  for (const folder of ["runtimes", "test-runners", "pglite-full"]) {
-    if (existsSync(join(ROOT, "tools", folder, "node_modules"))) continue;
-    throw new MissingProgramError(`packages are missing. Run: npm ci --prefix tools/${folder}`);
+  for (const folder of [
+    "test/packages/runtimes",
+    "test/packages/test-runners",
+    "bench/packages/pglite-peer",
+  ]) {
+    if (existsSync(join(ROOT, folder, "node_modules"))) continue;
+    throw new MissingProgramError(`packages are missing. Run: npm ci --prefix ${folder}`);
   }
   const ours: FileTimes[][] = [];
   const mock: FileTimes[][] = [];
@@ -118,7 +122,7 @@ async function inJest(name: string): Promise<FileTimes[]> {
     for (let i = 0; i < JEST_FILES; i++) {
       writeFileSync(join(folder, `${i}.test.js`), jestFile(name, results));
     }
-    const packages = join(ROOT, "tools/test-runners/node_modules");
+    const packages = join(ROOT, "test/packages/test-runners/node_modules");
     const config = {
       rootDir: folder,
       cacheDirectory: join(folder, "cache"),
@@ -128,7 +132,7 @@ async function inJest(name: string): Promise<FileTimes[]> {
         "^(ioredis-mock|ioredis/built/index.js)$": join(packages, "$1"),
       },
     };
-    const jest = join(ROOT, "tools/runtimes/node_modules/jest/bin/jest.js");
+    const jest = join(ROOT, "test/packages/runtimes/node_modules/jest/bin/jest.js");
     const args = [jest, "--runInBand", "--config", JSON.stringify(config)];
     await promisify(execFile)(process.execPath, args, { cwd: folder });
     const lines = readFileSync(results, "utf8").trim().split("\n");
@@ -162,7 +166,7 @@ async function inChromium(repetitions: number): Promise<[number, number]> {
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   server.unref();
-  const { chromium } = createRequire(join(ROOT, "tools/runtimes/"))("playwright-core");
+  const { chromium } = createRequire(join(ROOT, "test/packages/runtimes/"))("playwright-core");
   const browser = await chromium.launch({
     executablePath: (process.env.PATH ?? "")
       .split(delimiter)

@@ -12,7 +12,9 @@ import { fileURLToPath } from "node:url";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-const PLAYWRIGHT = fileURLToPath(new URL("tools/runtimes/node_modules/playwright-core", ROOT));
+const PLAYWRIGHT = fileURLToPath(
+  new URL("test/packages/runtimes/node_modules/playwright-core", ROOT),
+);
 const SIZES = [10_000, 100_000] as const;
 const GOAL_RATIO = 1.5;
 const FLAGS = ["--no-sandbox", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
@@ -66,7 +68,7 @@ export async function localStorageBench(): Promise<BenchSection> {
     .find((path) => existsSync(path));
   if (chromium === undefined || !existsSync(PLAYWRIGHT)) {
     const note =
-      "local-storage was skipped: install chromium, and run npm ci --prefix tools/runtimes.";
+      "local-storage was skipped: install chromium, and run npm ci --prefix test/packages/runtimes.";
     return { tables: [], goals: [], notes: [note] };
   }
   const [small, large] = (await measure(chromium)) as [Figures, Figures];

@@ -5,11 +5,11 @@ import { MissingProgramError } from "./processes.ts";
 import type { BenchSection } from "./section.ts";
 
 export function requirePeer<Module>(name: string, folder = "search-peers"): Module {
-  const require = createRequire(new URL(`../../tools/${folder}/`, import.meta.url));
+  const require = createRequire(new URL(`../../bench/packages/${folder}/`, import.meta.url));
   try {
     return require(name) as Module;
   } catch (cause) {
-    const install = `npm install --no-package-lock --prefix tools/${folder}`;
+    const install = `npm install --no-package-lock --prefix bench/packages/${folder}`;
     throw new MissingProgramError(`cannot load ${name}. Run: ${install}`, { cause });
   }
 }

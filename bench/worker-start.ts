@@ -13,7 +13,10 @@ import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { prepareWorker } from "./workerd.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const WORKERD = join(ROOT, "tools/runtimes/node_modules/@cloudflare/workerd-linux-64/bin/workerd");
+const WORKERD = join(
+  ROOT,
+  "test/packages/runtimes/node_modules/@cloudflare/workerd-linux-64/bin/workerd",
+);
 const PORT = 18_790;
 const STARTS = 21;
 const QUICK_STARTS = 7;
@@ -35,7 +38,7 @@ export async function workerStartBench(
   say: (line: string) => void,
 ): Promise<BenchSection> {
   if (!existsSync(WORKERD)) {
-    throw new MissingProgramError("workerd is missing: npm ci --prefix tools/runtimes");
+    throw new MissingProgramError("workerd is missing: npm ci --prefix test/packages/runtimes");
   }
   const starts = options.quick ? QUICK_STARTS : STARTS;
   say(`worker-start: ${starts} starts of each`);

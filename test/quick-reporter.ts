@@ -1,6 +1,7 @@
 // The output of `npm test`: a dot for each file, the failures, the totals, and what did not run.
-import { readdirSync } from "node:fs";
+
 import { MinimalReporter, type TestModule } from "vitest/node";
+import { testFiles } from "./test-files.ts";
 
 /** A file that takes longer is named, so that it can be moved out of the quick tests. */
 const SLOW_FILE_MS = 30_000;
@@ -21,8 +22,7 @@ export default class QuickReporter extends MinimalReporter {
       this.log(`Slow: ${file.relativeModuleId} took ${Math.round(duration / 1000)} s`);
     }
     for (const [reason, count] of countSkipped(files)) this.log(`Skipped ${count}: ${reason}`);
-    const paths = readdirSync("test", { recursive: true, encoding: "utf8" });
-    const total = paths.filter((path) => path.endsWith(".test.ts")).length;
+    const total = testFiles().length;
     this.log(`This quick run covered ${files.length} of ${total} test files. It skipped the slower tests: storage, search,
 most cluster faults, comparisons with Redis, browsers, other runtimes and the simulator.
   npm run test:all   runs all unit and system tests (about 20 minutes)

@@ -12,7 +12,7 @@ import { dirname, join } from "node:path";
 import { typedEntryPoints } from "./typed-entry-points.mjs";
 
 // TypeScript 7 has no stable compiler API.
-const ts = createRequire(new URL("runtimes/", import.meta.url))("typescript5");
+const ts = createRequire(new URL("../test/packages/runtimes/", import.meta.url))("typescript5");
 const { SymbolFlags, TypeFormatFlags } = ts;
 
 const BUILT_IN = `any unknown never void undefined null boolean true false number bigint string object

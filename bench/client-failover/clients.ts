@@ -17,12 +17,15 @@ export interface Client {
 
 const ROOT = new URL("../../../", import.meta.url);
 /** The folders whose node_modules hold the JavaScript clients. */
-export const PACKAGE_FOLDERS = { root: ROOT, tools: new URL("tools/packages/", ROOT) };
+export const PACKAGE_FOLDERS = {
+  root: ROOT,
+  libraries: new URL("test/packages/redis-libraries/", ROOT),
+};
 const PYTHON = "/usr/bin/python3";
 const GO_PACKAGE = "golang-gopkg-redis.v5-dev";
 
 const INSTALL: Readonly<Record<ClientName, string>> = {
-  "ioredis-5": "npm ci --prefix tools/packages",
+  "ioredis-5": "npm ci --prefix test/packages/redis-libraries",
   "ioredis-6": "npm ci",
   "node-redis": "npm ci",
   "redis-py": "apt-get install python3-redis",
@@ -47,7 +50,7 @@ export function findClients(names: readonly ClientName[]): { found: Client[]; sk
 function find(name: ClientName): Omit<Client, "name"> {
   switch (name) {
     case "ioredis-5":
-      return javaScriptClient("ioredis", "ioredis", PACKAGE_FOLDERS.tools);
+      return javaScriptClient("ioredis", "ioredis", PACKAGE_FOLDERS.libraries);
     case "ioredis-6":
       return javaScriptClient("ioredis", "ioredis", PACKAGE_FOLDERS.root);
     case "node-redis":

@@ -39,7 +39,7 @@ function isReply(error: Error): boolean {
 }
 
 function ioredis(name: Task["client"]): Client {
-  const require = createRequire(PACKAGE_FOLDERS[name === "ioredis-5" ? "tools" : "root"]);
+  const require = createRequire(PACKAGE_FOLDERS[name === "ioredis-5" ? "libraries" : "root"]);
   const { Redis, Cluster } = require("ioredis") as typeof import("ioredis");
   const settings = task.isTuned ? IOREDIS : undefined;
   const open = {

@@ -14,7 +14,7 @@ const blocks = (heading: string) =>
 
 /** Returns a shell in a project with Ringlet, the given version of ioredis, and other packages. */
 function projectWith(context: TestContext, ioredis: number): PageShell {
-  const packages = join(requirePackages(context, "packages"), "node_modules");
+  const packages = join(requirePackages(context, "redis-libraries"), "node_modules");
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   const installed = join(shell.folder, "node_modules");
   if (ioredis === 6) symlinkSync(join(MODULES, "ioredis"), join(installed, "ioredis"));

@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 import { requirePackages } from "../system/programs.ts";
 
 it("the API reference has a page for each entry point and each value that ringlet/node exports", async (context) => {
-  const tool = requirePackages(context, "api");
+  const tool = requirePackages(context, "api", "tools");
   await promisify(execFile)(process.execPath, [join(tool, "generate.mjs")]);
   const output = join(tool, "../../build/api");
   expect(readdirSync(join(output, "modules")).sort()).toEqual(

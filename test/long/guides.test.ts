@@ -9,7 +9,7 @@ import { blocksOf, PageShell } from "../system/page-shell.ts";
 import { requirePackages, requireProgram } from "../system/programs.ts";
 import { until } from "../system/until.ts";
 
-/** Returns a shell in an empty project that has Ringlet and the packages of tools/<name>. */
+/** Returns a shell in an empty project that has Ringlet and test/packages/<name>. */
 function projectWith(context: TestContext, name: string): PageShell {
   const packages = join(requirePackages(context, name), "node_modules");
   const shell = new PageShell(requireProgram(context, "redis-cli"));
@@ -30,11 +30,11 @@ async function expectDocumentedOutput(shell: PageShell, example: string): Promis
 
 it("docs/features/bullmq.md: a worker completes a job on an embedded node", async (context) => {
   const [example] = blocksOf("docs/features/bullmq.md", "A queue on an embedded node");
-  await expectDocumentedOutput(projectWith(context, "packages"), example!.text);
+  await expectDocumentedOutput(projectWith(context, "redis-libraries"), example!.text);
 });
 
 it("docs/features/bullmq.md: BullMQ finds the leader through Sentinel, with a password", async (context) => {
-  const shell = projectWith(context, "packages");
+  const shell = projectWith(context, "redis-libraries");
   const [start, example] = blocksOf("docs/features/bullmq.md", "With Sentinel");
   shell.set("RINGLET_REQUIREPASS", "secret");
   shell.set("REDIS_PASSWORD", "secret");
@@ -51,7 +51,7 @@ it("docs/features/bullmq.md: BullMQ finds the leader through Sentinel, with a pa
 });
 
 it("docs/features/sessions.md: sessions and rate limits are stored in the node", async (context) => {
-  const shell = projectWith(context, "packages");
+  const shell = projectWith(context, "redis-libraries");
   const block = (heading: string) => blocksOf("docs/features/sessions.md", heading)[0]!.text;
   const output = await shell.start(block("Sessions and rate limits"));
   await until(() => output().includes("ready on"), output);
@@ -112,7 +112,7 @@ class User {
 }
 
 it("docs/operations/bucket.md: sessions and jobs continue when the owner stops or dies", async (context) => {
-  const shell = projectWith(context, "packages");
+  const shell = projectWith(context, "redis-libraries");
   const [application] = blocksOf("docs/operations/bucket.md", "Several instances");
   writeFileSync(join(shell.folder, "app.mjs"), application!.text);
   shell.set("BUCKET", pathToFileURL(join(shell.folder, "bucket")).href);
@@ -196,7 +196,7 @@ it("docs/library/bundlers.md: a reloaded module reuses its node", async (context
 
 it("docs/library/bundlers.md: the workers of node:cluster share the node of their primary", async (context) => {
   const [example] = blocksOf("docs/library/bundlers.md", "Several processes");
-  expect(await projectWith(context, "packages").program(example!.text)).toBe("3\n");
+  expect(await projectWith(context, "redis-libraries").program(example!.text)).toBe("3\n");
 });
 
 it("docs/library/embedding.md: the command examples print the documented output", async (context) => {

@@ -26,7 +26,9 @@ export async function GET(_request, { params }) {
 `;
 
 it("jobs survive a reload, a build and a restart", { timeout: 600_000 }, async (context) => {
-  const sources = ["bundlers-full", "packages"].map((name) => requirePackages(context, name));
+  const sources = ["bundlers-full", "redis-libraries"].map((name) =>
+    requirePackages(context, name),
+  );
   const { folder, remove } = installPackage();
   onTestFinished(remove);
   for (const source of sources) {

@@ -17,7 +17,7 @@ import { startNode } from "../system/harness.ts";
 import { requireFound } from "../system/programs.ts";
 import { until } from "../system/until.ts";
 
-const PACKAGES = fileURLToPath(new URL("../../tools/packages/", import.meta.url));
+const PACKAGES = fileURLToPath(new URL("../packages/redis-libraries/", import.meta.url));
 const load = createRequire(`${PACKAGES}package.json`);
 
 let cluster: Cluster;
@@ -28,7 +28,11 @@ beforeAll(async () => {
 afterAll(() => cluster?.stop());
 beforeEach((context) => {
   const installed = existsSync(`${PACKAGES}node_modules`) || undefined;
-  requireFound(context, installed, "packages are missing: npm ci --prefix tools/packages");
+  requireFound(
+    context,
+    installed,
+    "packages are missing: npm ci --prefix test/packages/redis-libraries",
+  );
 });
 
 const addressOf = (at: number) => ({ host: "127.0.0.1", port: cluster.members[at]!.port });

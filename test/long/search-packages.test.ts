@@ -13,7 +13,7 @@ beforeEach((context) => {
     vi.stubEnv(`${product}_TRACING`, undefined);
     vi.stubEnv(`${product}_TRACING_V2`, undefined);
   }
-  load = createRequire(join(requirePackages(context, "packages"), "package.json"));
+  load = createRequire(join(requirePackages(context, "redis-libraries"), "package.json"));
 });
 
 /** Embeds a text as the counts of its letters. */

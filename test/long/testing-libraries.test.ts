@@ -35,6 +35,6 @@ function createProject(context: TestContext): string {
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   link(ROOT, ["vitest", ...Object.keys(dependencies)]);
   link(requirePackages(context, "test-runners"), ["@keyv/redis", "@redis/client"]);
-  link(requirePackages(context, "packages"), ["bullmq", "ioredis"]);
+  link(requirePackages(context, "redis-libraries"), ["bullmq", "ioredis"]);
   return project;
 }

@@ -80,7 +80,7 @@ it.for(breadth<readonly Compiler[]>(["newest"], COMPILERS))(
       // This file is a negative control, and must cause the only error.
       "wrong.ts": "export const wrong: string = await env.STORE.getByName('a').del('a');",
     };
-    const packages = join(requirePackages(context, "packages"), "node_modules");
+    const packages = join(requirePackages(context, "redis-libraries"), "node_modules");
     const folder = project(context, files, {
       "@cloudflare": compilersPackage(context, "@cloudflare"),
       "@nestjs": compilersPackage(context, "@nestjs"),

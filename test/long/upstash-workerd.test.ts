@@ -39,7 +39,7 @@ async function startWorker(context: TestContext, path: string, env = {}, main = 
   }
   mkdirSync(join(project, "node_modules"));
   symlinkSync(root, join(project, "node_modules/ringlet"));
-  const packages = join(root, "tools/packages/node_modules/@upstash");
+  const packages = join(root, "test/packages/redis-libraries/node_modules/@upstash");
   symlinkSync(packages, join(project, "node_modules/@upstash"));
   const [port] = (await freePorts(1)) as [number];
   const script = join(project, path, main);

@@ -68,13 +68,17 @@ export function requireServer(context: TestContext, name: keyof typeof SERVERS):
 }
 
 /**
- * Returns the path of `tools/<name>`, a folder with its own package.json and lock file. If its
+ * Returns the path of `<parent>/<name>`, a folder with its own package.json and lock file. If its
  * packages are not installed, the test is skipped, or fails in CI.
  */
-export function requirePackages(context: TestContext, name: string): string {
-  const folder = join(ROOT, "tools", name);
+export function requirePackages(
+  context: TestContext,
+  name: string,
+  parent = "test/packages",
+): string {
+  const folder = join(ROOT, parent, name);
   const found = existsSync(join(folder, "node_modules")) ? folder : undefined;
-  return requireFound(context, found, `packages are missing: npm ci --prefix tools/${name}`);
+  return requireFound(context, found, `packages are missing: npm ci --prefix ${parent}/${name}`);
 }
 
 /** Returns `found`. If it is undefined, skips the test with `advice`, or fails in CI. */

@@ -1,8 +1,9 @@
 // Checks that no test falls between the projects of vitest.config.ts and the parts of .ci/run.
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
+import { testFiles } from "../test-files.ts";
 
 const LIST = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json"];
 const listed: { file: string; projectName: string }[] = JSON.parse(
@@ -55,9 +56,7 @@ function seedsOf(commands: string[]): Map<string, number[]> {
 }
 
 it("every test file belongs to exactly one project", () => {
-  const files = readdirSync("test", { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".test.ts"))
-    .map((path) => resolve("test", path));
+  const files = testFiles().map((path) => resolve(path));
   expect(listed.map(({ file }) => resolve(file)).sort()).toEqual(files.sort());
 });
 

@@ -130,10 +130,12 @@ it("other-engines.md names only source and test files that exist", () => {
 });
 
 it("the pages for developers name only source files and folders that exist", () => {
-  const pathsIn = (folder: string, isDeep: boolean) =>
-    readdirSync(pathOf(folder), { recursive: isDeep, encoding: "utf8" }).map(
-      (path) => `/${folder}/${path.replaceAll("\\", "/")}/`,
-    );
+  const pathsIn = (folder: string, isDeep: boolean): string[] =>
+    readdirSync(pathOf(folder), { withFileTypes: true }).flatMap((entry) => {
+      const path = `${folder}/${entry.name}`;
+      const enters = isDeep && entry.isDirectory() && entry.name !== "node_modules";
+      return [`/${path}/`, ...(enters ? pathsIn(path, true) : [])];
+    });
   const existing = [
     ...["src", "assembly", "test", "bench", "tools/docs"].flatMap((name) => pathsIn(name, true)),
     ...[".", "bin", "examples", "tools", "tools/api"].flatMap((name) => pathsIn(name, false)),

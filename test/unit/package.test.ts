@@ -54,8 +54,7 @@ interface LockedPackage {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-const TOOLS = [
-  "api",
+const TEST_LOCKS = [
   "runtimes",
   "bundlers",
   "bundlers-full",
@@ -64,9 +63,9 @@ const TOOLS = [
   "package-managers-full",
   "test-runners",
   "wrangler",
-].map((name) => `tools/${name}/package-lock.json`);
+].map((name) => `test/packages/${name}/package-lock.json`);
 
-describe.each(["package-lock.json", ...TOOLS])("%s", (file) => {
+describe.each(["package-lock.json", "tools/api/package-lock.json", ...TEST_LOCKS])("%s", (file) => {
   const packages: Readonly<Record<string, LockedPackage>> = read(file).packages;
 
   // npm leaves out what its registry does not serve at the time; `npm ci` then fails, or lacks the

@@ -33,7 +33,7 @@ const PYTHON = "/usr/bin/python3";
 export function connector(root: string, library: Library, route: Route): () => Promise<Connection> {
   switch (library) {
     case "ioredis-5":
-      return async () => ioredis(join(root, "tools/packages"), route);
+      return async () => ioredis(join(root, "test/packages/redis-libraries"), route);
     case "ioredis-6":
       return async () => ioredis(root, route);
     case "node-redis":

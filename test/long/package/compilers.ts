@@ -1,4 +1,4 @@
-// The supported TypeScript compilers, which tools/compilers pins.
+// The supported TypeScript compilers, which test/packages/compilers pins.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import type { TestContext } from "vitest";
@@ -11,7 +11,7 @@ export const COMPILERS = ["oldest", "newest"] as const;
 /** Version 7.0 is the last one that uses src/runtime/workers/inherited-before-7-1.ts. */
 export type Compiler = (typeof COMPILERS)[number] | "7.0";
 
-/** Returns the folder of a package in tools/compilers. */
+/** Returns the folder of a package in test/packages/compilers. */
 export function compilersPackage(context: TestContext, name: string): string {
   return join(requirePackages(context, "compilers"), "node_modules", name);
 }

@@ -1,4 +1,4 @@
-// Locates the runtimes in which the package is tested: those in tools/runtimes, if installed, and
+// Locates the runtimes in which the package is tested: those in test/packages/runtimes, if installed, and
 // the one that runs this test.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import type { RunOptions } from "../../system/harness.ts";
 import { requireFound } from "../../system/programs.ts";
 
 /** The folder in which the runtimes are installed. */
-export const RUNTIMES = fileURLToPath(new URL("../../../tools/runtimes", import.meta.url));
+export const RUNTIMES = fileURLToPath(new URL("../../packages/runtimes", import.meta.url));
 
 /** The Node.js versions that the package supports. */
 export const NODE_MAJORS = [20, 22, 24, 26] as const;
@@ -56,6 +56,6 @@ export function inBun(context: TestContext): Runtime {
 /** Returns the full path of a file or folder in the runtimes' node_modules. */
 export function requireRuntime(context: TestContext, path: string): string {
   const file = join(RUNTIMES, "node_modules", path);
-  const advice = `${path} is missing: npm ci --prefix tools/runtimes`;
+  const advice = `${path} is missing: npm ci --prefix test/packages/runtimes`;
   return requireFound(context, existsSync(file) ? file : undefined, advice);
 }

@@ -1,4 +1,4 @@
-// Runs wrangler, from tools/wrangler, in a project that depends on the built package.
+// Runs wrangler, from test/packages/wrangler, in a project that depends on the built package.
 import { execFile } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -16,7 +16,7 @@ const MEMBERS = [0, 1, 2];
 const ring = useDefaultRing();
 let load: NodeJS.Require;
 beforeEach((context) => {
-  load = createRequire(`${requirePackages(context, "packages")}/package.json`);
+  load = createRequire(`${requirePackages(context, "redis-libraries")}/package.json`);
 });
 
 const addressOf = (member: number) => ({ host: HOST, port: ring().members[member]!.port });

@@ -55,7 +55,7 @@ export function jestArgs(context: TestContext, version: 29 | 30): string[] {
 
 /** Returns the folder with the packages of node-redis 4. */
 const nodeRedis4 = (context: TestContext): string =>
-  join(requirePackages(context, "packages"), "node_modules/redis-om/node_modules");
+  join(requirePackages(context, "redis-libraries"), "node_modules/redis-om/node_modules");
 
 export interface JestCase {
   readonly jest: 29 | 30;

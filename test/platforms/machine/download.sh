@@ -88,7 +88,7 @@ part_npm() {
     audit=false fund=false update-notifier=false > "$1/npmrc"
 }
 
-node_version=$(node -p 'require("./tools/runtimes/package.json").dependencies.node24.split("@")[1]')
+node_version=$(node -p 'require("./test/packages/runtimes/package.json").dependencies.node24.split("@")[1]')
 part root
 part images
 part conda

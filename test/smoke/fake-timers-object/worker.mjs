@@ -20,7 +20,7 @@ export default {
   async fetch(request, env) {
     const toFake = [...TIMERS, "Date", "performance"];
     // Jest and Vitest use this package. Loading it starts a timer, which needs a request.
-    const fakeTimers = require("../../../tools/runtimes/node_modules/@sinonjs/fake-timers");
+    const fakeTimers = require("../../packages/runtimes/node_modules/@sinonjs/fake-timers");
     clock ??= fakeTimers.install({ now: Date.now(), toFake });
     const object = env.STORE.getByName("main");
     const replies = [];

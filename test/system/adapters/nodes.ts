@@ -35,6 +35,6 @@ export async function startTarget(way: (typeof WAYS)[number], options: CreateNod
 export const urlOf = (port: number, password = PASSWORD): string =>
   `ws://:${encodeURIComponent(password)}@127.0.0.1:${port}`;
 
-/** Loads a package from tools/packages. */
+/** Loads a package from test/packages/redis-libraries. */
 export const loadPackage = (context: TestContext, name: string) =>
-  createRequire(join(requirePackages(context, "packages"), "package.json"))(name);
+  createRequire(join(requirePackages(context, "redis-libraries"), "package.json"))(name);

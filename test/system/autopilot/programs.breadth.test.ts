@@ -34,7 +34,7 @@ async function start(args: readonly string[], env: object, url: string) {
 }
 
 function installApp(context: TestContext): string {
-  const [packages, express] = ["packages", "express-full"].map((name) =>
+  const [packages, express] = ["redis-libraries", "express-full"].map((name) =>
     requirePackages(context, name),
   );
   const folder = mkdtempSync(join(tmpdir(), "ringlet-"));

@@ -133,7 +133,7 @@ it("evicts keys with an eviction policy, and frees the memory of deleted keys", 
 });
 
 it("runs BullMQ queues with hash tags, for plain and for Cluster clients", async (context) => {
-  const load = createRequire(`${requirePackages(context, "packages")}/package.json`);
+  const load = createRequire(`${requirePackages(context, "redis-libraries")}/package.json`);
   const { Queue, Worker } = load("bullmq");
   const { port } = await start();
   const cluster = new (load("ioredis").Cluster)([{ host, port }]);

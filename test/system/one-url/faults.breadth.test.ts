@@ -20,7 +20,7 @@ it.for(FAULTS)(
   "%s: clients recover, with no write undone and no job lost",
   { timeout: 600_000 },
   async (kind, context) => {
-    requirePackages(context, "packages");
+    requirePackages(context, "redis-libraries");
     const roles = ["leader", "follower"] as const;
     await expectNoProblems(
       await startBalancedCluster(context, LOAD),
@@ -30,7 +30,7 @@ it.for(FAULTS)(
 );
 
 it("negative control: a member of 0.7.0 that thaws undoes writes and loses jobs", async (context) => {
-  requirePackages(context, "packages");
+  requirePackages(context, "redis-libraries");
   const setup = await startBalancedCluster(context, LOAD, {
     main: releasedMain(context, "31ed7bd0"),
   });
@@ -62,7 +62,7 @@ it("a subscriber and a blocked client stay connected through a long silence", as
 });
 
 it("BullMQ adds and completes every job while each member in turn is frozen", async (context) => {
-  const require = createRequire(join(requirePackages(context, "packages"), "package.json"));
+  const require = createRequire(join(requirePackages(context, "redis-libraries"), "package.json"));
   const { Queue, Worker } = require("bullmq");
   const { url, members } = await startBalancedCluster(context, LOAD);
   const options = { connection: { url, ...BULLMQ } };
