@@ -76,7 +76,7 @@ const COMMON = {
   server: { deps: { external: [/\/build\/(mutants|sim)\//, /\/dist\//] } },
 };
 
-const GLOBAL_SETUP = ["test/system/global-setup.ts"];
+const GLOBAL_SETUP = ["test/system/helpers/global-setup.ts"];
 
 /** No module has state (a layer rule), so the unit tests of one worker can share their modules. */
 const unitProject = (name: string, include: string[], exclude: string[]) => ({

@@ -39,7 +39,7 @@ install_debian() (
     { cat "$reports/apt.log"; exit 1; }
 )
 
-# Debian 12 packages none of these programs. test/system/programs.ts finds them in build/.
+# Debian 12 packages none of these programs. test/system/helpers/programs.ts finds them in build/.
 install_servers() {
   if ! command -v micromamba > /dev/null; then
     echo "micromamba is not installed, so the tests that need Redis 8.8, Valkey, Helm or an S3 store are skipped"

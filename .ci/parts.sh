@@ -145,7 +145,7 @@ part_moves() {
   suite moves "${vitest[@]}" --project breadth-moves --shard="$index/$count" --maxWorkers=2
 }
 
-# Pauses every server at random times (test/system/stalls.ts), so the small counts are enough.
+# Pauses every server at random times (test/system/helpers/stalls.ts), so the small counts are enough.
 part_stalls() {
   RINGLET_TEST_STALLS=true suite stalls env -u RINGLET_BREADTH -u NODE_EXTRA_CA_CERTS \
     "${vitest[@]}" --project 'system*' --shard="$index/$count"

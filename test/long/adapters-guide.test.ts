@@ -3,9 +3,9 @@ import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, type TestContext } from "vitest";
-import { blocksOf, PageShell } from "../system/page-shell.ts";
-import { requirePackages, requireProgram } from "../system/programs.ts";
-import { until } from "../system/until.ts";
+import { blocksOf, PageShell } from "../system/helpers/page-shell.ts";
+import { requirePackages, requireProgram } from "../system/helpers/programs.ts";
+import { until } from "../system/helpers/until.ts";
 import { TSC } from "./package/tsc.ts";
 
 const MODULES = fileURLToPath(new URL("../../node_modules/", import.meta.url));

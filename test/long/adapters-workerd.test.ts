@@ -4,9 +4,9 @@ import { Redis as Upstash } from "@upstash/redis";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { ioredisOptions, upstashRequester } from "../../src/adapters/node-adapters.ts";
-import { testDirectory } from "../system/certificates.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import { until } from "../system/until.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { workerStarter } from "./package/workerd.ts";
 
 it("connects both clients to a Durable Object", async (context) => {

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { requirePackages } from "../system/programs.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 
 it("the API reference has a page for each entry point and each value that ringlet/node exports", async (context) => {
   const tool = requirePackages(context, "api", "tools");

@@ -1,8 +1,8 @@
 // Uses the console in a browser, on a standalone node and on a cluster whose members are killed.
 import { afterAll, expect, it, onTestFinished, type TestContext } from "vitest";
-import { places, startCluster } from "../system/cluster-harness.ts";
 import { postCommands } from "../system/console-request.ts";
-import { runRinglet, startNode } from "../system/harness.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../system/helpers/harness.ts";
 import { BROWSER, type Browser, launchBrowser, type Page } from "./package/page.ts";
 
 let browser: Promise<Browser> | undefined;

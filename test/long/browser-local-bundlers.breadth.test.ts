@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "vite";
 import { expect, it, type TestContext } from "vitest";
-import { testDirectory } from "../system/certificates.ts";
-import { requirePackages } from "../system/programs.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { checkApp, INDEX, writeApp } from "./package/local-app.ts";
 import { sharedBrowser } from "./package/offline-tabs.ts";
 

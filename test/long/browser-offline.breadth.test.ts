@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build as buildWithVite } from "vite";
 import { expect, it, type TestContext } from "vitest";
-import { testDirectory } from "../system/certificates.ts";
-import { requirePackages } from "../system/programs.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import {
   freeze,
   openIn,

@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { testDirectory } from "../system/certificates.ts";
 import { startInProcess } from "../system/cluster/in-process.ts";
-import { freePorts, places } from "../system/cluster-harness.ts";
-import { startRinglet } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { freePorts, places } from "../system/helpers/cluster-harness.ts";
+import { startRinglet } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { SECRET } from "../unit/server/tickets/issuer.ts";
 import {
   BLANK_PAGE,

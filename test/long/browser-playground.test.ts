@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { EXAMPLES } from "../../src/console/playground/examples.ts";
-import { testDirectory } from "../system/certificates.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
 import { sharedBrowser } from "./package/offline-tabs.ts";
 import type { Page } from "./package/page.ts";
 

@@ -3,8 +3,8 @@ import { existsSync, readdirSync } from "node:fs";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
 import { healthOf, KEY, Site, TEXT } from "../system/bucket/nodes.ts";
-import { runRinglet } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { runRinglet } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { PREVIOUS, type Release, releasedMain } from "./package/released.ts";
 
 const HOUR_MS = 3_600_000;

@@ -12,11 +12,11 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { testDirectory } from "../system/certificates.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import { startNode, startRinglet } from "../system/harness.ts";
-import { requirePackages } from "../system/programs.ts";
-import { until } from "../system/until.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { startNode, startRinglet } from "../system/helpers/harness.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
+import { until } from "../system/helpers/until.ts";
 import {
   checkBundler,
   FEATURES_FILE,

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { build } from "rolldown";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
-import { requirePackages } from "../system/programs.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { checkBundler } from "./package/bundled.ts";
 import { inBun } from "./package/runtimes.ts";
 

@@ -1,9 +1,9 @@
 // A strict cluster gets its higher databases only when no member runs release 0.8.0 any more.
 import { expect, it } from "vitest";
-import { places, planMembers } from "../system/cluster-harness.ts";
 import { run } from "../system/databases/nodes.ts";
-import { runRinglet, startNode } from "../system/harness.ts";
-import { temporaryFolder } from "../system/restartable-server.ts";
+import { places, planMembers } from "../system/helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { temporaryFolder } from "../system/helpers/restartable-server.ts";
 import { releasedMain } from "./package/released.ts";
 
 const ask = (...args: Parameters<typeof run>) => run(...args).catch((error) => [String(error)]);

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
 import { healthOf, Site } from "../system/bucket/nodes.ts";
-import { places, planMembers } from "../system/cluster-harness.ts";
 import { run, start } from "../system/databases/nodes.ts";
-import { runRinglet, startNode } from "../system/harness.ts";
+import { places, planMembers } from "../system/helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { temporaryFolder } from "../system/helpers/restartable-server.ts";
+import { until } from "../system/helpers/until.ts";
 import { runSnapshot } from "../system/migration/servers.ts";
-import { temporaryFolder } from "../system/restartable-server.ts";
-import { until } from "../system/until.ts";
 import { REFUSES_DIRECTORY, releasedMain } from "./package/released.ts";
 
 const RELEASE = "23ea5052";

@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";
 import { SEED } from "../seed.ts";
 import { startEither } from "../system/cluster/in-process.ts";
-import { type Cluster, places } from "../system/cluster-harness.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
 import type { CommandSource } from "../system/differential/command-source.ts";
 import { saysTheSame } from "../system/differential/equivalence.ts";
@@ -26,7 +25,8 @@ import {
   SocketTarget,
   type Target,
 } from "../system/differential/targets.ts";
-import { type RunningNode, startNode } from "../system/harness.ts";
+import { type Cluster, places } from "../system/helpers/cluster-harness.ts";
+import { type RunningNode, startNode } from "../system/helpers/harness.ts";
 import type { Argument } from "../unit/store/harness.ts";
 import { RandomSource } from "../unit/store/random-source.ts";
 

@@ -1,8 +1,8 @@
 // Tests the records of dropped values in a ring with a member of the previous release.
 import { expect, it } from "vitest";
-import { type ClusterMember, places, startCluster } from "../system/cluster-harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import { type ClusterMember, places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 import { ask, askLocally } from "./package/upgrade-load.ts";
 

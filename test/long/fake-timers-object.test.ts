@@ -1,9 +1,9 @@
 // A Durable Object in workerd, with the fake timers of Jest and Vitest.
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../system/cluster-harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "./package/workerd.ts";
 
 it("an object runs long commands under fake timers, and expires keys on their clock", async (context) => {

@@ -1,11 +1,11 @@
 // Release 0.6.0 has no Bloom filters, and must refuse directories and buckets that contain one.
 import { expect, it } from "vitest";
 import { healthOf, Site } from "../system/bucket/nodes.ts";
-import { senderTo } from "../system/full-node.ts";
-import { runRinglet, startNode } from "../system/harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { runInProcess } from "../system/run-in-process.ts";
-import { until } from "../system/until.ts";
+import { senderTo } from "../system/helpers/full-node.ts";
+import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { runInProcess } from "../system/helpers/run-in-process.ts";
+import { until } from "../system/helpers/until.ts";
 import { REFUSES_DIRECTORY, releasedMain } from "./package/released.ts";
 
 const RELEASE = "9d506c69";

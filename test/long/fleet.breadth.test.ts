@@ -2,7 +2,12 @@
 // each other, however long that takes, and admit one more member. Runs alone, because it needs both
 // cores.
 import { expect, it } from "vitest";
-import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
+import {
+  ClusterMember,
+  freePorts,
+  places,
+  startCluster,
+} from "../system/helpers/cluster-harness.ts";
 
 const HOST = "127.0.0.1";
 const RACKS = 3;

@@ -10,10 +10,10 @@ import {
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { freePorts } from "../system/cluster-harness.ts";
-import { type RingletProcess, startRinglet } from "../system/harness.ts";
-import { blocksOf } from "../system/page-shell.ts";
-import { requirePackages } from "../system/programs.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { type RingletProcess, startRinglet } from "../system/helpers/harness.ts";
+import { blocksOf } from "../system/helpers/page-shell.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { installPackage } from "./package/installed.ts";
 
 type Env = Record<string, string>;

@@ -2,9 +2,9 @@
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { countMissing, fill, type Send } from "../fill.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "./package/workerd.ts";
 
 it("a full Durable Object has every acknowledged write after SIGKILL", async (context) => {

@@ -17,8 +17,8 @@ import { promisify } from "node:util";
 import { createClient } from "redis";
 import { afterAll, beforeAll, expect, it, onTestFinished, type TestContext, vi } from "vitest";
 import { writeStandIn } from "../stand-in-package.ts";
-import { startNode } from "../system/harness.ts";
-import { requirePackages } from "../system/programs.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { inBun } from "./package/runtimes.ts";
 
 // Each install includes a build.

@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { expect, it, type TestContext } from "vitest";
 import { breadth } from "../breadth.ts";
-import { blocksOf, PageShell } from "../system/page-shell.ts";
-import { requirePackages, requireProgram } from "../system/programs.ts";
-import { until } from "../system/until.ts";
+import { blocksOf, PageShell } from "../system/helpers/page-shell.ts";
+import { requirePackages, requireProgram } from "../system/helpers/programs.ts";
+import { until } from "../system/helpers/until.ts";
 
 /** Returns a shell in an empty project that has Ringlet and test/packages/<name>. */
 function projectWith(context: TestContext, name: string): PageShell {

@@ -1,8 +1,8 @@
 // A large stream is trimmed while an export holds it. The data directory must open afterwards, also
 // if the previous release has written it, or opens it.
 import { expect, it } from "vitest";
-import { testDirectory } from "../system/certificates.ts";
-import { startNode } from "../system/harness.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { startNode } from "../system/helpers/harness.ts";
 import { clientOf } from "../system/members/machine.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 

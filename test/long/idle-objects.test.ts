@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import type { RingletProcess } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import type { RingletProcess } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { encoded, RawClient } from "./hibernation/harness.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "./package/workerd.ts";
 

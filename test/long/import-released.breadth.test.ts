@@ -1,7 +1,8 @@
 // Tests native imports into nodes of release 0.7.0, which cannot answer the newer questions.
 import { expect, it } from "vitest";
-import { freePorts, places, startCluster } from "../system/cluster-harness.ts";
-import { startNode as startProcess } from "../system/harness.ts";
+import { freePorts, places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { startNode as startProcess } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { contentsOf } from "../system/migration/contents.ts";
 import { connect, HOST, runSnapshot } from "../system/migration/servers.ts";
 import {
@@ -12,7 +13,6 @@ import {
   startNode,
   startRing,
 } from "../system/native-snapshot/import-rig.ts";
-import { until } from "../system/until.ts";
 import { releasedMain } from "./package/released.ts";
 
 const ITEMS = range(600).map((i) => `${i}`.padEnd(1000, "."));

@@ -1,6 +1,11 @@
 // Joins between this build and a release that does not check authentication succeed with a warning.
 import { it } from "vitest";
-import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
+import {
+  ClusterMember,
+  freePorts,
+  places,
+  startCluster,
+} from "../system/helpers/cluster-harness.ts";
 import { releasedMain } from "./package/released.ts";
 
 it.for(["contacted", "joining"] as const)(

@@ -1,9 +1,9 @@
 // Raft snapshots carry a large hash in slices, which the previous release must read too.
 import { expect, it } from "vitest";
-import { places, startCluster } from "../system/cluster-harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { connect } from "../system/migration/servers.ts";
-import { until } from "../system/until.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 
 const HASH = Object.fromEntries(

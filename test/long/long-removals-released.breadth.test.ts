@@ -1,7 +1,7 @@
 // Tests that a long removal is atomic for readers on a member of the previous release, and that
 // this release opens the files that the removal has left.
 import { expect, it } from "vitest";
-import { places, startCluster } from "../system/cluster-harness.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 import { ask, askLocally } from "./package/upgrade-load.ts";
 import { CURRENT, startUpgradedRing } from "./package/upgraded-ring.ts";

@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeEach, expect, it } from "vitest";
-import { freePorts } from "../system/cluster-harness.ts";
-import type { RingletProcess } from "../system/harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import type { RingletProcess } from "../system/helpers/harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { workerStarter } from "./package/workerd.ts";
 
 const COUNT = "return redis.call('INCR', KEYS[1])";

@@ -1,7 +1,7 @@
 // Subscribers in a strict cluster whose other members run the previous release.
 import { expect, it, onTestFinished } from "vitest";
-import { places, startCluster } from "../system/cluster-harness.ts";
 import { RawClient } from "../system/differential/raw-client.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 
 it("UNSUBSCRIBE waits for the messages of a member of the previous release", async (context) => {

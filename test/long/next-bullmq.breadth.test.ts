@@ -9,11 +9,11 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../system/cluster-harness.ts";
-import { startRinglet } from "../system/harness.ts";
-import { blocksOf } from "../system/page-shell.ts";
-import { requirePackages } from "../system/programs.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { startRinglet } from "../system/helpers/harness.ts";
+import { blocksOf } from "../system/helpers/page-shell.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
+import { until } from "../system/helpers/until.ts";
 import { installPackage } from "./package/installed.ts";
 
 /** A dynamic route, which `next dev` also evaluates in a helper process. */

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, connect } from "node:net";
 import { createServer } from "node:tls";
 import { afterAll, expect, it, onTestFinished, type TestContext } from "vitest";
-import { Authority, testDirectory } from "../system/certificates.ts";
+import { Authority, testDirectory } from "../system/helpers/certificates.ts";
 import {
   addAllData,
   contentsOfFile,

@@ -5,9 +5,9 @@ import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, describe, expect, it, type TestContext } from "vitest";
+import { runInProcess } from "../system/helpers/run-in-process.ts";
 import { contentsOf } from "../system/migration/contents.ts";
 import { runLines, runSnapshotWith, startServer } from "../system/migration/servers.ts";
-import { runInProcess } from "../system/run-in-process.ts";
 import { cli } from "../system/shell/run-cli.ts";
 import {
   addAllData,

@@ -11,9 +11,9 @@ import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished }
 import { SILENT } from "../../src/base/logger.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { breadth } from "../breadth.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import type { RingletProcess } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import type { RingletProcess } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { encoded, RawClient } from "./hibernation/harness.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "./package/workerd.ts";
 

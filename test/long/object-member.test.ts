@@ -4,7 +4,7 @@ import { SILENT } from "../../src/base/logger.ts";
 import { clusterHealth } from "../../src/ring/report/health.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
-import { freePorts } from "../system/cluster-harness.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
 import { CLUSTER, ProbedWorker } from "./package/probed.ts";
 import { storeAs } from "./package/stored-fixtures.ts";
 

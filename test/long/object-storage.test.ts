@@ -1,7 +1,7 @@
 // The storage of Durable Objects under workerd: billed rows, snapshots, crashes and damage.
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import type { Command } from "../fill.ts";
-import { until } from "../system/until.ts";
+import { until } from "../system/helpers/until.ts";
 import { fillFilter, ITEMS } from "../unit/store/large-filter.ts";
 import { CLUSTER, type ProbedObject, ProbedWorker } from "./package/probed.ts";
 

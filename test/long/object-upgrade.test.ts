@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
 import { breadth } from "../breadth.ts";
-import { until } from "../system/until.ts";
+import { until } from "../system/helpers/until.ts";
 import { ProbedWorker } from "./package/probed.ts";
 import {
   FORMATS,

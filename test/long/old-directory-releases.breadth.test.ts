@@ -1,9 +1,9 @@
 // Restores an old directory in a ring with members of release 0.5.0, which have no marks.
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { testDirectory } from "../system/certificates.ts";
-import { places, startCluster } from "../system/cluster-harness.ts";
-import { takeImage } from "../system/directory-images.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { takeImage } from "../system/helpers/directory-images.ts";
 import { releasedMain } from "./package/released.ts";
 
 const QUICK = [

@@ -12,10 +12,10 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vit
 import { breadth } from "../breadth.ts";
 import { startInProcess } from "../system/cluster/in-process.ts";
 import { PartitionedCluster } from "../system/cluster/partitions.ts";
-import { type Cluster, places, startCluster } from "../system/cluster-harness.ts";
-import { startNode } from "../system/harness.ts";
-import { requireFound } from "../system/programs.ts";
-import { until } from "../system/until.ts";
+import { type Cluster, places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { requireFound } from "../system/helpers/programs.ts";
+import { until } from "../system/helpers/until.ts";
 
 const PACKAGES = fileURLToPath(new URL("../packages/redis-libraries/", import.meta.url));
 const load = createRequire(`${PACKAGES}package.json`);

@@ -1,7 +1,7 @@
 // A node with --peers joins a cluster of a release that does not report its settings.
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { freePorts, places, startCluster } from "../system/cluster-harness.ts";
+import { freePorts, places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { releasedMain } from "./package/released.ts";
 
 it("a member defaults to quorums when a member of 1eb10f76 admits it", async (context) => {

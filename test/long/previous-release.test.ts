@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import { DatacenterLink } from "../../src/cli/dev/datacenter-link.ts";
 import type { RingDescription } from "../../src/ring/report/view.ts";
-import { places, startCluster } from "../system/cluster-harness.ts";
-import { runRinglet } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { runRinglet } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { testMixedRing } from "./package/mixed-ring.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 

@@ -1,7 +1,7 @@
 // Runs the README's member on Deno, in a ring with the README's member on Node.js.
 import { expect, it } from "vitest";
-import { blocksOf, PageShell } from "../system/page-shell.ts";
-import { until } from "../system/until.ts";
+import { blocksOf, PageShell } from "../system/helpers/page-shell.ts";
+import { until } from "../system/helpers/until.ts";
 import { inDeno } from "./package/runtimes.ts";
 
 it("README.md: a member on Deno replicates a write over WebSockets", async (context) => {

@@ -1,7 +1,7 @@
 // Tests racing quorum writes over TLS and on synced disks, in a ring with the previous release.
 import { expect, it } from "vitest";
-import { Authority, testDirectory } from "../system/certificates.ts";
-import { type ClusterMember, places, startCluster } from "../system/cluster-harness.ts";
+import { Authority, testDirectory } from "../system/helpers/certificates.ts";
+import { type ClusterMember, places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 
 async function ask(member: ClusterMember, ...command: string[]): Promise<number | string> {

@@ -3,8 +3,8 @@ import { readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
-import { blocksOf, PageShell } from "../system/page-shell.ts";
-import { requirePackages, requireProgram } from "../system/programs.ts";
+import { blocksOf, PageShell } from "../system/helpers/page-shell.ts";
+import { requirePackages, requireProgram } from "../system/helpers/programs.ts";
 
 const OWN = ["A cache", "Listing keys", "Expiry events"];
 const OF_PACKAGES = ["unstorage", "Keyv", "Better Auth"];

@@ -4,10 +4,15 @@ import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
 import { breadth } from "../breadth.ts";
-import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
-import { runRinglet, startNode } from "../system/harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import {
+  ClusterMember,
+  freePorts,
+  places,
+  startCluster,
+} from "../system/helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { releasedMain } from "./package/released.ts";
 import { ask, askLocally, expectSeed, FAR, Load, seed } from "./package/upgrade-load.ts";
 import { CURRENT, startUpgradedRing } from "./package/upgraded-ring.ts";

@@ -3,17 +3,17 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
+import { RawClient } from "../system/differential/raw-client.ts";
 import {
   type Cluster,
   type ClusterMember,
   freePorts,
   places,
   startCluster,
-} from "../system/cluster-harness.ts";
-import { RawClient } from "../system/differential/raw-client.ts";
-import { senderTo } from "../system/full-node.ts";
-import { type RunOptions, startNode, startRinglet } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+} from "../system/helpers/cluster-harness.ts";
+import { senderTo } from "../system/helpers/full-node.ts";
+import { type RunOptions, startNode, startRinglet } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { type InstalledPackage, installPackage } from "./package/installed.ts";
 import { DATA_RIGHTS, inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
 import { startTwoMembers } from "./package/two-members.ts";

@@ -1,9 +1,9 @@
 // The memory of search indexes in a Durable Object that wakes, under workerd.
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { freePorts } from "../system/cluster-harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "./package/workerd.ts";
 
 type Command = readonly (string | number)[];

@@ -8,9 +8,9 @@ import {
   QUERIES,
   writeDocuments,
 } from "../reference/whole-index-queries.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
+import { until } from "../system/helpers/until.ts";
 import { workerStarter } from "./package/workerd.ts";
 
 const SCHEMA = "$.t AS t TEXT $.v AS v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2";

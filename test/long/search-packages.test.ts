@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { breadth } from "../breadth.ts";
-import { requirePackages } from "../system/programs.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { MAIN_DEPLOYMENTS, useDeployment } from "../system/search/deployments.ts";
 
 let load: NodeJS.Require;

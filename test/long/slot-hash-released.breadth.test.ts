@@ -1,6 +1,6 @@
 // Placement by hash slot is unavailable while a member runs release 0.2.0.
 import { expect, it } from "vitest";
-import { places, startCluster } from "../system/cluster-harness.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { releasedMain } from "./package/released.ts";
 
 it("the switch to --hash slot is refused, and names the member to upgrade", async (context) => {

@@ -2,11 +2,11 @@
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { places, startCluster } from "../system/cluster-harness.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { temporaryFolder } from "../system/helpers/restartable-server.ts";
 import { contentsOf } from "../system/migration/contents.ts";
 import { connect, exportFrom, HOST, runSnapshot } from "../system/migration/servers.ts";
 import { STREAM_BYTES, writeSlicedKeys } from "../system/native-snapshot/sliced-keys.ts";
-import { temporaryFolder } from "../system/restartable-server.ts";
 import { releasedMain } from "./package/released.ts";
 import { storeAs } from "./package/stored-fixtures.ts";
 

@@ -5,10 +5,10 @@ import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { breadth } from "../breadth.ts";
 import type { Command } from "../fill.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import { senderTo } from "../system/full-node.ts";
-import { startNode } from "../system/harness.ts";
-import { newDirectory } from "../system/killed-under-load.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { senderTo } from "../system/helpers/full-node.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { newDirectory } from "../system/helpers/killed-under-load.ts";
 import { FORMATS, PREVIOUS, RELEASES, releasedMain } from "./package/released.ts";
 import {
   EXPECTED,

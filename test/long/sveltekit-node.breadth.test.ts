@@ -2,9 +2,9 @@
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { freePorts } from "../system/cluster-harness.ts";
-import { runRinglet, startRinglet } from "../system/harness.ts";
-import { requirePackages } from "../system/programs.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { runRinglet, startRinglet } from "../system/helpers/harness.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { requireNode } from "./package/runtimes.ts";
 import { projectWith } from "./package/wrangler.ts";
 

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } fro
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
-import { requirePackages } from "../system/programs.ts";
+import { requirePackages } from "../system/helpers/programs.ts";
 import { FIXTURES, jestArgs, ROOT, runNode, VITEST } from "./testing/runners.ts";
 
 it("libraries use in-memory nodes in Jest", async (context) => {

@@ -1,10 +1,10 @@
 // A member of release 4dfb69c and one of this version in one cluster.
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { freePorts } from "../system/cluster-harness.ts";
 import { RawClient } from "../system/differential/raw-client.ts";
-import { runRinglet, startNode } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { releasedMain } from "./package/released.ts";
 
 const BUILD_MS = 600_000;

@@ -7,7 +7,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";
 import { InProcessRing } from "../system/cluster/in-process-ring.ts";
-import { places } from "../system/cluster-harness.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
 import {
   listCommand,
@@ -37,6 +36,7 @@ import { streamCommand, streamGroupCommand } from "../system/differential/stream
 import { stringCommand } from "../system/differential/string-commands.ts";
 import { LocalTarget, SocketTarget, type Target } from "../system/differential/targets.ts";
 import { isAnsweredOtherwise } from "../system/differential/valkey-differences.ts";
+import { places } from "../system/helpers/cluster-harness.ts";
 import type { Argument } from "../unit/store/harness.ts";
 import { RandomSource } from "../unit/store/random-source.ts";
 

@@ -10,9 +10,9 @@ import { WebSocket } from "ws";
 import { loadPackage } from "../system/adapters/nodes.ts";
 import { SCANNED, scanWithTypes, walk } from "../system/adapters/upstash-calls.ts";
 import { LIMITS_SEEN } from "../system/adapters/upstash-limits.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import type { RingletProcess } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import type { RingletProcess } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { workerStarter } from "./package/workerd.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));

@@ -1,7 +1,7 @@
 // A member of a release without ACL users would not enforce them, so no user can be created.
 import { expect, it } from "vitest";
 import { connectRedis } from "../system/cluster/history.ts";
-import { places, startCluster } from "../system/cluster-harness.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { releasedMain } from "./package/released.ts";
 
 it("refuses ACL changes while a member runs 1eb10f76, and serves clients", async (context) => {

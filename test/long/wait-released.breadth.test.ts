@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { places, startCluster } from "../system/cluster-harness.ts";
 import { RawClient } from "../system/differential/raw-client.ts";
-import { runRinglet } from "../system/harness.ts";
+import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { runRinglet } from "../system/helpers/harness.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
 
 it.for([

@@ -8,10 +8,10 @@ import {
   overWebSocket,
   untilBlocked,
 } from "../system/blocked-web-clients.ts";
-import { testDirectory } from "../system/certificates.ts";
-import { freePorts } from "../system/cluster-harness.ts";
-import { startNode } from "../system/harness.ts";
-import { until } from "../system/until.ts";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import { inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
 import { workerStarter } from "./package/workerd.ts";
 

@@ -1,5 +1,5 @@
 // Runs commands in the test machine that .ci/platforms has booted, and reads them from the manual.
-import { blocksOf } from "../system/page-shell.ts";
+import { blocksOf } from "../system/helpers/page-shell.ts";
 import { sh } from "../whole-system/shell.ts";
 
 const { TEST_MACHINE_PID, TEST_MACHINE_FOLDER } = process.env;

@@ -1,7 +1,7 @@
 // Connects ioredis to a node in proxy mode, and reads the statistics of its backend.
 import { Redis } from "ioredis";
 import { onTestFinished } from "vitest";
-import type { RunningNode } from "./harness.ts";
+import type { RunningNode } from "./helpers/harness.ts";
 
 export function clientOf(node: Pick<RunningNode, "host" | "port">, options: object = {}): Redis {
   const client = new Redis({ host: node.host, port: node.port, ...options });

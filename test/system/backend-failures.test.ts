@@ -1,9 +1,9 @@
 // Kills and pauses the redis-server of a node in proxy mode.
 import { expect, it, onTestFinished } from "vitest";
 import { clientOf, infoOf } from "./backend-client.ts";
-import { serveBefore } from "./in-process.ts";
-import { RestartableServer } from "./restartable-server.ts";
-import { until } from "./until.ts";
+import { serveBefore } from "./helpers/in-process.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 
 const REFUSED = /^ERR Storage: Datastore refused connection \(/;
 

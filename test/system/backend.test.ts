@@ -9,10 +9,10 @@ import { createNode } from "../../src/runtime/node/create-node.ts";
 import { breadth } from "../breadth.ts";
 import { Random } from "../fuzz/random.ts";
 import { clientOf, infoOf } from "./backend-client.ts";
-import { serveBefore } from "./in-process.ts";
-import { requireProgram } from "./programs.ts";
-import { RestartableServer, startBefore, temporaryFolder } from "./restartable-server.ts";
-import { until } from "./until.ts";
+import { serveBefore } from "./helpers/in-process.ts";
+import { requireProgram } from "./helpers/programs.ts";
+import { RestartableServer, startBefore, temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 
 const run = promisify(execFile);
 

@@ -1,8 +1,8 @@
 // Runs the commands of docs/operations/backup.md against a standalone node, strict databases and a ring.
 import { expect, it } from "vitest";
-import { blocksOf, PageShell } from "./page-shell.ts";
-import { requireProgram } from "./programs.ts";
-import { until } from "./until.ts";
+import { blocksOf, PageShell } from "./helpers/page-shell.ts";
+import { requireProgram } from "./helpers/programs.ts";
+import { until } from "./helpers/until.ts";
 
 const commandsOf = (heading: string) => blocksOf("docs/operations/backup.md", heading)[0]!.text;
 

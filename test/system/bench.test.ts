@@ -13,7 +13,7 @@ import { ringSizeBench } from "../../bench/ring-size.ts";
 import { PREPARATION, sampleCommands } from "../../bench/sample-commands.ts";
 import { type Cell, scalingSection } from "../../bench/scaling-report.ts";
 import { workloadsOf } from "../../bench/workloads.ts";
-import { testDirectory } from "./certificates.ts";
+import { testDirectory } from "./helpers/certificates.ts";
 import { startStandalone } from "./migration/servers.ts";
 
 const optionsOf = (...flags: string[]) => readOptions(flags) as BenchOptions;

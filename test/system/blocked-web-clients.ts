@@ -4,7 +4,7 @@ import { WebSocket } from "ws";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";
 import { edgeNodeMaker } from "../../src/runtime/web/create-node.ts";
-import { until } from "./until.ts";
+import { until } from "./helpers/until.ts";
 
 type Command = readonly (string | number)[];
 

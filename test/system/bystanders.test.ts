@@ -14,12 +14,12 @@ import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
 import { unfriendlyBytes, unfriendlyText } from "../unfriendly-data.ts";
 import { clientOf } from "./backend-client.ts";
 import { startInProcess } from "./cluster/in-process.ts";
-import { freePorts, places } from "./cluster-harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { useMode } from "./modes.ts";
-import { proxyFlags, RestartableServer } from "./restartable-server.ts";
+import { freePorts, places } from "./helpers/cluster-harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { useMode } from "./helpers/modes.ts";
+import { proxyFlags, RestartableServer } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { HIGH, LOW, startSharded } from "./shards/sharded-cluster.ts";
-import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
 const MIB = 1024 * 1024;

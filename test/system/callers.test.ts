@@ -20,8 +20,8 @@ import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";
 import { edgeNodeMaker } from "../../src/runtime/web/create-node.ts";
 import { callSequence, makeCall, SETTINGS } from "../unit/client/random-calls.ts";
-import { RestartableServer } from "./restartable-server.ts";
-import { until } from "./until.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
 const webSocketClass = WebSocket as unknown as typeof globalThis.WebSocket;

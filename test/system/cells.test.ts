@@ -6,10 +6,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { type CellWriter, defineCell, utf8 } from "../../src/collections/collections.ts";
 import type { Node } from "../../src/runtime/node/create-node.ts";
 import { CellPeer } from "../reference/cell-peer.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { startMember } from "./group-member.ts";
-import { linked } from "./linked.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { linked } from "./helpers/linked.ts";
+import { until } from "./helpers/until.ts";
 
 let nodes: Node[];
 beforeAll(async () => {

@@ -2,7 +2,7 @@
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
-import { blocksOf, PageShell } from "./page-shell.ts";
+import { blocksOf, PageShell } from "./helpers/page-shell.ts";
 
 const MODES = breadth(
   ["Standalone", "Strict"],

@@ -7,11 +7,11 @@ import { networkInterfaces } from "node:os";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { RINGLET_VERSION } from "../../src/base/version.ts";
 import { parseOpenMetrics } from "../reference/open-metrics.ts";
-import { runRinglet, startNode } from "./harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { freePort } from "./other-servers.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { runRinglet, startNode } from "./helpers/harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 /** Connects a client that collects what it receives. */
 async function dial(port: number): Promise<{ socket: Socket; received: () => string }> {

@@ -3,8 +3,8 @@ import { createConnection } from "node:net";
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
-import { ELECTION, freePorts } from "./cluster-harness.ts";
-import { linked } from "./linked.ts";
+import { ELECTION, freePorts } from "./helpers/cluster-harness.ts";
+import { linked } from "./helpers/linked.ts";
 import { startNodes } from "./strict/targets.ts";
 
 const QUORUM = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;

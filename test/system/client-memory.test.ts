@@ -8,10 +8,10 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Outages } from "../../src/backup/rdb/outage.ts";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import { unfriendlyBytes } from "../unfriendly-data.ts";
+import { useMode } from "./helpers/modes.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { type Endpoint, exportFrom, importInto, startStandalone } from "./migration/servers.ts";
-import { useMode } from "./modes.ts";
-import { temporaryFolder } from "./restartable-server.ts";
-import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
 const MIB = 1024 * 1024;

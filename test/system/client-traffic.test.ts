@@ -2,8 +2,8 @@
 import { expect, it, onTestFinished } from "vitest";
 import { expectTrafficCounters } from "./client-traffic.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { serveBefore } from "./in-process.ts";
-import { RestartableServer } from "./restartable-server.ts";
+import { serveBefore } from "./helpers/in-process.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
 import { type StrictOptions, startNodes } from "./strict/targets.ts";
 
 it.each<[string, number, StrictOptions]>([

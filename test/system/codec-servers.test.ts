@@ -11,8 +11,8 @@ import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { FuzzBuffer } from "../fuzz/fuzz-buffer.ts";
 import { generateWord } from "../fuzz/generate/resp-request.ts";
 import { Random } from "../fuzz/random.ts";
-import { freePort, started, startMemcached } from "./other-servers.ts";
-import { requireProgram } from "./programs.ts";
+import { freePort, started, startMemcached } from "./helpers/other-servers.ts";
+import { requireProgram } from "./helpers/programs.ts";
 
 const codec = loadCodec();
 const ascii = (text: string) => Buffer.from(text, "latin1");

@@ -6,9 +6,9 @@ import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../fuzz/random.ts";
 import { type AnyCollection, CONTRACTS } from "../unit/collections/contract.ts";
 import { expectAnswers, expectContent, makeChanges } from "../unit/collections/contract-round.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { startMember } from "./group-member.ts";
-import { linked } from "./linked.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { linked } from "./helpers/linked.ts";
 
 const ROUNDS = 20;
 const CHANGES = 30;

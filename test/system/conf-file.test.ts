@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClient } from "@redis/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type RunningNode, runRinglet, startNode } from "./harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { runInProcess } from "./run-in-process.ts";
+import { type RunningNode, runRinglet, startNode } from "./helpers/harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
 
 /** A configuration file of this test, with the given lines of a pool. */
 function confFile(...lines: string[]): string {

@@ -13,8 +13,8 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
 import { connect, startAll, startOne, threeMembers } from "./acl/nodes.ts";
-import { testDirectory } from "./certificates.ts";
-import { startNode } from "./harness.ts";
+import { testDirectory } from "./helpers/certificates.ts";
+import { startNode } from "./helpers/harness.ts";
 
 function write(name: string, text: string, dir = testDirectory()): string {
   writeFileSync(join(dir, name), text.replaceAll("$DIR", dir), "latin1");

@@ -7,8 +7,8 @@ import { dataHandler } from "../../src/doors/admin-http/console/data.ts";
 import type { Overview } from "../../src/doors/admin-http/console/overview.ts";
 import { createNode } from "../../src/runtime/node/exports.ts";
 import { loadClientCodec } from "../../src/runtime/node/wasm/client-codec.ts";
-import { Authority, testDirectory } from "./certificates.ts";
 import { postCommands } from "./console-request.ts";
+import { Authority, testDirectory } from "./helpers/certificates.ts";
 
 const FREE = { host: "127.0.0.1", port: 0 };
 const SET = [["SET", "key", "changed"]];

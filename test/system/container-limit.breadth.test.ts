@@ -4,9 +4,9 @@ import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { testDirectory } from "./certificates.ts";
-import { places, startCluster } from "./cluster-harness.ts";
-import { type RunOptions, startNode } from "./harness.ts";
+import { testDirectory } from "./helpers/certificates.ts";
+import { places, startCluster } from "./helpers/cluster-harness.ts";
+import { type RunOptions, startNode } from "./helpers/harness.ts";
 import { clientOf } from "./members/machine.ts";
 
 const VALUE = "v".repeat(1000);

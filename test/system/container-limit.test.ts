@@ -8,7 +8,7 @@ import { SILENT } from "../../src/base/logger.ts";
 import { watchMemory } from "../../src/runtime/node/cgroups.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { LogMemory } from "../../src/strict/log/log-memory.ts";
-import { freePorts } from "./free-ports.ts";
+import { freePorts } from "./helpers/free-ports.ts";
 import { clientOf } from "./members/machine.ts";
 
 const MIB = 2 ** 20;

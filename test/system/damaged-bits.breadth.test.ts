@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { RandomSource } from "../unit/store/random-source.ts";
-import { freePorts } from "./cluster-harness.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
 
 const PROGRAM = fileURLToPath(new URL("folder-process.mjs", import.meta.url));
 const KEYS = 20;

@@ -8,7 +8,8 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
-import { freePorts } from "./cluster-harness.ts";
+import { chartMembers, render } from "./helm/chart.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
 import {
   composeMembers,
   type DeployedMember,
@@ -17,10 +18,9 @@ import {
   readAsStrict,
   readDeployFile,
   systemdMembers,
-} from "./deploy-files.ts";
-import { type RingletProcess, runRinglet, startRinglet } from "./harness.ts";
-import { chartMembers, render } from "./helm/chart.ts";
-import { until } from "./until.ts";
+} from "./helpers/deploy-files.ts";
+import { type RingletProcess, runRinglet, startRinglet } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 const SECRETS = { password: "the password", cluster: "the secret of the cluster" };
 

@@ -1,9 +1,9 @@
 // Tests the repair demonstration of `ringlet dev`. It takes a minute, mostly in the demonstration's
 // own pauses.
 import { expect, it, onTestFinished } from "vitest";
-import { claimBlocks, withDevPorts } from "./free-ports.ts";
-import { startRinglet } from "./harness.ts";
-import { until } from "./until.ts";
+import { claimBlocks, withDevPorts } from "./helpers/free-ports.ts";
+import { startRinglet } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 it("ringlet dev --demo repair shows a killed node catching up, with its disk and with an empty one", async () => {
   const { first, release } = await claimBlocks(1);

@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { startNode } from "./harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { connect, newDirectory } from "./killed-under-load.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { startNode } from "./helpers/harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { connect, newDirectory } from "./helpers/killed-under-load.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 /** Whether this user may make a small file system. */
 function canMount(): boolean {

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { startNode } from "./harness.ts";
-import { type ServedNode, serveInProcess } from "./in-process.ts";
-import { until } from "./until.ts";
+import { startNode } from "./helpers/harness.ts";
+import { type ServedNode, serveInProcess } from "./helpers/in-process.ts";
+import { until } from "./helpers/until.ts";
 
 const connect = ({ port }: ServedNode) =>
   RawClient.connect({ host: "127.0.0.1", port, noDelay: true });

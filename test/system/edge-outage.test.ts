@@ -6,9 +6,9 @@ import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { webRuntime } from "../../src/runtime/web/web-runtime.ts";
 import { dialWebSocket } from "../../src/runtime/web/web-socket.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { CuttableProxy } from "./proxy.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { CuttableProxy } from "./helpers/proxy.ts";
+import { until } from "./helpers/until.ts";
 
 const text = (bytes: unknown) => new TextDecoder().decode(bytes as Uint8Array);
 

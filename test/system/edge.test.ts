@@ -13,9 +13,9 @@ import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { edgeNodeMaker } from "../../src/runtime/web/create-node.ts";
 import { webRuntime } from "../../src/runtime/web/web-runtime.ts";
 import { dialWebSocket } from "../../src/runtime/web/web-socket.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { CuttableProxy } from "./proxy.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { CuttableProxy } from "./helpers/proxy.ts";
+import { until } from "./helpers/until.ts";
 
 const host = "127.0.0.1";
 const free = { host, port: 0 };

@@ -10,8 +10,8 @@ import type { CommandMethods } from "../../src/client/command-client.ts";
 import { breadth } from "../breadth.ts";
 import { describeFormats, FORMATS } from "../smoke/reply-formats.mjs";
 import { FREE, PACKAGE, Site, TEXT } from "./bucket/nodes.ts";
+import { until } from "./helpers/until.ts";
 import { opened } from "./local/opened.ts";
-import { until } from "./until.ts";
 
 const { createClient, createNode: createEdgeNode } = await import(new URL("web.js", PACKAGE).href);
 

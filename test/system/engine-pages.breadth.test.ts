@@ -5,8 +5,8 @@ import { hostname } from "node:os";
 import { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 
-import { type RunningNode, startNode } from "./harness.ts";
-import { until } from "./until.ts";
+import { type RunningNode, startNode } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 async function page({ statsUrl }: RunningNode, path: string): Promise<string> {
   const answer = await fetch(`${statsUrl}${path}`);

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { pathOf } from "../../tools/docs/pages.ts";
-import { blocksOf, PageShell } from "./page-shell.ts";
+import { blocksOf, PageShell } from "./helpers/page-shell.ts";
 
 const read = (name: string) => readFileSync(pathOf(name), "utf8");
 const DEPLOYMENT = ["docs/operations/deployment.md", "Replacing Redis in Compose or CI"] as const;

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { startInProcess } from "./cluster/in-process.ts";
-import { type Cluster, places } from "./cluster-harness.ts";
-import { until } from "./until.ts";
+import { type Cluster, places } from "./helpers/cluster-harness.ts";
+import { until } from "./helpers/until.ts";
 
 const EXAMPLES = fileURLToPath(new URL("../../examples/failover/", import.meta.url));
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];

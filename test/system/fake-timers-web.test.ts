@@ -9,9 +9,9 @@ import { WebSocket } from "ws";
 import { Outages } from "../../src/backup/rdb/outage.ts";
 import { breadth } from "../breadth.ts";
 import { FREE, Site, TEXT } from "./bucket/nodes.ts";
-import { freePorts } from "./cluster-harness.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { CuttableProxy } from "./helpers/proxy.ts";
 import { LIB, opened } from "./local/opened.ts";
-import { CuttableProxy } from "./proxy.ts";
 
 const HOUR_MS = 3_600_000;
 /** Runs for long enough to be suspended several times. */

@@ -4,8 +4,8 @@ import { promisify } from "node:util";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { FREE, PACKAGE, SECRET, Site, TEXT } from "./bucket/nodes.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
 
 const { setTimeout: setRealTimeout } = globalThis;
 const SYNCHRONOUS = { bucketSync: "always" } as const;

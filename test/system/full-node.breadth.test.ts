@@ -2,10 +2,10 @@
 import { describe, expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
 import { countMissing, fill, type Load, SHAPES } from "../fill.ts";
-import { places, startCluster } from "./cluster-harness.ts";
-import { FULL_FLAGS, senderTo } from "./full-node.ts";
-import { startNode } from "./harness.ts";
-import { newDirectory } from "./killed-under-load.ts";
+import { places, startCluster } from "./helpers/cluster-harness.ts";
+import { FULL_FLAGS, senderTo } from "./helpers/full-node.ts";
+import { startNode } from "./helpers/harness.ts";
+import { newDirectory } from "./helpers/killed-under-load.ts";
 
 const load = (shape: Load["shape"], valueBytes: number, keys = 1): Load => ({
   shape,

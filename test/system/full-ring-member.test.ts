@@ -1,6 +1,6 @@
 // Tests the commands without keys that a ring member refuses at its memory limit.
 import { expect, it } from "vitest";
-import { useMode } from "./modes.ts";
+import { useMode } from "./helpers/modes.ts";
 
 const connect = useMode("ring");
 

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
 import { plain } from "./native-snapshot/channel-nodes.ts";
 import { clientOf } from "./redis-ring.ts";
-import { RestartableServer } from "./restartable-server.ts";
 
 const libraryOf = (name: string, result: string) =>
   `#!lua name=${name}\nredis.register_function('${name}_f', function() return '${result}' end)`;

@@ -5,8 +5,8 @@ import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../src/runtime/node/create-node.ts";
 import { RawClient } from "./differential/raw-client.ts";
+import { until } from "./helpers/until.ts";
 import { startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 /**
  * Both begin to wait when the end of the connection is known: the code of the command is still

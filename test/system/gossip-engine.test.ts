@@ -8,8 +8,8 @@ import { createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { type CreateNodeOptions, createNode, type Node } from "../../src/runtime/node/exports.ts";
 import { type EngineConfig, TcpClusterNode } from "../reference/tcp-cluster-node.ts";
-import { startNode } from "./harness.ts";
-import { until } from "./until.ts";
+import { startNode } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
 

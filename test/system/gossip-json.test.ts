@@ -10,11 +10,11 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
-import { type ClusterMember, freePorts, places, startCluster } from "./cluster-harness.ts";
-import { startNode } from "./harness.ts";
-import { type ServedNode, serveInProcess } from "./in-process.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { type ClusterMember, freePorts, places, startCluster } from "./helpers/cluster-harness.ts";
+import { startNode } from "./helpers/harness.ts";
+import { type ServedNode, serveInProcess } from "./helpers/in-process.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 /** A program that knows of the protocol only what a frame is. */
 class Program {

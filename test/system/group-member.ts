@@ -1,6 +1,6 @@
 /** Starts in-process members of a Raft group that communicate over TCP. */
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
-import { ELECTION } from "./cluster-harness.ts";
+import { ELECTION } from "./helpers/cluster-harness.ts";
 
 export const GROUP_HOST = "127.0.0.1";
 

@@ -11,12 +11,12 @@ import {
 import { type KeyedMachine, keyedMachines } from "../../src/collections/keyed/machine.ts";
 import type { Hosted } from "../../src/group/state/hosted.ts";
 import type { Node } from "../../src/runtime/node/create-node.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { GROUP_HOST, startMember } from "./group-member.ts";
-import { runRinglet } from "./harness.ts";
-import { linked } from "./linked.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { runRinglet } from "./helpers/harness.ts";
+import { linked } from "./helpers/linked.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 const KEY = Uint8Array.of(1);
 

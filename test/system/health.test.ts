@@ -2,8 +2,8 @@
 import { expect, it, onTestFinished } from "vitest";
 import { defineCell } from "../../src/collections/collections.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
-import { ELECTION, freePorts } from "./cluster-harness.ts";
-import { runInProcess } from "./run-in-process.ts";
+import { ELECTION, freePorts } from "./helpers/cluster-harness.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
 
 const host = "127.0.0.1";
 const ANY = { host, port: 0 };

@@ -7,16 +7,16 @@ import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { expectRedisFields, fieldsOf } from "../redis-info.ts";
 import { InProcessRing } from "./cluster/in-process-ring.ts";
-import { places } from "./cluster-harness.ts";
-import { serveInProcess } from "./in-process.ts";
+import { places } from "./helpers/cluster-harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { requireProgram } from "./helpers/programs.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { opened } from "./local/opened.ts";
 import { startMachine, untilReady } from "./members/machine.ts";
 import { connect, HOST, startServer, startStandalone } from "./migration/servers.ts";
-import { requireProgram } from "./programs.ts";
 import { startRingInProcess } from "./redis-ring.ts";
-import { temporaryFolder } from "./restartable-server.ts";
 import { startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 /** Returns a complete reply of INFO. With --members, INFO omits a member that is busy for a second. */
 async function completeInfo(client: Redis, ...sections: string[]): Promise<string> {

@@ -1,7 +1,7 @@
 // JSON commands as clients see them in each mode.
 import { describe, expect, it } from "vitest";
-import { useMode } from "./modes.ts";
-import { until } from "./until.ts";
+import { useMode } from "./helpers/modes.ts";
+import { until } from "./helpers/until.ts";
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   const quorums = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;

@@ -13,9 +13,9 @@ import { loadPemKey } from "../../src/runtime/node/files/pem-key.ts";
 import { loadTicketKeys } from "../../src/runtime/node/files/ticket-keys.ts";
 import { loadEntropyCipher } from "../../src/runtime/node/native-snapshot/entropy-cipher.ts";
 import { TlsIdentity } from "../../src/runtime/node/tls/identity.ts";
-import { Authority, testDirectory } from "./certificates.ts";
-import { runRinglet, startNode } from "./harness.ts";
-import { requireProgram } from "./programs.ts";
+import { Authority, testDirectory } from "./helpers/certificates.ts";
+import { runRinglet, startNode } from "./helpers/harness.ts";
+import { requireProgram } from "./helpers/programs.ts";
 
 const SECRET = "Zm9yIHRlc3RzIG9ubHksIGFuZCBsb25nIGVub3VnaA";
 const utf16 = (text: string) => Buffer.from(text, "utf16le");

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { unfriendlyBytes } from "../unfriendly-data.ts";
-import { places, startCluster } from "./cluster-harness.ts";
-import { startNode } from "./harness.ts";
-import { temporaryFolder } from "./restartable-server.ts";
+import { places, startCluster } from "./helpers/cluster-harness.ts";
+import { startNode } from "./helpers/harness.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 /** These pass through the largest, a middle and the smallest buffers. */

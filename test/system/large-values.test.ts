@@ -8,11 +8,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { processBuffers } from "../../src/runtime/node/process-buffers.ts";
 import { SEED } from "../seed.ts";
 import { unfriendlyBytes, unfriendlyKey, unfriendlySize } from "../unfriendly-data.ts";
-import { testDirectory } from "./certificates.ts";
 import { startInProcess } from "./cluster/in-process.ts";
-import { places } from "./cluster-harness.ts";
-import { serveHere } from "./in-process.ts";
-import { until } from "./until.ts";
+import { testDirectory } from "./helpers/certificates.ts";
+import { places } from "./helpers/cluster-harness.ts";
+import { serveHere } from "./helpers/in-process.ts";
+import { until } from "./helpers/until.ts";
 
 /** The ranges of sizes. They lie on both sides of the limits at which values take another path. */
 const SIZES = [

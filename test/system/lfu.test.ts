@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { sendTo } from "./cluster/in-process-ring.ts";
-import { temporaryFolder } from "./restartable-server.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 const VALUE = "x".repeat(2000);
 const keys = (prefix: string, count: number) =>

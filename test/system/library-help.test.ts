@@ -4,8 +4,8 @@ import { describe, it, type TestContext, vi } from "vitest";
 import { WebSocket } from "ws";
 import { shownKey } from "../../src/base/shown-key.ts";
 import { built, FREE, PACKAGE, Site } from "./bucket/nodes.ts";
-import { loggerInto } from "./in-process.ts";
-import { runInProcess } from "./run-in-process.ts";
+import { loggerInto } from "./helpers/in-process.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
 
 const { createClient } = await import(new URL("web.js", PACKAGE).href);
 const { storeClient } = await import(new URL("workers-client.js", PACKAGE).href);

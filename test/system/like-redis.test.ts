@@ -1,8 +1,8 @@
 /** Details of Redis that applications rely on, in every mode that has the feature. */
 import type { Redis } from "ioredis";
 import { describe, expect, it } from "vitest";
-import { useMode } from "./modes.ts";
-import { until } from "./until.ts";
+import { useMode } from "./helpers/modes.ts";
+import { until } from "./helpers/until.ts";
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
 /** Different integers of both signs, in no order. */

@@ -5,8 +5,8 @@ import { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
 import { startInProcess } from "./cluster/in-process.ts";
-import { type Cluster, places, startCluster } from "./cluster-harness.ts";
-import { until } from "./until.ts";
+import { type Cluster, places, startCluster } from "./helpers/cluster-harness.ts";
+import { until } from "./helpers/until.ts";
 
 const PART = Buffer.alloc(300_000, "x");
 const LIMIT = /at most \d+ .*\(--max-frame\).* raise --max-frame/;

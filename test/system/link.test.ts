@@ -19,7 +19,7 @@ import { tcpTransport } from "../../src/runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";
 import type { ByteStream, StreamHandler } from "../../src/transport/stream.ts";
 import type { PeerAddress } from "../../src/transport/transport.ts";
-import { freePorts } from "./free-ports.ts";
+import { freePorts } from "./helpers/free-ports.ts";
 
 const HOST = "127.0.0.1";
 const SECRET = "a secret of this test alone";

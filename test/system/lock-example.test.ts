@@ -5,8 +5,8 @@ import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Node } from "../../src/runtime/node/create-node.ts";
+import { until } from "./helpers/until.ts";
 import { startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 interface Lock {
   readonly token: number;

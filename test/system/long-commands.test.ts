@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { encodeRequest } from "../unit/store/harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { type RunningNode, startNode } from "./harness.ts";
+import { type RunningNode, startNode } from "./helpers/harness.ts";
 
 const KEYS = 200_000;
 const FIELDS = 100_000;

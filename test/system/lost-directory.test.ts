@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { runRinglet } from "./harness.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { runRinglet } from "./helpers/harness.ts";
 
 const contentsOf = (folder: string) =>
   readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "hex")]);

@@ -5,10 +5,10 @@
 import { expect, it, onTestFinished } from "vitest";
 import { defineMap } from "../../src/collections/map.ts";
 import type { Node } from "../../src/runtime/node/create-node.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { GROUP_HOST, startMember } from "./group-member.ts";
-import { type RunningNode, runRinglet, startNode } from "./harness.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { type RunningNode, runRinglet, startNode } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 const stock = defineMap<string, number>({ name: "stock", type: "count@1" });
 

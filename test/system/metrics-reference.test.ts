@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parseOpenMetrics } from "../reference/open-metrics.ts";
-import { testDirectory } from "./certificates.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { type ServedNode, serveInProcess } from "./in-process.ts";
+import { testDirectory } from "./helpers/certificates.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { type ServedNode, serveInProcess } from "./helpers/in-process.ts";
 import { clientOf, startMachine } from "./members/machine.ts";
 
 const PAGE = readFileSync(new URL("../../docs/reference/metrics.md", import.meta.url), "utf8");

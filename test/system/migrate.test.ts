@@ -3,11 +3,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { InProcessRing } from "./cluster/in-process-ring.ts";
-import { places } from "./cluster-harness.ts";
+import { places } from "./helpers/cluster-harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
 import { plain } from "./native-snapshot/channel-nodes.ts";
-import { freePort } from "./other-servers.ts";
 import { clientOf } from "./redis-ring.ts";
-import { RestartableServer } from "./restartable-server.ts";
 import { startNodes } from "./strict/targets.ts";
 
 const HOST = "127.0.0.1";

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, it } from "vitest";
-import { type RunOptions, runRinglet } from "./harness.ts";
-import { runInProcess } from "./run-in-process.ts";
+import { type RunOptions, runRinglet } from "./helpers/harness.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
 
 const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 

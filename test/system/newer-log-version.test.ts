@@ -8,7 +8,7 @@ import { SILENT } from "../../src/base/logger.ts";
 import { HEAD } from "../../src/strict/disk/records.ts";
 import { encodeVersion } from "../../src/strict/log/entry.ts";
 import { built } from "./bucket/nodes.ts";
-import { temporaryFolder } from "./restartable-server.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
 
 /** Rewrites the version entries in a log file, and the checksums of its records. */
 function changeVersion(path: string, from: number, to: number): void {

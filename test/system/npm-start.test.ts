@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
-import { isReachable } from "./other-servers.ts";
+import { isReachable } from "./helpers/other-servers.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 

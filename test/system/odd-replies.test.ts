@@ -6,10 +6,10 @@ import type { NodeClient } from "../../src/client/node-client.ts";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { serveBefore } from "./in-process.ts";
-import { RestartableServer } from "./restartable-server.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { serveBefore } from "./helpers/in-process.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
 
 const LONG = "7".repeat(300_000);
 const longLine = (field: string) => ["EVAL", `return {${field} = ('7'):rep(${LONG.length})}`, "0"];

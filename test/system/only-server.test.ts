@@ -4,12 +4,12 @@ import { createServer } from "node:net";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
-import { type ServedNode, serveBefore } from "./in-process.ts";
-import { freePort } from "./other-servers.ts";
-import { CuttableProxy } from "./proxy.ts";
+import { type ServedNode, serveBefore } from "./helpers/in-process.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { CuttableProxy } from "./helpers/proxy.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { clientOf } from "./redis-ring.ts";
-import { RestartableServer } from "./restartable-server.ts";
-import { until } from "./until.ts";
 
 const codec = loadCodec();
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { expect, it } from "vitest";
-import { startNode } from "./harness.ts";
-import { temporaryFolder } from "./restartable-server.ts";
+import { startNode } from "./helpers/harness.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
 
 /** Makes the process read `id` as Linux's boot ID. An empty one is missing. */
 function withBootId(id: string): string[] {

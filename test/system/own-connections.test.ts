@@ -2,11 +2,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { startNode } from "./harness.ts";
+import { startNode } from "./helpers/harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { connect, HOST, runLines, startStandalone } from "./migration/servers.ts";
-import { freePort } from "./other-servers.ts";
-import { temporaryFolder } from "./restartable-server.ts";
-import { until } from "./until.ts";
 
 const built: typeof import("../../src/runtime/node/exports.ts") = await import(
   join(import.meta.dirname, "../../dist/lib/node.js")

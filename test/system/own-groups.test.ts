@@ -17,10 +17,10 @@ import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { createNode as createAnyNode } from "../../src/runtime/node/exports.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { issuerOf, SECRET } from "../unit/server/tickets/issuer.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { runRinglet } from "./harness.ts";
-import { linked } from "./linked.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { runRinglet } from "./helpers/harness.ts";
+import { linked } from "./helpers/linked.ts";
+import { until } from "./helpers/until.ts";
 
 const host = "127.0.0.1";
 const free = { host, port: 0 };

@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
-import { blocksOf, PageShell } from "./page-shell.ts";
-import { requireProgram } from "./programs.ts";
-import { until } from "./until.ts";
+import { blocksOf, PageShell } from "./helpers/page-shell.ts";
+import { requireProgram } from "./helpers/programs.ts";
+import { until } from "./helpers/until.ts";
 
 /** Starts `ringlet dev` on the ports of the page, and lets `ringlet status` and `ring` ask it. */
 async function startDev(shell: PageShell): Promise<void> {

@@ -5,7 +5,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
-import { testDirectory } from "./certificates.ts";
+import { testDirectory } from "./helpers/certificates.ts";
 import { LIB } from "./local/opened.ts";
 
 function writePackage(folder: string, fields: object): void {

@@ -10,9 +10,9 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
 import { unfriendlyText } from "../unfriendly-data.ts";
 import { encodeRequest } from "../unit/store/harness.ts";
-import { useMode } from "./modes.ts";
+import { useMode } from "./helpers/modes.ts";
+import { until } from "./helpers/until.ts";
 import { startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 type Command = [name: string, ...args: string[]];
 

@@ -7,9 +7,9 @@ import { expect, it, type TestContext } from "vitest";
 import { parse } from "yaml";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
-import { testDirectory } from "./certificates.ts";
+import { testDirectory } from "./helpers/certificates.ts";
+import { requireProgram } from "./helpers/programs.ts";
 import { startMachine, untilReady } from "./members/machine.ts";
-import { requireProgram } from "./programs.ts";
 
 const RULES = fileURLToPath(new URL("../../deploy/prometheus-alerts.yaml", import.meta.url));
 const ALERTS: { alert: string; expr: string }[] = parse(readFileSync(RULES, "utf8")).groups.flatMap(

@@ -5,9 +5,9 @@ import { createConnection, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { RedisServer, redisServerPath } from "./differential/redis-server.ts";
-import { type RunningNode, startNode } from "./harness.ts";
-import { type ServedNode, serveInProcess } from "./in-process.ts";
-import { requireFound } from "./programs.ts";
+import { type RunningNode, startNode } from "./helpers/harness.ts";
+import { type ServedNode, serveInProcess } from "./helpers/in-process.ts";
+import { requireFound } from "./helpers/programs.ts";
 
 let node: RunningNode;
 beforeAll(async () => {

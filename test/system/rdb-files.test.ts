@@ -19,12 +19,12 @@ import { snapshot } from "../../src/cli/snapshot/snapshot.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import type { Argument } from "../unit/store/harness.ts";
 import { RedisServer, redisServerPath } from "./differential/redis-server.ts";
-import { runRinglet } from "./harness.ts";
+import { runRinglet } from "./helpers/harness.ts";
+import { RestartableServer, temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { plain } from "./native-snapshot/channel-nodes.ts";
 import { clientOf } from "./redis-ring.ts";
-import { RestartableServer, temporaryFolder } from "./restartable-server.ts";
 import { startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 const HOST = "127.0.0.1";
 const LIBRARY =

@@ -1,7 +1,7 @@
 // Follows the README's failover in a strict cluster. Runs alone.
 import { expect, it } from "vitest";
-import { blocksOf, PageShell } from "./page-shell.ts";
-import { until } from "./until.ts";
+import { blocksOf, PageShell } from "./helpers/page-shell.ts";
+import { until } from "./helpers/until.ts";
 
 it("README.md: a strict cluster continues after a member is killed", async () => {
   const shell = new PageShell();

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { createClient, type RedisClientOptions } from "@redis/client";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { Authority, testDirectory } from "./certificates.ts";
-import { runRinglet, startRinglet } from "./harness.ts";
-import { freePort } from "./other-servers.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { Authority, testDirectory } from "./helpers/certificates.ts";
+import { runRinglet, startRinglet } from "./helpers/harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 function confIn(dir: string, ...lines: string[]): string {
   const path = join(dir, "redis.conf");

@@ -2,8 +2,8 @@
 // memory succeed.
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
+import { until } from "./helpers/until.ts";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";
-import { until } from "./until.ts";
 
 const FULL = /^OOM command not allowed/;
 

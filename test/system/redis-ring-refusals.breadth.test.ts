@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
-import { type ClusterMember, places } from "./cluster-harness.ts";
-import { freePort } from "./other-servers.ts";
+import { type ClusterMember, places } from "./helpers/cluster-harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { until } from "./helpers/until.ts";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";
-import { until } from "./until.ts";
 
 /**
  * A value that was there before. A server that loads hears clients only after 1024 bytes, so none

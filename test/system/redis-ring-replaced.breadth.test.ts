@@ -3,12 +3,12 @@
 import type { Redis } from "ioredis";
 import { createClient } from "redis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { places } from "./cluster-harness.ts";
-import { freePort } from "./other-servers.ts";
-import { CuttableProxy } from "./proxy.ts";
+import { places } from "./helpers/cluster-harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { CuttableProxy } from "./helpers/proxy.ts";
+import { RestartableServer } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { becomeEqual, clientOf, startRing } from "./redis-ring.ts";
-import { RestartableServer } from "./restartable-server.ts";
-import { until } from "./until.ts";
 
 const COUNTERS = Array.from({ length: 12 }, (_, i) => `counter:${i}`);
 

@@ -1,8 +1,8 @@
 // Kills a redis-server backend of a ring under load.
 import { expect, it } from "vitest";
-import type { ClusterMember } from "./cluster-harness.ts";
+import type { ClusterMember } from "./helpers/cluster-harness.ts";
+import { until } from "./helpers/until.ts";
 import { becomeEqual, clientOf, startRing } from "./redis-ring.ts";
-import { until } from "./until.ts";
 
 it("keeps serving at a quorum while a backend is down under load, loses nothing, repairs it, and reports the loss of two", async (context) => {
   const { members, servers } = await startRing(context, "DC_QUORUM");

@@ -3,9 +3,9 @@ import { connect } from "node:net";
 import type { Redis } from "ioredis";
 import { createClient } from "redis";
 import { expect, it, onTestFinished } from "vitest";
-import { places } from "./cluster-harness.ts";
+import { places } from "./helpers/cluster-harness.ts";
+import { until } from "./helpers/until.ts";
 import { becomeEqual, clientOf, type RedisRing, startRing } from "./redis-ring.ts";
-import { until } from "./until.ts";
 
 const LIBRARY = `#!lua name=counting
 redis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)

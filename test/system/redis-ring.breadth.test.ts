@@ -4,11 +4,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
-import { places, startCluster } from "./cluster-harness.ts";
-import { freePort } from "./other-servers.ts";
+import { places, startCluster } from "./helpers/cluster-harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
+import { RestartableServer, temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 import { becomeEqual, clientOf, startRing } from "./redis-ring.ts";
-import { RestartableServer, temporaryFolder } from "./restartable-server.ts";
-import { until } from "./until.ts";
 
 it("serves blocked clients when data arrives through any node", async (context) => {
   const { members } = await startRing(context, "DC_QUORUM");

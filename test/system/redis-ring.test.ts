@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
-import { places } from "./cluster-harness.ts";
+import { places } from "./helpers/cluster-harness.ts";
 import { becomeEqual, clientOf, startRingInProcess } from "./redis-ring.ts";
 
 const run = promisify(execFile);

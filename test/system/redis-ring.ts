@@ -13,9 +13,9 @@ import {
   type Place,
   places,
   startCluster,
-} from "./cluster-harness.ts";
-import { RestartableServer, temporaryFolder } from "./restartable-server.ts";
-import { until } from "./until.ts";
+} from "./helpers/cluster-harness.ts";
+import { RestartableServer, temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 
 export const SIDE_DATABASE = 15;
 

@@ -13,7 +13,7 @@ import { breadth } from "../breadth.ts";
 import { Random } from "../fuzz/random.ts";
 import { CONTRACTS } from "../unit/collections/contract.ts";
 import { expectAnswers, expectContent, makeChanges } from "../unit/collections/contract-round.ts";
-import { freePorts, places, startCluster } from "./cluster-harness.ts";
+import { freePorts, places, startCluster } from "./helpers/cluster-harness.ts";
 
 const codec = loadCodec();
 const webSocketClass = WebSocket as unknown as typeof globalThis.WebSocket;

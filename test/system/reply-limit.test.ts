@@ -1,7 +1,7 @@
 /** Replies beyond --output-limit, which a short request can ask for, in every mode. */
 import { describe, expect, it } from "vitest";
 import { breadth } from "../breadth.ts";
-import { useMode } from "./modes.ts";
+import { useMode } from "./helpers/modes.ts";
 
 /** A value exceeds the 192 KiB parts of a long reply, and the limit exceeds a strict step of 1 MiB. */
 const VALUE = "v".repeat(breadth(300, 1024) * 1024);

@@ -3,8 +3,8 @@ import { createConnection } from "node:net";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { encodeRequest } from "../unit/store/harness.ts";
-import { useMode } from "./modes.ts";
-import { until } from "./until.ts";
+import { useMode } from "./helpers/modes.ts";
+import { until } from "./helpers/until.ts";
 
 /** Collects what MONITOR shows of scripts at any of the clients' members. */
 async function monitorScripts(clients: readonly Redis[]): Promise<string[][]> {

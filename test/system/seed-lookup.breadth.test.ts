@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { nodeSeedLookup } from "../../src/runtime/node/cluster/seed-lookup.ts";
-import { runRinglet, startNode, startRinglet } from "./harness.ts";
-import { freePort } from "./other-servers.ts";
+import { runRinglet, startNode, startRinglet } from "./helpers/harness.ts";
+import { freePort } from "./helpers/other-servers.ts";
 
 const LOOPBACK = "127.0.0.1";
 

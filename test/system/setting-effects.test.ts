@@ -10,12 +10,12 @@ import { createNode } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";
 import { exchangeVerdicts } from "../../src/runtime/node/tls/verdict.ts";
-import { testDirectory } from "./certificates.ts";
-import { freePorts } from "./cluster-harness.ts";
 import { LiveFiles } from "./credentials/live-files.ts";
 import { RawClient } from "./differential/raw-client.ts";
 import { DnodeClient, request } from "./dnode/dnode-client.ts";
-import { requireProgram } from "./programs.ts";
+import { testDirectory } from "./helpers/certificates.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { requireProgram } from "./helpers/programs.ts";
 
 const HOST = "127.0.0.1";
 const DAY_MS = 86_400_000;

@@ -17,7 +17,7 @@ import { UNSUPPORTED } from "../../src/conf/redis/unsupported.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../src/runtime/node/exports.ts";
 import { type CreateNodeOptions, readNodeOptions } from "../../src/runtime/node/node-options.ts";
-import { startNode } from "./harness.ts";
+import { startNode } from "./helpers/harness.ts";
 
 /** Samples for the settings that do not accept every value of their type. */
 const SAMPLES: Partial<Record<SettingName, string | number>> = {

@@ -7,7 +7,7 @@ import { DATA_RIGHTS, inBun, inDeno, requireNode } from "../long/package/runtime
 import { FaultyProxy } from "./bucket/faulty-proxy.ts";
 import { PACKAGE, Site, TEXT } from "./bucket/nodes.ts";
 import { ENVIRONMENT, sharedS3Server } from "./bucket/s3-servers.ts";
-import type { RunOptions } from "./harness.ts";
+import type { RunOptions } from "./helpers/harness.ts";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
 const s3Server = sharedS3Server("minio");

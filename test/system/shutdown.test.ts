@@ -6,8 +6,8 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import type { Node } from "../../src/runtime/node/create-node.ts";
 import { CLOSE_GRACE_MS } from "../../src/runtime/node/net/tcp-stream.ts";
+import { until } from "./helpers/until.ts";
 import { type StrictOptions, startNodes } from "./strict/targets.ts";
-import { until } from "./until.ts";
 
 const ANY = "127.0.0.1:0";
 

@@ -11,8 +11,8 @@ import { parse } from "yaml";
 import { mergeMetrics } from "../../src/cli/members/merge-metrics.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
-import { Authority } from "./certificates.ts";
-import { requireProgram } from "./programs.ts";
+import { Authority } from "./helpers/certificates.ts";
+import { requireProgram } from "./helpers/programs.ts";
 import { startNodes } from "./strict/targets.ts";
 
 type Entry = [id: number, time: number, value: number, words: string[], from: string, name: string];

@@ -4,10 +4,10 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { Authority, testDirectory } from "./certificates.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { startRinglet } from "./harness.ts";
-import { until } from "./until.ts";
+import { Authority, testDirectory } from "./helpers/certificates.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { startRinglet } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 const nodeFlags = ["--require", fileURLToPath(new URL("slow-resolver.cjs", import.meta.url))];
 const env = { RINGLET_CLUSTER_SECRET: "a secret of the test cluster" };

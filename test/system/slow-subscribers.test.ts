@@ -11,8 +11,8 @@ import { WebSocket } from "ws";
 import { createNode } from "../../src/runtime/node/create-any-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { unfriendlyBytes } from "../unfriendly-data.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { until } from "./helpers/until.ts";
 
 const HOST = "127.0.0.1";
 const MESSAGE = unfriendlyBytes("message", 100_000);

@@ -9,10 +9,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { readSnapshot } from "../reference/entropy.ts";
 import { appendOnlyFile } from "../reference/entropy-peer.ts";
 import type { Argument } from "../unit/store/harness.ts";
-import { freePorts, places, startCluster } from "./cluster-harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { type Ending, type RunningNode, runRinglet, startNode } from "./harness.ts";
-import { until } from "./until.ts";
+import { freePorts, places, startCluster } from "./helpers/cluster-harness.ts";
+import { type Ending, type RunningNode, runRinglet, startNode } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 const HOST = "127.0.0.1";
 const KEY = "0123456789abcdefg";

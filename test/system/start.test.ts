@@ -2,7 +2,7 @@
 // time. test/long/sizes.test.ts limits their size.
 import { existsSync, readFileSync } from "node:fs";
 import { beforeAll, expect, it } from "vitest";
-import { charactersOf, type LoadedCode, loadedCode } from "./loaded-code.ts";
+import { charactersOf, type LoadedCode, loadedCode } from "./helpers/loaded-code.ts";
 
 /** The folders of src/ from which a standalone node must load nothing at startup. */
 const LOADED_ON_FIRST_USE = [

@@ -4,10 +4,10 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { textClient, untilServedBy } from "./abandoned/clients.ts";
-import { places, startCluster } from "./cluster-harness.ts";
-import { temporaryFolder } from "./restartable-server.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { places, startCluster } from "./helpers/cluster-harness.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 it("a member with a hung disk steps aside, and returns without clients", async () => {
   const folder = temporaryFolder();
@@ -17,7 +17,7 @@ it("a member with a hung disk steps aside, and returns without clients", async (
     flags: ["--strict", "all"],
     flagsOf: (index) => ["--data", join(folder, `data${index}`)],
     runOf: (index) => ({
-      main: join(import.meta.dirname, "slow-disk.mjs"),
+      main: join(import.meta.dirname, "helpers/slow-disk.mjs"),
       env: { SLOW_DISK_FILE: slowFile(index) },
     }),
   });

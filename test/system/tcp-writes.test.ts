@@ -6,7 +6,7 @@ import { afterAll, expect, test, vi } from "vitest";
 import { listenTcp } from "../../src/runtime/node/net/tcp.ts";
 import { processBuffers } from "../../src/runtime/node/process-buffers.ts";
 import type { ByteStream } from "../../src/transport/stream.ts";
-import { until } from "./until.ts";
+import { until } from "./helpers/until.ts";
 
 interface Accepted {
   readonly stream: ByteStream;

@@ -12,9 +12,9 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { WebSocket } from "ws";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { type Issuer, issuerOf } from "../unit/server/tickets/issuer.ts";
-import { startNode } from "./harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { runInProcess } from "./run-in-process.ts";
+import { startNode } from "./helpers/harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
 const ringlet = { read: ["room:*"], write: ["room:7:*"] };

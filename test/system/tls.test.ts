@@ -10,13 +10,13 @@ import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../breadth.ts";
-import { Authority, type Pair, testDirectory } from "./certificates.ts";
-import { freePorts } from "./cluster-harness.ts";
-import { runRinglet, startNode } from "./harness.ts";
-import { type ServedNode, serveInProcess } from "./in-process.ts";
-import { requireProgram } from "./programs.ts";
-import { runInProcess } from "./run-in-process.ts";
-import { until } from "./until.ts";
+import { Authority, type Pair, testDirectory } from "./helpers/certificates.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "./helpers/harness.ts";
+import { type ServedNode, serveInProcess } from "./helpers/in-process.ts";
+import { requireProgram } from "./helpers/programs.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
+import { until } from "./helpers/until.ts";
 
 const run = promisify(execFile);
 

@@ -9,9 +9,9 @@ import { SEED } from "../seed.ts";
 import { unfriendlyBytes, unfriendlyKey, unfriendlySize } from "../unfriendly-data.ts";
 import { encodeRequest } from "../unit/store/harness.ts";
 import { RandomSource } from "../unit/store/random-source.ts";
-import { places } from "./cluster-harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
-import { useMode } from "./modes.ts";
+import { places } from "./helpers/cluster-harness.ts";
+import { useMode } from "./helpers/modes.ts";
 import { HIGH, LOW, startSharded } from "./shards/sharded-cluster.ts";
 
 const PIPELINES = breadth(4, 60);

@@ -5,7 +5,7 @@
 import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
-import { until } from "./until.ts";
+import { until } from "./helpers/until.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
 let node: Node;

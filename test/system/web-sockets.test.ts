@@ -10,7 +10,7 @@ import type { Logger } from "../../src/base/logger.ts";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { Random } from "../fuzz/random.ts";
-import { until } from "./until.ts";
+import { until } from "./helpers/until.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
 const MESSAGE_BYTES = 65_536;

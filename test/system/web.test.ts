@@ -9,9 +9,9 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { WebSocket } from "ws";
 import { createClient } from "../../dist/runtime/web/exports.js";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
-import { Authority, testDirectory } from "./certificates.ts";
-import { runRinglet, startNode } from "./harness.ts";
-import { until } from "./until.ts";
+import { Authority, testDirectory } from "./helpers/certificates.ts";
+import { runRinglet, startNode } from "./helpers/harness.ts";
+import { until } from "./helpers/until.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
 let node: Node;

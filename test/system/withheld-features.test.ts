@@ -2,9 +2,9 @@
 // to its newest format must announce only what it runs.
 import { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { freePorts } from "./cluster-harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { until } from "./until.ts";
+import { freePorts } from "./helpers/cluster-harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { until } from "./helpers/until.ts";
 
 const FEATURES = ["bf.add", "json.set", "ft.create", "digest", "mdigest"];
 

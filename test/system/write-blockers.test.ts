@@ -4,11 +4,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
-import { type ClusterMember, places, startCluster } from "./cluster-harness.ts";
-import { startNode } from "./harness.ts";
-import { serveInProcess } from "./in-process.ts";
-import { temporaryFolder } from "./restartable-server.ts";
-import { runInProcess } from "./run-in-process.ts";
+import { type ClusterMember, places, startCluster } from "./helpers/cluster-harness.ts";
+import { startNode } from "./helpers/harness.ts";
+import { serveInProcess } from "./helpers/in-process.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { runInProcess } from "./helpers/run-in-process.ts";
 
 const STATS = ["--stats-listen", "127.0.0.1:0"];
 

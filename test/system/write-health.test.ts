@@ -5,14 +5,14 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
 import { accepts, OK, page, STATS, session } from "./descriptors/scenarios.ts";
-import { runRinglet, startNode } from "./harness.ts";
-import { temporaryFolder } from "./restartable-server.ts";
-import { until } from "./until.ts";
+import { runRinglet, startNode } from "./helpers/harness.ts";
+import { temporaryFolder } from "./helpers/restartable-server.ts";
+import { until } from "./helpers/until.ts";
 
 it("reports the files of strict databases, a slow disk and maxclients, and stays ready", async () => {
   const [data, slow] = [temporaryFolder(), join(temporaryFolder(), "slow")];
   const node = await startNode({
-    main: join(import.meta.dirname, "slow-disk.mjs"),
+    main: join(import.meta.dirname, "helpers/slow-disk.mjs"),
     env: { SLOW_DISK_FILE: slow },
     flags: [...STATS, "--data", data, "--strict", "all"],
   });

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, type TestContext } from "vitest";
 import { WebSocket } from "ws";
-import { freePorts } from "../../system/cluster-harness.ts";
-import { until } from "../../system/until.ts";
+import { freePorts } from "../../system/helpers/cluster-harness.ts";
+import { until } from "../../system/helpers/until.ts";
 import { workerStarter } from "../package/workerd.ts";
 
 export interface Worker {

@@ -8,8 +8,9 @@ import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import { askReport } from "../../../src/cli/connect/ask.ts";
 import { PLAIN } from "../../../src/cli/output/colours.ts";
 import { reportText } from "../../../src/cli/status/status.ts";
-import { freePorts } from "../../system/cluster-harness.ts";
-import type { RingletProcess } from "../../system/harness.ts";
+import { freePorts } from "../../system/helpers/cluster-harness.ts";
+import type { RingletProcess } from "../../system/helpers/harness.ts";
+import { until } from "../../system/helpers/until.ts";
 import { contentsOf } from "../../system/migration/contents.ts";
 import {
   type Endpoint,
@@ -19,7 +20,6 @@ import {
   runSnapshotWith,
   startStandalone,
 } from "../../system/migration/servers.ts";
-import { until } from "../../system/until.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "../package/workerd.ts";
 
 export const PASSWORD = "open/sesame+1=";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect } from "vitest";
-import { testDirectory } from "../../system/certificates.ts";
+import { testDirectory } from "../../system/helpers/certificates.ts";
 import { CHILD_FLAGS } from "../../v8-flags.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));

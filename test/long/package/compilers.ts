@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import type { TestContext } from "vitest";
-import { requirePackages } from "../../system/programs.ts";
+import { requirePackages } from "../../system/helpers/programs.ts";
 import { WORKER_FLAGS } from "../../v8-flags.ts";
 import { TSC } from "./tsc.ts";
 

@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import { LATEST_RING_FORMAT, RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { startInProcess } from "../../system/cluster/in-process.ts";
-import { type ClusterMember, places } from "../../system/cluster-harness.ts";
-import { runInProcess } from "../../system/run-in-process.ts";
-import { until } from "../../system/until.ts";
+import { type ClusterMember, places } from "../../system/helpers/cluster-harness.ts";
+import { runInProcess } from "../../system/helpers/run-in-process.ts";
+import { until } from "../../system/helpers/until.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import {
   FORMATS,

@@ -5,8 +5,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, type TestContext } from "vitest";
-import { testDirectory } from "../../system/certificates.ts";
-import { startNode } from "../../system/harness.ts";
+import { testDirectory } from "../../system/helpers/certificates.ts";
+import { startNode } from "../../system/helpers/harness.ts";
 import { issuerOf, SECRET } from "../../unit/server/tickets/issuer.ts";
 import {
   BROWSER,

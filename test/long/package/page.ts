@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "vitest";
-import { requirePackages, requireProgram } from "../../system/programs.ts";
+import { requirePackages, requireProgram } from "../../system/helpers/programs.ts";
 
 /** The browser of this run. Only Chromium has `newCDPSession()`. */
 export const BROWSER = process.env.RINGLET_BROWSER ?? "chromium";

@@ -5,9 +5,9 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 import type { Command, Send } from "../../fill.ts";
-import { freePorts } from "../../system/cluster-harness.ts";
-import type { RingletProcess } from "../../system/harness.ts";
-import { until } from "../../system/until.ts";
+import { freePorts } from "../../system/helpers/cluster-harness.ts";
+import type { RingletProcess } from "../../system/helpers/harness.ts";
+import { until } from "../../system/helpers/until.ts";
 import { type Release, releasedMain } from "./released.ts";
 import { NO_KEEP_ALIVE, workerStarter } from "./workerd.ts";
 

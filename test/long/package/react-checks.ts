@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
 import { expect, it, type TestContext } from "vitest";
-import { testDirectory } from "../../system/certificates.ts";
+import { testDirectory } from "../../system/helpers/certificates.ts";
 import { optionsFor, run, sharedBrowser, startWebNode } from "./offline-tabs.ts";
 
 const libraryOf = (name: string) =>

@@ -5,9 +5,9 @@ import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { countMissing, fill, type Load } from "../../fill.ts";
-import { senderTo } from "../../system/full-node.ts";
-import { runRinglet, startNode } from "../../system/harness.ts";
-import { newDirectory } from "../../system/killed-under-load.ts";
+import { senderTo } from "../../system/helpers/full-node.ts";
+import { runRinglet, startNode } from "../../system/helpers/harness.ts";
+import { newDirectory } from "../../system/helpers/killed-under-load.ts";
 import { deleteSockets, socketsIn } from "../../system/lock/sockets.ts";
 import { hasRecordsFile, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
-import type { RunOptions } from "../../system/harness.ts";
-import { requireFound } from "../../system/programs.ts";
+import type { RunOptions } from "../../system/helpers/harness.ts";
+import { requireFound } from "../../system/helpers/programs.ts";
 
 /** The folder in which the runtimes are installed. */
 export const RUNTIMES = fileURLToPath(new URL("../../packages/runtimes", import.meta.url));

@@ -5,10 +5,10 @@ import { expect, it } from "vitest";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../../../src/base/log-version.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
-import { type ClusterMember, places, startCluster } from "../../system/cluster-harness.ts";
-import { newDirectory } from "../../system/killed-under-load.ts";
-import { runInProcess } from "../../system/run-in-process.ts";
-import { until } from "../../system/until.ts";
+import { type ClusterMember, places, startCluster } from "../../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../../system/helpers/killed-under-load.ts";
+import { runInProcess } from "../../system/helpers/run-in-process.ts";
+import { until } from "../../system/helpers/until.ts";
 import { FORMATS, hasFilters, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
 import { CURRENT } from "./upgraded-ring.ts";
 

@@ -1,6 +1,6 @@
 // Starts two members of a three-member ring on Node.js. The third member runs on another runtime.
-import { freePorts } from "../../system/cluster-harness.ts";
-import { startNode } from "../../system/harness.ts";
+import { freePorts } from "../../system/helpers/cluster-harness.ts";
+import { startNode } from "../../system/helpers/harness.ts";
 
 export interface TwoMembers {
   /** The address reserved for the third member, which is in rack3 with token 0. */

@@ -1,8 +1,8 @@
 /** The data and the clients that tests keep on a ring while they upgrade it. */
 import { expect } from "vitest";
 import { breadth } from "../../breadth.ts";
-import type { ClusterMember } from "../../system/cluster-harness.ts";
-import { until } from "../../system/until.ts";
+import type { ClusterMember } from "../../system/helpers/cluster-harness.ts";
+import { until } from "../../system/helpers/until.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 
 /** An expiry time that no test reaches, in ms since the Unix epoch. */

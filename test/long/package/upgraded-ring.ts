@@ -6,8 +6,8 @@ import {
   type ClusterMember,
   places,
   startCluster,
-} from "../../system/cluster-harness.ts";
-import { newDirectory } from "../../system/killed-under-load.ts";
+} from "../../system/helpers/cluster-harness.ts";
+import { newDirectory } from "../../system/helpers/killed-under-load.ts";
 
 /** The program of this build. */
 export const CURRENT = join(import.meta.dirname, "../../../dist/cli/main.js");

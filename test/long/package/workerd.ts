@@ -12,10 +12,10 @@ import {
 import { basename, join } from "node:path";
 import type { TestContext } from "vitest";
 import { prepareWorker, type WorkerOptions } from "../../../bench/workerd.ts";
-import { testDirectory } from "../../system/certificates.ts";
-import { freePorts } from "../../system/cluster-harness.ts";
-import { type RingletProcess, startRinglet } from "../../system/harness.ts";
-import { until } from "../../system/until.ts";
+import { testDirectory } from "../../system/helpers/certificates.ts";
+import { freePorts } from "../../system/helpers/cluster-harness.ts";
+import { type RingletProcess, startRinglet } from "../../system/helpers/harness.ts";
+import { until } from "../../system/helpers/until.ts";
 import { requireRuntime } from "./runtimes.ts";
 
 /**

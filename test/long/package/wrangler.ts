@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { TestContext } from "vitest";
-import { testDirectory } from "../../system/certificates.ts";
-import { requirePackages } from "../../system/programs.ts";
+import { testDirectory } from "../../system/helpers/certificates.ts";
+import { requirePackages } from "../../system/helpers/programs.ts";
 import { requireNode } from "./runtimes.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeEach, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
-import { until } from "../../system/until.ts";
+import { until } from "../../system/helpers/until.ts";
 import { status } from "../object-backup/worker.ts";
 import {
   asleep,

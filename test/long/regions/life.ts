@@ -1,7 +1,7 @@
 // Helpers for tests of sleep, delivery and membership: waits, a write load, and its checker.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { until } from "../../system/until.ts";
+import { until } from "../../system/helpers/until.ts";
 import { REGIONS, type Rig } from "./rig.ts";
 
 /** Waits, without a client's request, until no region is awake or has an alarm. */

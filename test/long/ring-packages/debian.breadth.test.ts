@@ -9,10 +9,10 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { type ClusterMember, places, startCluster } from "../../system/cluster-harness.ts";
-import { blocksOf } from "../../system/page-shell.ts";
-import { requireFound } from "../../system/programs.ts";
-import { until } from "../../system/until.ts";
+import { type ClusterMember, places, startCluster } from "../../system/helpers/cluster-harness.ts";
+import { blocksOf } from "../../system/helpers/page-shell.ts";
+import { requireFound } from "../../system/helpers/programs.ts";
+import { until } from "../../system/helpers/until.ts";
 import { useDefaultRing } from "./default-ring.ts";
 
 const run = promisify(execFile);

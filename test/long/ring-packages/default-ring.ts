@@ -2,7 +2,7 @@
 import { afterAll, beforeAll } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { startEither } from "../../system/cluster/in-process.ts";
-import { type Cluster, places } from "../../system/cluster-harness.ts";
+import { type Cluster, places } from "../../system/helpers/cluster-harness.ts";
 
 /** Starts a ring for the enclosing file. Returns a function that returns the ring. */
 export function useDefaultRing(): () => Cluster {

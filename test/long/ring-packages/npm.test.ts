@@ -6,8 +6,8 @@ import type { AddressInfo } from "node:net";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { requirePackages } from "../../system/programs.ts";
-import { until } from "../../system/until.ts";
+import { requirePackages } from "../../system/helpers/programs.ts";
+import { until } from "../../system/helpers/until.ts";
 import { useDefaultRing } from "./default-ring.ts";
 
 const HOST = "127.0.0.1";

@@ -5,8 +5,8 @@ import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "n
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { freePorts } from "../../system/cluster-harness.ts";
-import { requirePackages } from "../../system/programs.ts";
+import { freePorts } from "../../system/helpers/cluster-harness.ts";
+import { requirePackages } from "../../system/helpers/programs.ts";
 import { requireNode } from "../package/runtimes.ts";
 import { NO_KEEP_ALIVE } from "../package/workerd.ts";
 import { projectWith, wranglerEnv } from "../package/wrangler.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, type TestContext } from "vitest";
-import { requirePackages } from "../../system/programs.ts";
+import { requirePackages } from "../../system/helpers/programs.ts";
 import { CHILD_FLAGS } from "../../v8-flags.ts";
 import { requireRuntime } from "../package/runtimes.ts";
 

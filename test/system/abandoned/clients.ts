@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 
 /** Longer than the stall after which a member checks its clients. */
 export const FREEZE_MS = 1300;

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { PartitionedCluster } from "../cluster/partitions.ts";
-import { freePorts, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { NOT_RUN, textClient, untilServedBy } from "./clients.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];

@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { PartitionedCluster } from "../cluster/partitions.ts";
-import { freePorts, places } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
-import { until } from "../until.ts";
+import { freePorts, places } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import { NOT_RUN, textClient, untilServedBy } from "./clients.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { freePorts, places } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
+import { freePorts, places } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import { untilLeads } from "../shards/sharded-cluster.ts";
-import { until } from "../until.ts";
 import { expectAbandonedCommandsDropped, FREEZE_MS, textClient, untilServedBy } from "./clients.ts";
 
 const STRICT = ["--strict", "all"];

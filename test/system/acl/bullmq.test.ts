@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { SignJWT } from "jose";
 import { expect, it } from "vitest";
 import { loadPackage } from "../adapters/nodes.ts";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { connect, MODES } from "./nodes.ts";
 
 const SECRET = "0123456789abcdef".repeat(4);

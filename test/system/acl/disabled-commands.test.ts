@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { issuerOf } from "../../unit/server/tickets/issuer.ts";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { connect, MODE_NAMES, MODES, startAll, startOne, threeMembers } from "./nodes.ts";
 
 const UNKNOWN = /^ERR unknown command/;

@@ -4,9 +4,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { freePort, started } from "../other-servers.ts";
-import { requireProgram, requireServer } from "../programs.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePort, started } from "../helpers/other-servers.ts";
+import { requireProgram, requireServer } from "../helpers/programs.ts";
 import { connect, MODE_NAMES, MODES, startOne } from "./nodes.ts";
 
 async function startServer(program: string, ...args: string[]): Promise<Redis> {

@@ -3,8 +3,8 @@ import { Redis } from "ioredis";
 import { onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 
 const HOST = "127.0.0.1";
 

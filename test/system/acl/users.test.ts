@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { connect, MODE_NAMES, MODES, startAll, startOne, threeMembers } from "./nodes.ts";
 
 function folder(): string {

@@ -6,9 +6,9 @@ import { promisify } from "node:util";
 import { Redis, type RedisOptions } from "ioredis";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { type AdapterTarget, ioredisOptions } from "../../../src/adapters/node-adapters.ts";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { loadPackage, PASSWORD, startEmbedded, startTarget, urlOf, WAYS } from "./nodes.ts";
 
 /** Resolves at the next event. Unlike once(), it does not reject on an "error" event. */

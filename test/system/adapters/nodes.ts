@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { onTestFinished, type TestContext } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { requirePackages } from "../programs.ts";
+import { requirePackages } from "../helpers/programs.ts";
 
 const LIBRARY = new URL("../../../dist/lib/node.js", import.meta.url).href;
 

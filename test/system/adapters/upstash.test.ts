@@ -3,7 +3,7 @@ import { Redis } from "@upstash/redis";
 import { describe, expect, it } from "vitest";
 import { upstashRequester } from "../../../src/adapters/adapters.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
 import { loadPackage, startEmbedded, startTarget, urlOf, WAYS } from "./nodes.ts";
 
 /** Each request uses one connection. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
-import { readDeployFile } from "../deploy-files.ts";
+import { readDeployFile } from "../helpers/deploy-files.ts";
 
 const objectsIn = (file: string) =>
   parseAllDocuments(readDeployFile(file)).map((each) => each.toJS());

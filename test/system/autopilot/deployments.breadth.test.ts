@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
-import { freePorts } from "../cluster-harness.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 const DEPLOYMENTS = Number(process.env.RINGLET_DEPLOYMENTS ?? 1);

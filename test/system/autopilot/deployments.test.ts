@@ -1,7 +1,7 @@
 // Deploys and kills real processes under continuous writes. deployments.breadth.test.ts has the full size.
 // Runs alone.
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 it("keeps the data and the locks when every instance is replaced", async () => {

@@ -13,9 +13,9 @@ import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters
 import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
 import { expectRedisFields } from "../../redis-info.ts";
 import { unfriendlyText } from "../../unfriendly-data.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = await import(
   join(import.meta.dirname, "../../../dist/lib/node.js")

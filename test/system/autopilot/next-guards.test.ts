@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { built, TEXT } from "../bucket/nodes.ts";
-import { runRinglet } from "../harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import { newFolder, pairOptions, startReady } from "./stopping-app.ts";
 
 const SERVER = { NEXT_RUNTIME: "nodejs", NODE_ENV: "production" };

@@ -3,8 +3,8 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
-import { takeImage } from "../directory-images.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { takeImage } from "../helpers/directory-images.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 // Only Linux routes all of 127.0.0.0/8 without configuration.

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { requirePackages } from "../programs.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { requirePackages } from "../helpers/programs.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const SECRET = "a secret of the test cluster";

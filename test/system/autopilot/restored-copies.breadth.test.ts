@@ -3,8 +3,8 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
-import { takeImage } from "../directory-images.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { takeImage } from "../helpers/directory-images.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 const RING = { ...ELECTION, strictDatabases: "1", repairSettleMs: 4000, maxStampAheadMs: 1000 };

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { readDeployFile } from "../deploy-files.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { readDeployFile } from "../helpers/deploy-files.ts";
 import { Fleet, NO_VIOLATIONS, type Writer } from "./fleet.ts";
 
 const LONG = { timeout: 600_000 };

@@ -8,8 +8,8 @@ import type {
   HandleSignalsOptions,
   JoinClusterOptions,
 } from "../../../src/runtime/node/exports.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { type RingletProcess, type RunOptions, startRinglet } from "../harness.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { type RingletProcess, type RunOptions, startRinglet } from "../helpers/harness.ts";
 
 const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = await import(
   join(import.meta.dirname, "../../../dist/lib/node.js")

@@ -1,7 +1,7 @@
 // Repeats the main cases of stopping.test.ts in the other runtimes.
 import { describe, expect, it, type TestContext } from "vitest";
 import { inBun, inDeno, NODE_RIGHTS, requireNode } from "../../long/package/runtimes.ts";
-import type { RunOptions } from "../harness.ts";
+import type { RunOptions } from "../helpers/harness.ts";
 import { expectTakenOver, keepSignalling, newFolder, startPair } from "./stopping-app.ts";
 
 describe.each<[string, (context: TestContext) => RunOptions]>([

@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -17,7 +18,6 @@ import {
   runSnapshot,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 

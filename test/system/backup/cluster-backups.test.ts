@@ -4,12 +4,12 @@ import { cpSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { startMachine } from "../members/machine.ts";
 import { connect, HOST, runLines, startStandalone } from "../migration/servers.ts";
-import { requireProgram } from "../programs.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const { createNode, joinCluster }: typeof import("../../../src/runtime/node/exports.ts") =
   await import(join(import.meta.dirname, "../../../dist/lib/node.js"));

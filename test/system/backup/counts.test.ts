@@ -8,11 +8,11 @@ import { ValueReader } from "../../../src/backup/rdb/value-reader.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
 import { Database } from "../../../src/store/database.ts";
 import { LATER } from "../../unit/digest/values.ts";
+import { useMode } from "../helpers/modes.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { relayTo } from "../migration/relay.ts";
 import { type Endpoint, exportFrom, runLines, startStandalone } from "../migration/servers.ts";
-import { useMode } from "../modes.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const newPath = () => join(temporaryFolder(), "dump.rdb");
 const KEYS = ["SET victim 1", `SET lease 1 PXAT ${LATER}`, `SET other 1 PXAT ${LATER}`];

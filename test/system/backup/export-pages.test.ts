@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -15,8 +17,6 @@ import {
   runLines,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const STRINGS = 3000;
 const EXPIRY = 4_000_000_000_123;

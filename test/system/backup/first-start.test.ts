@@ -19,7 +19,9 @@ import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import type { RedisFiles } from "../../../src/runtime/node/redis-files-option.ts";
 import { breadth } from "../../breadth.ts";
-import { runRinglet, startNode } from "../harness.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -30,8 +32,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const ALL_TYPES = [

@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -14,9 +16,7 @@ import {
   runSnapshot,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 import { type StrictOptions, startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 
 const QUORUM = { readConsistency: "dc_quorum", writeConsistency: "dc_safe_quorum" } as const;
 

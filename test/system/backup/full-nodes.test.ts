@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { breadth } from "../../breadth.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { connect, exportFrom, HOST, importInto, runSnapshot } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 
 const MIB = 2 ** 20;
 const CEILING_BYTES = 40 * MIB;

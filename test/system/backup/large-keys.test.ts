@@ -4,7 +4,9 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Place, places } from "../cluster-harness.ts";
+import { type Place, places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -15,8 +17,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 /** A reply from another member then has at most 1 MiB. */
 const LIMITS = ["--max-frame", "2mb", "--proto-max-bulk-len", "1mb"];

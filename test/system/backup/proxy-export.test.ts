@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { expect, it, onTestFinished, type TestContext, vi } from "vitest";
 import { NodeConnection } from "../../../src/backup/rdb/node-connection.ts";
 import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { relayTo, replacingOnce } from "../migration/relay.ts";
 import { exportFrom, HOST, runLines, startServer, startStandalone } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 
 const MIB = 1024 * 1024;
 const EXPIRY = "4000000000123";

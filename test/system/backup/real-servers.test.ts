@@ -4,7 +4,9 @@ import { isDeepStrictEqual } from "node:util";
 import { describe, expect, it, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { send } from "../cluster-ports/sentinel-client.ts";
-import { runRinglet, startNode } from "../harness.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   type Endpoint,
@@ -17,8 +19,6 @@ import {
   startStandalone,
 } from "../migration/servers.ts";
 import { SHORT_MS, Workload } from "../migration/workload.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const SEEDS = Array.from({ length: breadth(1, 3) }, (_, index) => index + 1);

@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -18,8 +20,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 function fileOf(name: string, data: string): string {
   const path = join(temporaryFolder(), name);

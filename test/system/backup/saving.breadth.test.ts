@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { runRinglet, startNode } from "../harness.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { DIVISIONS, KEYS, startDivided } from "../migration/divided-cluster.ts";
 import { connect, HOST, runLines, startStandalone } from "../migration/servers.ts";
-import { freePort } from "../other-servers.ts";
-import { requireProgram } from "../programs.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const IN_MEMORY = ["--appendonly", "no", "--save", ""];
 const keysIn = async (dir: string) =>

@@ -20,6 +20,9 @@ import { Spool } from "../../../src/backup/save/spool.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { DiskFolder } from "../../../src/runtime/node/disk/disk-folder.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { startMachine } from "../members/machine.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
@@ -33,9 +36,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { requireProgram } from "../programs.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 async function start(dir: string, options: CreateNodeOptions = {}) {
   const problems: string[] = [];

@@ -10,6 +10,7 @@ import {
   QUERIES,
   writeDocuments,
 } from "../../reference/whole-index-queries.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import {
   type Endpoint,
   exportFrom,
@@ -19,7 +20,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 
 const HASHES = [
   "FT.CREATE hashes PREFIX 2 a: b: FILTER @n>0 SCORE 0.5 SCORE_FIELD s STOPWORDS 1 of NOFREQS TEMPORARY 60 SCHEMA",

@@ -8,8 +8,9 @@ import { Progress } from "../../../src/backup/progress.ts";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import { ProgressLines } from "../../../src/cli/snapshot/progress.ts";
 import { snapshot } from "../../../src/cli/snapshot/snapshot.ts";
-import { places, startCluster } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
+import { places, startCluster } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -19,7 +20,6 @@ import {
   runSnapshot,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 
 /** Runs `ringlet snapshot` in this process. Returns its summary, and what a terminal receives. */
 async function onTerminal(args: string[], onWrite = (_text: string) => {}) {

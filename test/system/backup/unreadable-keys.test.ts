@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { relayTo, replacingOnce } from "../migration/relay.ts";
 import { exportFrom, importInto, runLines, startStandalone } from "../migration/servers.ts";
 import { editRdb } from "../moves/file-edits.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 
 const text = (value: string) => String.fromCharCode(value.length) + value;
 const EXPIRY = "\xfc\x00\x00\x00\x00\x00\x08\x00\x00";

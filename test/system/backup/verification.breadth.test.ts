@@ -3,7 +3,9 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { relayTo, replacingOnce } from "../migration/relay.ts";
 import {
   connect,
@@ -12,9 +14,7 @@ import {
   runLines,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 import { SHARDED } from "../shards/sharded-cluster.ts";
-import { until } from "../until.ts";
 
 it.each([
   ["a ring of six", []],

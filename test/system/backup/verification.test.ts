@@ -20,6 +20,10 @@ import { itemsOf } from "../../../src/native-snapshot/commands/reply-values.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
 import { breadth } from "../../breadth.ts";
 import { allCommands, LATER } from "../../unit/digest/values.ts";
+import { useMode } from "../helpers/modes.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { type Interference, relayTo, replacingOnce } from "../migration/relay.ts";
 import {
   type Endpoint,
@@ -30,10 +34,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { useMode } from "../modes.ts";
-import { freePort } from "../other-servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const newPath = () => join(temporaryFolder(), "dump.rdb");
 const endpointOf = (client: Redis): Endpoint => ({ port: client.options.port!, client });

@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { connect as clientOf, HOST, runSnapshot, runSnapshotWith } from "../migration/servers.ts";
 
 async function start() {

@@ -3,9 +3,9 @@ import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { fillFilter, ITEMS } from "../../unit/store/large-filter.ts";
 import { pairOptions, startReady } from "../autopilot/stopping-app.ts";
-import { testDirectory } from "../certificates.ts";
-import { places, startCluster } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { places, startCluster } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
 
 /** Several hash tags, to spread the keys over the members. */
 const TAGS = ["{a}", "{b}", "{c}", "{user:1}"];

@@ -2,7 +2,7 @@
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { fillFilter, ITEMS } from "../../unit/store/large-filter.ts";
-import { useMode } from "../modes.ts";
+import { useMode } from "../helpers/modes.ts";
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   const connect = useMode(mode, {

@@ -1,8 +1,8 @@
 // Bloom filters in a ring of real processes, through a partition and crashes.
 import { expect, it } from "vitest";
 import { DatacenterLink } from "../../../src/cli/dev/datacenter-link.ts";
-import { testDirectory } from "../certificates.ts";
-import { places, startCluster } from "../cluster-harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { places, startCluster } from "../helpers/cluster-harness.ts";
 
 const itemsOf = (side: number) => Array.from({ length: 2000 }, (_, at) => `${side}:${at}`);
 

@@ -1,7 +1,7 @@
 // Compares the replies and the bits of Bloom filters with those of Redis 8, in each mode.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { useMode } from "../modes.ts";
+import { useMode } from "../helpers/modes.ts";
 import { items, record } from "./scenarios.ts";
 
 const RECORDED = new URL("../../fixtures/bloom-replies.json", import.meta.url);

@@ -8,6 +8,9 @@ import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
+import { useMode } from "../helpers/modes.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { FOLLOWING, startMigration, startSource } from "../migration/migration.ts";
 import {
   connect,
@@ -20,9 +23,6 @@ import {
   startServer,
   startStandalone,
 } from "../migration/servers.ts";
-import { useMode } from "../modes.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 /** A file of Redis 8.8, and the digests of the chunks that Redis returned for its keys. */
 const FILE = fileURLToPath(new URL("../../fixtures/redis-8.8-bloom.rdb", import.meta.url));

@@ -3,7 +3,7 @@
 // Runs alone, because the promises have time limits. RINGLET_TEST_ROUNDS sets the number of rounds.
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, type TestContext, vi } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { audit, type Write } from "./acceptance/audit.ts";
 import { ask, connectTo } from "./acceptance/clients.ts";
 import { type Deployment, Platform, type Rollout } from "./acceptance/platform.ts";

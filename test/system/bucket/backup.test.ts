@@ -13,9 +13,9 @@ import { openBucket } from "../../../src/runtime/node/bucket/open-bucket.ts";
 import type { Node } from "../../../src/runtime/node/exports.ts";
 import { nodeRuntime as runtime } from "../../../src/runtime/node/node-runtime.ts";
 import { loaderOf } from "../../unit/bucket/table/archived-node.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { FREE, healthOf, PACKAGE, Site, statsOf, TEXT } from "./nodes.ts";
 import { ENVIRONMENT } from "./s3-servers.ts";
 

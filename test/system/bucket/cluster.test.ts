@@ -9,10 +9,10 @@ import { nodeRuntime as runtime } from "../../../src/runtime/node/node-runtime.t
 import { markerCode } from "../../../src/strict/machine/import-marker.ts";
 import { breadth } from "../../breadth.ts";
 import { Fleet } from "../autopilot/fleet.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { built, healthOf, Site, statsOf, TEXT } from "./nodes.ts";
 
 const ACCOUNTS = Array.from({ length: 10 }, (_, i) => `account:${i}`);

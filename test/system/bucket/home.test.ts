@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect, it, vi } from "vitest";
 import { readObjectOptions } from "../../../src/runtime/workers/object-options.ts";
-import { runRinglet } from "../harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import { built, FREE, healthOf, KEY, Site, TEXT } from "./nodes.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";

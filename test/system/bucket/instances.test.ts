@@ -6,9 +6,9 @@ import { fileURLToPath } from "node:url";
 import { describe, it } from "vitest";
 import { ioredisOptions } from "../../../src/adapters/node-adapters.ts";
 import { loadPackage } from "../adapters/nodes.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { FREE, healthOf, SECRET, Site, statsOf, statusAt, TEXT } from "./nodes.ts";
 
 const main = fileURLToPath(new URL("instance-application.mjs", import.meta.url));

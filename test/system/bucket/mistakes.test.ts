@@ -2,8 +2,8 @@
 import { cpSync, readdirSync } from "node:fs";
 import { describe, it } from "vitest";
 import type { CreateNodeOptions, Node } from "../../../src/runtime/node/exports.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { FREE, healthOf, Site, TEXT } from "./nodes.ts";
 
 const untilHealth = (node: Node, pattern: RegExp) =>

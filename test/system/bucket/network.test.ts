@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { DATA_RIGHTS, inBun, inDeno } from "../../long/package/runtimes.ts";
-import { Authority, testDirectory } from "../certificates.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
 import { ENVIRONMENT, sharedS3Server } from "./s3-servers.ts";
 
 const serverOf = sharedS3Server("minio");

@@ -12,9 +12,9 @@ import type {
   JoinClusterOptions,
   Node,
 } from "../../../src/runtime/node/exports.ts";
-import { type RunOptions, startRinglet } from "../harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { type RunOptions, startRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 
 export const PACKAGE = new URL("../../../dist/lib/node.js", import.meta.url).href;
 export const built: typeof import("../../../src/runtime/node/exports.ts") = await import(PACKAGE);

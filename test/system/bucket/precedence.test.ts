@@ -1,7 +1,7 @@
 // Several processes want the same home. test/unit/bucket/precedence.test.ts has the variants.
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, it } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { Site, TEXT } from "./nodes.ts";
 
 describe.concurrent("a home", () => {

@@ -1,8 +1,8 @@
 // Nodes of the built package whose objects are deleted or changed.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { describe, it } from "vitest";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { FREE, healthOf, Site, statusAt, TEXT } from "./nodes.ts";
 
 const ALWAYS = { bucketSync: "always" } as const;

@@ -1,7 +1,7 @@
 // A strict cluster imports restored data by its own time, and not by the clock of its leader.
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
-import { runRinglet } from "../harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import { Site } from "./nodes.ts";
 
 it("imports live keys and fields although the leader's clock is an hour ahead", async (context) => {

@@ -4,9 +4,9 @@ import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { Bucket } from "../../../src/bucket/bucket.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { bucketAt, homeIn } from "./bucket-writers.ts";
 import { healthOf, Site } from "./nodes.ts";
 

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AwsClient } from "aws4fetch";
 import { afterAll, type TestContext } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { requireServer } from "../programs.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { requireServer } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 
 export type S3ServerName = "minio" | "seaweedfs";
 

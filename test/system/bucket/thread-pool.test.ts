@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { openBucket } from "../../../src/runtime/node/bucket/open-bucket.ts";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { ENVIRONMENT } from "./s3-servers.ts";
 
 function fillThreadPool(): void {

@@ -3,9 +3,9 @@ import { expect, it, onTestFinished } from "vitest";
 import type { GivenCapability } from "../../../src/link/given-capabilities.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { linked } from "../linked.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 
 /** Nodes of one cluster, each with capabilities of its own; what starts one again. */
 async function nodesWith(

@@ -2,8 +2,8 @@
 // protocol description.
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   advertisement,
   LinkPeer,

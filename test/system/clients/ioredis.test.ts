@@ -1,7 +1,7 @@
 // ioredis 6 with its defaults: HELLO 3, the ready check, pipelines, transactions.
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type RunningNode, startNode } from "../harness.ts";
+import { type RunningNode, startNode } from "../helpers/harness.ts";
 
 let node: RunningNode;
 beforeAll(async () => {

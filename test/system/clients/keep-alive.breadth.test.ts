@@ -5,7 +5,7 @@ import { createConnection, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { Authority, testDirectory } from "../certificates.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
 
 /** Clock ticks of a second in /proc. */
 const TICKS = 100;

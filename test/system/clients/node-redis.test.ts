@@ -1,7 +1,7 @@
 // node-redis 6 with its defaults: HELLO 3, CLIENT SETINFO, pipelines, transactions, pools.
 import { createClient, createClientPool, RESP_TYPES, WatchError } from "redis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type RunningNode, startNode } from "../harness.ts";
+import { type RunningNode, startNode } from "../helpers/harness.ts";
 
 let node: RunningNode;
 beforeAll(async () => {

@@ -3,9 +3,9 @@ import { execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { type RunningNode, startNode } from "../harness.ts";
-import { serveInProcess } from "../in-process.ts";
-import { requireProgram } from "../programs.ts";
+import { type RunningNode, startNode } from "../helpers/harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
+import { requireProgram } from "../helpers/programs.ts";
 
 let node: RunningNode;
 beforeAll(async () => {

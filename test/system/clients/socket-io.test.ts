@@ -9,8 +9,8 @@ import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 
 const HOST = "127.0.0.1";
 

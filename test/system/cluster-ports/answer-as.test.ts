@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { Cluster, Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { serveInProcess, startInProcess } from "../cluster/in-process.ts";
-import { ELECTION, freePorts, places } from "../cluster-harness.ts";
-import { runRinglet, startNode } from "../harness.ts";
+import { ELECTION, freePorts, places } from "../helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import { started } from "../helpers/other-servers.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { connect, expectKeys, KEYS, memberPortsOf, writeKeys } from "../members/machine.ts";
-import { started } from "../other-servers.ts";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
 import { send } from "./sentinel-client.ts";
 
 const { createNode, joinCluster }: typeof import("../../../src/runtime/node/exports.ts") =

@@ -4,14 +4,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, type TestContext } from "vitest";
-import { Authority, testDirectory } from "../certificates.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Cluster, freePorts, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { requireProgram, requireServer } from "../programs.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { type Cluster, freePorts, places } from "../helpers/cluster-harness.ts";
+import { requireProgram, requireServer } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { LOW, leaderOf, slotsAt, startSharded, untilLeads } from "../shards/sharded-cluster.ts";
 import { addSpares, atRest, shardCommand } from "../shards/splitting.ts";
-import { until } from "../until.ts";
 import { HOST, type Seeds } from "./clients.ts";
 
 export const REDIRECTS = ["--cluster-redirects", "yes"];

@@ -1,8 +1,8 @@
 // FAILOVER, SENTINEL FAILOVER and CLUSTER FAILOVER move the leadership of the strict databases.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { serveInProcess } from "../cluster/in-process.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 import { masterAt, send } from "./sentinel-client.ts";
 
 const USERS = `user default on nopass ~* &* +@all

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { serveInProcess, startInProcess } from "../cluster/in-process.ts";
-import { freePorts, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { masterAt, messagesAt, send, switchText } from "./sentinel-client.ts";
 
 const PASSWORD = "data-password";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { clientOf, connect, memberPortsOf, startMachine, untilReady } from "../members/machine.ts";
 import { runSnapshot } from "../migration/servers.ts";
 import { HIGH, LOW, slotOf, untilLeads } from "../shards/sharded-cluster.ts";

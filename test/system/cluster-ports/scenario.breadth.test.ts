@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it, type TestContext } from "vitest";
-import { requireFound, requirePackages, requireProgram } from "../programs.ts";
+import { requireFound, requirePackages, requireProgram } from "../helpers/programs.ts";
 import {
   EXPECTED,
   glide,

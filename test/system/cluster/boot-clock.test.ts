@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 
 const run = (node: Node, line: string) => node.execute(line.split(" "));
 

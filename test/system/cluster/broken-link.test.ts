@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { startInProcess } from "./in-process.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
@@ -51,7 +51,7 @@ it("relays messages around a broken link, which the third member reports", async
 it("reports the hung disk of another member, although writes are fast", async () => {
   const marker = join(temporaryFolder(), "hung");
   const run = {
-    main: join(import.meta.dirname, "../slow-disk.mjs"),
+    main: join(import.meta.dirname, "../helpers/slow-disk.mjs"),
     env: { HUNG_DISK_FILE: marker },
   };
   const cluster = await startInProcess({

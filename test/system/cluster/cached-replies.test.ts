@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { RememberedWrites } from "../../../src/ring/commands/requests/remembered-writes.ts";
 import { WriteSeriesTable } from "../../../src/server/write-series.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { InProcessRing } from "./in-process-ring.ts";
 
 it("an idle member expires the replies to forwarded and numbered writes", async () => {

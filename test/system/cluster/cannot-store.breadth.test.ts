@@ -2,8 +2,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { runRinglet } from "../harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import { clientOf, readinessOf, startMachine, untilReady, writeKeys } from "../members/machine.ts";
 import { fillAndDelete } from "./cannot-store.ts";
 

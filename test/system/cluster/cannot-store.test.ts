@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { testDirectory } from "../certificates.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { fillAndDelete } from "./cannot-store.ts";
 import { startInProcess } from "./in-process.ts";
 

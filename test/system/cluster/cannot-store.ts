@@ -2,9 +2,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { startInProcess } from "./in-process.ts";
 
 const VALUE = "x".repeat(100_000);

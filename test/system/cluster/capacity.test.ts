@@ -2,8 +2,8 @@
 import { expect, it, vi } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { startInProcess } from "./in-process.ts";
 
 const MIB = 2 ** 20;

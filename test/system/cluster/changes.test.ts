@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { requireProgram } from "../programs.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 import { startInProcess } from "./in-process.ts";
 
 let cluster: Cluster;

@@ -5,9 +5,9 @@ import { promisify } from "node:util";
 import { createClient } from "redis";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { connectRedis } from "./history.ts";
 import { startInProcess } from "./in-process.ts";
 

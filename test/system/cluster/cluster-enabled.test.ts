@@ -10,10 +10,10 @@ import { Cluster as IoCluster, Redis } from "ioredis";
 import { createCluster } from "redis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { type Cluster, places } from "../cluster-harness.ts";
-import { requireFound, requireProgram } from "../programs.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { type Cluster, places } from "../helpers/cluster-harness.ts";
+import { requireFound, requireProgram } from "../helpers/programs.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
 
 const host = "127.0.0.1";

@@ -1,4 +1,4 @@
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 
 /**
  * Returns the first output of a command to which all members have contributed their counts.

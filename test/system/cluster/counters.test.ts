@@ -1,7 +1,7 @@
 // Tests declared and undeclared counters in a ring. Partitioned members keep counting, and the
 // total includes every increment. Runs alone, because the link timeout is short.
 import { expect, it } from "vitest";
-import { type ClusterMember, places } from "../cluster-harness.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
 const FLAGS = ["--counters", "visits:*,total", "--link-timeout-ms", "1000"];

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { places, startCluster } from "../cluster-harness.ts";
+import { places, startCluster } from "../helpers/cluster-harness.ts";
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `key${i}`);
 

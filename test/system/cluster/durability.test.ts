@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { type Cluster, places } from "../cluster-harness.ts";
+import { type Cluster, places } from "../helpers/cluster-harness.ts";
 import { restartHere, startInProcess } from "./in-process.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];

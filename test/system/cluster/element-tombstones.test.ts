@@ -1,10 +1,10 @@
 // Tests what an operator sees of element tombstones while a replica is away,
 // and that removing the member frees them.
 import { expect, test } from "vitest";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
 
 const COUNT = 100_000;

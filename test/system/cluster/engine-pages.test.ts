@@ -1,7 +1,7 @@
 // Tests taking links down, bringing them up and resetting them through Dynomite's HTTP endpoints.
 import { expect, it } from "vitest";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
 
 /** How a member sees the others: their states in the order of their indexes. */

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import type { ClusterMember } from "../cluster-harness.ts";
+import type { ClusterMember } from "../helpers/cluster-harness.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
 /** The initial write, a write in one datacenter, a later touch in the others, a read and its reply. */

@@ -1,8 +1,8 @@
 // Tests FLUSHALL of a large dataset in a cluster. Removed keys must never be visible, even before
 // their memory is freed or on a member that is copying.
 import { expect, it } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 const KEYS = 60_000;

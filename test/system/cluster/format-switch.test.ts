@@ -4,12 +4,12 @@ import { expect, it, onTestFinished } from "vitest";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { type ClusterMember, freePorts, places } from "../cluster-harness.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";
 import { FakeCNode } from "../dnode/fake-c-node.ts";
-import { newDirectory } from "../killed-under-load.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
+import { newDirectory } from "../helpers/killed-under-load.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
 
 type Node = Awaited<ReturnType<typeof createNode>>;

@@ -2,8 +2,8 @@
 // consistency level and through every member.
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const FULL = /^OOM command not allowed/;
 

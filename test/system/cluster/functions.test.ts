@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { ELECTION, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { ELECTION, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { InProcessRing } from "./in-process-ring.ts";
 
 const OK = "+OK\r\n";

@@ -5,9 +5,9 @@
 import { expect, it, onTestFinished } from "vitest";
 import { defineCell, defineMap } from "../../../src/collections/collections.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 const host = "127.0.0.1";
 

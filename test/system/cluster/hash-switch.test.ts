@@ -2,8 +2,8 @@
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { expectKeys, peersCluster, settled, stop, writeKeys } from "./peers-cluster.ts";
 
 const THREE = [0, 1, 2];

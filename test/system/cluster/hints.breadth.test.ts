@@ -5,10 +5,10 @@ import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 
 const run = promisify(execFile);
 const KEYS = 20_000;

@@ -4,9 +4,9 @@ import { Redis } from "ioredis";
 import { expect, onTestFinished } from "vitest";
 import { unfriendlyBytes, unfriendlySize } from "../../unfriendly-data.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import type { ClusterMember } from "../cluster-harness.ts";
-import type { Pace } from "../pace.ts";
-import { until } from "../until.ts";
+import type { ClusterMember } from "../helpers/cluster-harness.ts";
+import type { Pace } from "../helpers/pace.ts";
+import { until } from "../helpers/until.ts";
 
 /** The number of keys per writer. */
 const KEYS = 200;

@@ -1,10 +1,10 @@
 /** Starts rings whose members run in the test's process, and can be restarted. */
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts, type Place } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { linked } from "../linked.ts";
-import { until } from "../until.ts";
+import { freePorts, type Place } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
+import { until } from "../helpers/until.ts";
 
 export type Words = readonly (string | number)[];
 

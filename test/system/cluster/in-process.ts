@@ -11,9 +11,9 @@ import {
   type ClusterOptions,
   planMembers,
   startCluster,
-} from "../cluster-harness.ts";
-import type { Ending, NodeOptions } from "../harness.ts";
-import { loggerInto } from "../in-process.ts";
+} from "../helpers/cluster-harness.ts";
+import type { Ending, NodeOptions } from "../helpers/harness.ts";
+import { loggerInto } from "../helpers/in-process.ts";
 
 const HOST = "127.0.0.1";
 /** Members in the test's process stall whenever the test does, so they need a long timeout. */

@@ -1,15 +1,15 @@
 // Tests members that join and leave a cluster under load. No client may get an error, and no
 // acknowledged write may be lost.
 import { afterEach, expect, it } from "vitest";
+import { RawClient } from "../differential/raw-client.ts";
 import {
   type Cluster,
   ClusterMember,
   freePorts,
   places,
   startCluster,
-} from "../cluster-harness.ts";
-import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+} from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
 

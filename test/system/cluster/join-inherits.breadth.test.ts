@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { issuerOf } from "../../unit/server/tickets/issuer.ts";
-import { startNode } from "../harness.ts";
-import { until } from "../until.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 // These addresses are used by no other test, so the default peer port is free.
 const [FOUNDER, JOINER] = ["127.0.83.1", "127.0.83.2"];

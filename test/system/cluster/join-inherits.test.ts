@@ -6,8 +6,8 @@ import { expect, it, onTestFinished } from "vitest";
 import type { SettingName } from "../../../src/base/settings/setting-table.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
 const secret = "a secret of the cluster";

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { type Cluster, ClusterMember, freePorts, places } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { type Cluster, ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
 
 const HOST = "127.0.0.1";

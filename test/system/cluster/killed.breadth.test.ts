@@ -6,8 +6,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { requireProgram } from "../programs.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 /** How long there is load before and after each event, in ms. */

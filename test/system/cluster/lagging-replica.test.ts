@@ -1,6 +1,6 @@
 // Tests quorum reads at a real member that has not received the latest writes yet.
 import { expect, it } from "vitest";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
 const WRITES = [

@@ -1,9 +1,9 @@
 // Embedded members that leave their cluster: node.leave(), leaveOnStop and `ringlet leave`.
 import { expect, it, vi } from "vitest";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { runRinglet, startRinglet } from "../harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { runRinglet, startRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { expectKeys, peersCluster, rackSizes, settled, writeKeys } from "./peers-cluster.ts";
 
 async function clusterOf(count: number, all: CreateNodeOptions = {}) {

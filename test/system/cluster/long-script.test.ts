@@ -1,8 +1,8 @@
 // A script blocks the event loop of its executor for longer than the link timeout.
 import { expect, it } from "vitest";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { WITH_RESTING_CLOCK } from "../resting-clock.mjs";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { WITH_RESTING_CLOCK } from "../helpers/resting-clock.mjs";
 import { startInProcess } from "./in-process.ts";
 
 /** The first member runs the scripts, so it needs an event loop of its own. */

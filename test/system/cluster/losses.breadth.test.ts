@@ -2,9 +2,9 @@
 // covers members whose data is not waited for, adding and removing a datacenter, and a new member
 // that dies while copying.
 import { expect, it } from "vitest";
-import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { until } from "../until.ts";
+import { ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
 // Nothing here is about time: a busy machine may take long to answer.

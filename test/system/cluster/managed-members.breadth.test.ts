@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join as inFolder } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { until } from "../until.ts";
+import { ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
 const SECRET = "the secret of this test";

@@ -27,9 +27,9 @@ import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { loadKernel } from "../../../src/runtime/node/wasm/kernel.ts";
 import type { Persistence } from "../../../src/store/persistence.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
-import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { MixedMember, restartHere, startInProcess } from "./in-process.ts";
 
 const HOST = "127.0.0.1";

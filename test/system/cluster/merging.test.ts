@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
 interface Merge {

@@ -4,9 +4,9 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { unfriendlyText } from "../../unfriendly-data.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { restartHere, startInProcess } from "./in-process.ts";
 
 let cluster: Cluster;

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { restartHere, startInProcess } from "./in-process.ts";
 
 const SECRET = "a secret of the test";

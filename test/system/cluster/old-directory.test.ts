@@ -3,9 +3,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { ELECTION } from "../cluster-harness.ts";
-import { takeImage } from "../directory-images.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { ELECTION } from "../helpers/cluster-harness.ts";
+import { takeImage } from "../helpers/directory-images.ts";
 import { expectKeys, peersCluster, settled, writeKeys } from "./peers-cluster.ts";
 
 it("a member on an old directory stops without a majority, and replaces its files with one", async () => {

@@ -3,8 +3,8 @@
  * that it is ready.
  */
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterMember, freePorts, type Place, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { ClusterMember, freePorts, type Place, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 

@@ -2,8 +2,8 @@
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
-import type { Cluster, Place } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import type { Cluster, Place } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { startEither } from "./in-process.ts";
 
 const HOST = "127.0.0.1";

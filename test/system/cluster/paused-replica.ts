@@ -5,8 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { requireProgram } from "../programs.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 
 const run = promisify(execFile);
 

@@ -6,8 +6,8 @@ import { expect, onTestFinished } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 /** Reserves addresses for `count` nodes. With `isDurable`, each node has a data directory. */
 export async function peersCluster(count: number, isDurable: boolean, all: CreateNodeOptions = {}) {

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePorts } from "../cluster-harness.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
 import { expectKeys, peersCluster, settled, writeKeys } from "./peers-cluster.ts";
 
 async function clusterOf(count: number) {

@@ -1,8 +1,8 @@
 // Clusters of several sizes that are started with --peers, and their restarts with other lists.
 import { describe, expect, it } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { startNode } from "../harness.ts";
-import { until } from "../until.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import { expectKeys, peersCluster, rackSizes, settled, stop, writeKeys } from "./peers-cluster.ts";
 
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i);

@@ -5,11 +5,15 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet, startNode } from "../harness.ts";
-import { type ServedNode, type ServeInProcessOptions, serveInProcess } from "../in-process.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import {
+  type ServedNode,
+  type ServeInProcessOptions,
+  serveInProcess,
+} from "../helpers/in-process.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { expectKeys, peersCluster, rackSizes, settled, stop, writeKeys } from "./peers-cluster.ts";
 
 it("starts a durable cluster with a password from one list, in any order", async () => {

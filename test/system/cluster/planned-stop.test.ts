@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
 import { masterAt, messagesAt, send, switchText } from "../cluster-ports/sentinel-client.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { startNode } from "../harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { type StrictOptions, startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 
 const host = "127.0.0.1";
 

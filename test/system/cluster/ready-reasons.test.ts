@@ -2,8 +2,8 @@
 import { it, type TestContext } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
 

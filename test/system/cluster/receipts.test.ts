@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { startInProcess } from "./in-process.ts";
 
 const VALUE = "last-value";

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type ClusterOptions, places, startCluster } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
+import { type ClusterOptions, places, startCluster } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
 
 /** Each case: the mismatch, the cluster options, and the message that both logs must contain. */
 const CASES: readonly (readonly [string, Omit<ClusterOptions, "places">, RegExp])[] = [

@@ -1,7 +1,7 @@
 // A ring reports the scripts that it refuses, even if the client hides the error.
 import { expect, it } from "vitest";
-import { places } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { completeSurvey } from "./complete-survey.ts";
 import { startInProcess } from "./in-process.ts";
 

@@ -1,10 +1,15 @@
 // Tests that replicas which have silently diverged are detected and repaired, both by `ringlet
 // repair` and automatically.
 import { expect, it } from "vitest";
-import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";
-import { runRinglet } from "../harness.ts";
-import { until } from "../until.ts";
+import {
+  type Cluster,
+  type ClusterMember,
+  places,
+  startCluster,
+} from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 /**
  * Writes to one member alone: a Dynomite node asks every rack by itself, so nobody passes on what

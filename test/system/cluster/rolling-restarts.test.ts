@@ -6,10 +6,10 @@ import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { places } from "../cluster-harness.ts";
-import { Pace } from "../pace.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { Pace } from "../helpers/pace.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { restartHere, startInProcess } from "./in-process.ts";
 
 const RESTARTS = breadth(3, 12);

@@ -4,10 +4,10 @@
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
-import { restClock } from "../resting-clock.mjs";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
+import { restClock } from "../helpers/resting-clock.mjs";
+import { until } from "../helpers/until.ts";
 
 /** Two racks of two members each: a key has two owners. */
 let nodes: Node[];

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { type Send, Workload } from "../../unit/ring/search/workload.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];

@@ -7,8 +7,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { type Send, Workload } from "../../unit/ring/search/workload.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { type ClusterMember, freePorts, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { MixedMember, restartHere, startInProcess } from "./in-process.ts";
 
 const HOST = "127.0.0.1";

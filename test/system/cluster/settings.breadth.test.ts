@@ -1,8 +1,8 @@
 // Tests the effects of CONFIG SET in a running cluster.
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const MIB = 1024 * 1024;
 /** No member is given up only because it is paused. */

@@ -6,7 +6,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { InProcessRing, sendTo, type Words } from "./in-process-ring.ts";
 
 let reference: Node;

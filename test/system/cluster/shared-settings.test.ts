@@ -2,8 +2,8 @@
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 
 it.each([
   ["a ring", {}],

@@ -11,11 +11,11 @@ import { keySlot, SLOTS } from "../../../src/base/key-slot.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { Pace } from "../pace.ts";
-import { requireFound } from "../programs.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { Pace } from "../helpers/pace.ts";
+import { requireFound } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { settled, stop } from "./peers-cluster.ts";
 
 const host = "127.0.0.1";

@@ -2,9 +2,9 @@
 // need.
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
-import { type ClusterMember, places } from "../cluster-harness.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { pinLeader } from "../strict/pin-leader.ts";
-import { until } from "../until.ts";
 import { startInProcess } from "./in-process.ts";
 
 async function masterAt(member: ClusterMember): Promise<number> {

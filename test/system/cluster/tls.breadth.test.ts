@@ -1,10 +1,10 @@
 // Tests mutual TLS between members, in a ring of three and with untrusted certificates.
 import { connect } from "node:net";
 import { beforeEach, expect, it } from "vitest";
-import { Authority, type Pair, testDirectory } from "../certificates.ts";
-import { type ClusterOptions, places, startCluster } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { requireProgram } from "../programs.ts";
+import { Authority, type Pair, testDirectory } from "../helpers/certificates.ts";
+import { type ClusterOptions, places, startCluster } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 
 beforeEach((context) => {
   requireProgram(context, "openssl");

@@ -10,12 +10,12 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
-import { Authority, testDirectory } from "../certificates.ts";
-import { type ClusterMember, type Place, startCluster } from "../cluster-harness.ts";
-import { freePort } from "../other-servers.ts";
-import { requireProgram } from "../programs.ts";
-import { RestartableServer } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { type ClusterMember, type Place, startCluster } from "../helpers/cluster-harness.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { RestartableServer } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 
 const MIB = 1024 * 1024;
 const SIZES = [1, 16_319, 16_320, 16_321, 65_535, 65_536, 65_537, MIB];

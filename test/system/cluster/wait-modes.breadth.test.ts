@@ -1,9 +1,9 @@
 // WAIT and WAITAOF at a standby and with --members.
 import { expect, it, onTestFinished } from "vitest";
 import { Fleet } from "../autopilot/fleet.ts";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
 import { startMachine, untilReady } from "../members/machine.ts";
 
 it.each(["0", "1"])(

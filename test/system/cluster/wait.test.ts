@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { linked } from "../linked.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 
 /** Racks of so many members, which share the keys evenly. */
 async function startNodes(racks: number, perRack: number, options: CreateNodeOptions = {}) {

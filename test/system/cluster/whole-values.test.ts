@@ -1,11 +1,11 @@
 /** Tests commands that write whole values in a ring, at the memory limit and across a restart. */
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import { connect } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 import { InProcessRing, type Words } from "./in-process-ring.ts";
 
 const members = Array.from({ length: 3000 }, (_, i) => `member:${i}`);

@@ -1,7 +1,8 @@
 // Expiry is judged by the clocks of the servers, and a difference between them is reported.
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { startNode } from "../harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { askMigration, FOLLOWING, startMigration, startSource } from "../migration/migration.ts";
 import {
   connect,
@@ -10,7 +11,6 @@ import {
   runLines,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 import { compare } from "./data.ts";
 
 const HOUR_MS = 3_600_000;

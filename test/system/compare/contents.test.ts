@@ -7,12 +7,12 @@ import { Findings } from "../../../src/migration/compare/findings.ts";
 import type { Server } from "../../../src/migration/compare/server.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import { places } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { startDivided } from "../migration/divided-cluster.ts";
 import { askMigration, FOLLOWING, startMigration, startSource } from "../migration/migration.ts";
 import { connect, HOST, runLines, startStandalone } from "../migration/servers.ts";
-import { runInProcess } from "../run-in-process.ts";
 import { addressOf, asUser, compare, DAMAGES, damage, fill, KEY_COUNT, LATER_MS } from "./data.ts";
 
 const EQUAL = { code: 0, result: "equal", listed: [], problems: [] };

@@ -1,7 +1,7 @@
 /** Data of every type for `ringlet compare`, damages to it, and a way to run the command. */
 
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { type Endpoint, HOST, runLines } from "../migration/servers.ts";
-import { runInProcess } from "../run-in-process.ts";
 
 export interface Report {
   readonly code: number | null;

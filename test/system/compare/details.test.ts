@@ -1,8 +1,8 @@
 // `ringlet compare` says what differs in a value, and compares a part of the keys.
 import { expect, it } from "vitest";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { startSource } from "../migration/migration.ts";
 import { type Endpoint, runLines, startStandalone } from "../migration/servers.ts";
-import { runInProcess } from "../run-in-process.ts";
 import { addressOf, compare, damage, fill, LATER_MS } from "./data.ts";
 
 /** Returns the lines about different values, sorted and without their common start. */

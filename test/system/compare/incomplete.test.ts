@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, connect as dial } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { Authority, testDirectory } from "../certificates.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import { places } from "../cluster-harness.ts";
-import { startRinglet } from "../harness.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { startRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { startSource } from "../migration/migration.ts";
 import { type Endpoint, HOST, runLines, startStandalone } from "../migration/servers.ts";
 import { beginMove, slotOf, startSourceCluster, TAGS } from "../migration/source-cluster.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
 import { addressOf, asUser, compare } from "./data.ts";
 
 const incomplete = (problem: string) => ({

@@ -6,6 +6,8 @@ import { describe, expect, it } from "vitest";
 import { Random } from "../../../src/sim/random.ts";
 import { breadth } from "../../breadth.ts";
 import { SEED } from "../../seed.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import {
   askMigration,
   expectSameData,
@@ -21,8 +23,6 @@ import {
   runLines,
   startStandalone,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 import { compare, LATER_MS } from "./data.ts";
 
 const HASH = { create: ["HSET # a $ n 1"], changes: ["HINCRBY # n 1", "HSET # x@ 1"] };

@@ -6,10 +6,10 @@ import { pathToFileURL } from "node:url";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../../src/runtime/node/instance/join-cluster.ts";
-import { Authority } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
-import { requireProgram } from "../programs.ts";
+import { Authority } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 import { collectingLog, LiveFiles, nameAt } from "./live-files.ts";
 
 const ANY = "127.0.0.1:0";

@@ -2,7 +2,7 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { Authority, type Pair, testDirectory } from "../certificates.ts";
+import { Authority, type Pair, testDirectory } from "../helpers/certificates.ts";
 
 export class LiveFiles {
   readonly directory = testDirectory();

@@ -19,11 +19,11 @@ import {
   type NodeMajor,
   requireNode,
 } from "../../long/package/runtimes.ts";
-import { Authority, type Pair } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { type RunOptions, startNode } from "../harness.ts";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
+import { Authority, type Pair } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { type RunOptions, startNode } from "../helpers/harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { LiveFiles } from "./live-files.ts";
 
 const HOST = "127.0.0.1";

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { PREVIOUS, releasedMain } from "../../long/package/released.ts";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { type RunningNode, type RunOptions, runRinglet, startNode } from "../harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { type RunningNode, type RunOptions, runRinglet, startNode } from "../helpers/harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 import { clientOf, memberPortsOf } from "../members/machine.ts";
 import { network } from "../members/network.ts";
-import { requireProgram } from "../programs.ts";
 import { LiveFiles, nameAt } from "./live-files.ts";
 
 const OLD = "the old confidential text";

@@ -8,9 +8,9 @@ import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { JoinClusterOptions } from "../../../src/runtime/node/instance/instance-api.ts";
 import { joinCluster } from "../../../src/runtime/node/instance/join-cluster.ts";
 import { PREVIOUS, releasedMain } from "../../long/package/released.ts";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet, startNode } from "../harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
 import { clientOf } from "../members/machine.ts";
 import { collectingLog } from "./live-files.ts";
 

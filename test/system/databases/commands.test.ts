@@ -2,10 +2,10 @@
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { places, planMembers } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { startNode } from "../harness.ts";
-import { serveInProcess } from "../in-process.ts";
+import { places, planMembers } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
 import { startNodes } from "../strict/targets.ts";
 import { run, start } from "./nodes.ts";
 

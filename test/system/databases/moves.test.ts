@@ -6,11 +6,11 @@ import { expect, it } from "vitest";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { serveHere, serveInProcess } from "../in-process.ts";
+import { serveHere, serveInProcess } from "../helpers/in-process.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { logOf, runSnapshot } from "../migration/servers.ts";
 import { fileOf } from "../native-snapshot/import-rig.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { runInProcess } from "../run-in-process.ts";
 import { expectContents, fill, run, start } from "./nodes.ts";
 
 const CHANNEL = { entropyListen: "127.0.0.1:0", entropyAllowPlain: true };

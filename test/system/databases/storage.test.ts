@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { healthOf, Site } from "../bucket/nodes.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { expectContents, fill, run, start } from "./nodes.ts";
 
 const listen = "127.0.0.1:0";

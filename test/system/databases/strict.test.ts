@@ -1,9 +1,9 @@
 // Tests how the members of a strict cluster agree on the number of databases.
 import { expect, it, onTestFinished } from "vitest";
-import { places, planMembers } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { serveInProcess } from "../in-process.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { places, planMembers } from "../helpers/cluster-harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { run, start } from "./nodes.ts";
 
 const STRICT = ["--strict", "all"];

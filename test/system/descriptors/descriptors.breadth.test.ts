@@ -6,11 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "node:tls";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { DATA_RIGHTS, inBun, inDeno, requireNode } from "../../long/package/runtimes.ts";
-import { Authority } from "../certificates.ts";
-import { freePorts, places, startCluster } from "../cluster-harness.ts";
-import { type RunOptions, startNode, startRinglet } from "../harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { Authority } from "../helpers/certificates.ts";
+import { freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { type RunOptions, startNode, startRinglet } from "../helpers/harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import {
   accepts,
   blockLog,

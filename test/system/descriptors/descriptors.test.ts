@@ -2,8 +2,8 @@
 // name lookups and of its output. descriptors.breadth.test.ts has the other modes and runtimes.
 import { expect, it } from "vitest";
 import { requireNode } from "../../long/package/runtimes.ts";
-import { startNode } from "../harness.ts";
-import { serveInProcess } from "../in-process.ts";
+import { startNode } from "../helpers/harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
 import {
   accepts,
   blockLog,

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished } from "vitest";
 import { CHILD_FLAGS } from "../../v8-flags.ts";
-import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { type RunningNode, type RunOptions, runRinglet, startNode } from "../harness.ts";
-import { proxyFlags, temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { type RunningNode, type RunOptions, runRinglet, startNode } from "../helpers/harness.ts";
+import { proxyFlags, temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 
 export const HOST = "127.0.0.1";
 export const STATS = ["--stats-listen", `${HOST}:0`];

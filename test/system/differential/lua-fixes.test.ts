@@ -1,7 +1,7 @@
 // The changes that Redis has made to Lua 5.1 and its libraries, compared with Redis 8.8.
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";
-import { requireServer } from "../programs.ts";
+import { requireServer } from "../helpers/programs.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer } from "./redis-server.ts";
 

@@ -7,8 +7,8 @@ import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
 import { InProcessRing, sendTo, type Words } from "../cluster/in-process-ring.ts";
-import { places } from "../cluster-harness.ts";
-import { requireServer } from "../programs.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { requireServer } from "../helpers/programs.ts";
 import { startNodes } from "../strict/targets.ts";
 import { RedisServer } from "./redis-server.ts";
 

@@ -4,9 +4,9 @@
  */
 import type { NetConnectOpts } from "node:net";
 import { expect } from "vitest";
-import { startNode } from "../harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer } from "./redis-server.ts";
 

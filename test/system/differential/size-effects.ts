@@ -3,7 +3,7 @@ import type { NetConnectOpts } from "node:net";
 import { expect, onTestFinished, type TestContext } from "vitest";
 import { commands } from "../../../src/commands/commands.ts";
 import type { Argument } from "../../unit/store/harness.ts";
-import { requireServer } from "../programs.ts";
+import { requireServer } from "../helpers/programs.ts";
 import { startNodes } from "../strict/targets.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer } from "./redis-server.ts";

@@ -5,8 +5,8 @@ import { readFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { ABSENT_FEATURES, isAbsent } from "../../../src/server/users/absent-commands.ts";
 import { connect, startOne } from "../acl/nodes.ts";
-import { freePort, started } from "../other-servers.ts";
-import { requireServer } from "../programs.ts";
+import { freePort, started } from "../helpers/other-servers.ts";
+import { requireServer } from "../helpers/programs.ts";
 
 const LIMITS = readFileSync(new URL("../../../docs/reference/limits.md", import.meta.url), "utf8");
 const LIST = LIMITS.split("## Unsupported features")[1]!.toLowerCase();

@@ -3,8 +3,8 @@
 import type { NetConnectOpts } from "node:net";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { type RunningNode, startNode } from "../harness.ts";
-import { requireFound } from "../programs.ts";
+import { type RunningNode, startNode } from "../helpers/harness.ts";
+import { requireFound } from "../helpers/programs.ts";
 import { RawClient } from "./raw-client.ts";
 import { RedisServer, redisServerPath } from "./redis-server.ts";
 import { WATCH_CHANGES } from "./watch-changes.ts";

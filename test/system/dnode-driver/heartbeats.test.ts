@@ -1,8 +1,8 @@
 // Tests that heartbeats with an address notify a node that a peer is alive or leaving.
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   Asker,
   command,

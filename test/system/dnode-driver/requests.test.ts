@@ -2,10 +2,10 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
-import { serveBefore } from "../in-process.ts";
-import { RestartableServer } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { serveBefore } from "../helpers/in-process.ts";
+import { RestartableServer } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { Asker, command, frame, REQ, REQ_FORWARD } from "./driver-peer.ts";
 
 async function asker(port: number): Promise<Asker> {

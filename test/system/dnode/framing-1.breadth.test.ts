@@ -1,8 +1,8 @@
 // Tests a ring whose links use only framing version 1. Members treat each other as Dynomite nodes,
 // and clients must see no difference.
 import { describe, expect, it } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { FakeCNode } from "./fake-c-node.ts";
 import { REPLACEABLE } from "./mixed-ring.ts";
 

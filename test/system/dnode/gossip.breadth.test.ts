@@ -3,9 +3,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { DnodeClient, request } from "./dnode-client.ts";
 import { FakeCNode } from "./fake-c-node.ts";
 

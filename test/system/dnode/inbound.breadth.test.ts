@@ -1,8 +1,13 @@
 // Tests connections from a Dynomite node to a real node. Requests run as they would on Dynomite,
 // and no input causes harm.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Cluster, type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import {
+  type Cluster,
+  type ClusterMember,
+  places,
+  startCluster,
+} from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { DnodeClient, frame, REQ, REQ_FORWARD, request } from "./dnode-client.ts";
 
 /** The value of a metric of a member without labels, or of all its samples together. */

@@ -1,6 +1,6 @@
 /** Starts rings in which Dynomite nodes replace some members. */
-import type { Cluster, ClusterMember } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import type { Cluster, ClusterMember } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { FakeCNode } from "./fake-c-node.ts";
 
 /** Flags for a cluster whose members are replaced later. A cluster that has switched refuses that. */

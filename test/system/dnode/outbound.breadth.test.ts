@@ -3,15 +3,15 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import {
   type Cluster,
   type ClusterMember,
   type Place,
   places,
   startCluster,
-} from "../cluster-harness.ts";
-import { until } from "../until.ts";
+} from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { DnodeClient, REQ, REQ_FORWARD, request } from "./dnode-client.ts";
 import { FakeCNode } from "./fake-c-node.ts";
 import { argsOf, REPLACEABLE, replacedByC, sees } from "./mixed-ring.ts";

@@ -3,8 +3,8 @@ import { constants, createPublicKey, generateKeyPairSync, publicEncrypt } from "
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
 import { type Decrypt, DnodeClient, request } from "./dnode-client.ts";
 import { SessionKey } from "./session-key.ts";
 

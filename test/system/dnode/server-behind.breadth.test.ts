@@ -1,10 +1,10 @@
 // Tests members with a redis-server backend in a ring with Dynomite nodes.
 import type { Redis } from "ioredis";
 import { expect, it, type TestContext } from "vitest";
-import { type ClusterMember, type Place, places } from "../cluster-harness.ts";
+import { type ClusterMember, type Place, places } from "../helpers/cluster-harness.ts";
+import type { RestartableServer } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { becomeEqual, clientOf, type RedisRing, SIDE_DATABASE, startRing } from "../redis-ring.ts";
-import type { RestartableServer } from "../restartable-server.ts";
-import { until } from "../until.ts";
 import { DnodeClient, REQ_FORWARD, request } from "./dnode-client.ts";
 import type { FakeCNode } from "./fake-c-node.ts";
 import { argsOf, replacedByC } from "./mixed-ring.ts";

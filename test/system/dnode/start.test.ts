@@ -1,6 +1,6 @@
 // Tests what clients see when a node replaces a Dynomite node while its neighbours keep running.
 import { expect, it } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
 import { REPLACEABLE, replacedByC } from "./mixed-ring.ts";
 
 it("answers the first commands after its start", async () => {

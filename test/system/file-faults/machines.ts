@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, onTestFinished } from "vitest";
-import { ClusterMember, freePorts, places, planMembers } from "../cluster-harness.ts";
-import type { NodeOptions } from "../harness.ts";
-import { until } from "../until.ts";
+import { ClusterMember, freePorts, places, planMembers } from "../helpers/cluster-harness.ts";
+import type { NodeOptions } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 type Kind = "open" | "read" | "write" | "sync" | "rename" | "unlink" | "readdir" | "stat";
 

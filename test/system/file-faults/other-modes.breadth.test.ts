@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { startRinglet } from "../harness.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { startRinglet } from "../helpers/harness.ts";
 import { Machines } from "./machines.ts";
 import { except, testUnderLoad } from "./scenarios.ts";
 

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { RINGLET_VERSION } from "../../../src/base/version.ts";
-import { type DeployedMember, readDeployFile } from "../deploy-files.ts";
+import { type DeployedMember, readDeployFile } from "../helpers/deploy-files.ts";
 import { chartMembers, find, type Objects, render } from "./chart.ts";
 
 const SECRETS = { password: "password", cluster: "secret" };

@@ -10,8 +10,13 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { onTestFinished, type TestContext } from "vitest";
 import { type parse, parseAllDocuments } from "yaml";
-import { container, type DeployedMember, podVariables, type Secrets } from "../deploy-files.ts";
-import { requireServer } from "../programs.ts";
+import {
+  container,
+  type DeployedMember,
+  podVariables,
+  type Secrets,
+} from "../helpers/deploy-files.ts";
+import { requireServer } from "../helpers/programs.ts";
 
 const CHART = fileURLToPath(new URL("../../../deploy/helm/ringlet", import.meta.url));
 

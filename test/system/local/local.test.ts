@@ -8,8 +8,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters.ts";
 import { textQuery } from "../../../src/adapters/query.ts";
 import { sessionCommands } from "../../../src/server/session-commands.ts";
-import { blocksOf, PageShell } from "../page-shell.ts";
-import { requireProgram } from "../programs.ts";
+import { blocksOf, PageShell } from "../helpers/page-shell.ts";
+import { requireProgram } from "../helpers/programs.ts";
 import { folderWithout, opened } from "./opened.ts";
 
 const LUA_AND_SEARCH = /-(lua|search|languages)-/;

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { onTestFinished } from "vitest";
 import type { CommandArgument } from "../../../src/client/pipelined-client.ts";
 import type * as Local from "../../../src/runtime/web/local/exports.ts";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 
 export const LIB = fileURLToPath(new URL("../../../dist/lib/", import.meta.url));
 export const LOCAL_FILES = readdirSync(LIB).filter((name) => name.startsWith("local"));

@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { ioredisOptions } from "../../../src/adapters/adapters.ts";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { startServer } from "../migration/servers.ts";
 import { opened } from "./opened.ts";
 

@@ -2,9 +2,9 @@
 import { dirname } from "node:path";
 import { expect, it } from "vitest";
 import { DATA_RIGHTS, inBun, inDeno } from "../../long/package/runtimes.ts";
-import { senderTo } from "../full-node.ts";
-import { runRinglet, startNode } from "../harness.ts";
-import { newDirectory } from "../killed-under-load.ts";
+import { senderTo } from "../helpers/full-node.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import { newDirectory } from "../helpers/killed-under-load.ts";
 import { deleteSockets, socketsIn } from "./sockets.ts";
 
 it.for([

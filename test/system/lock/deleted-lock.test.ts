@@ -8,11 +8,11 @@ import { openDataFolder } from "../../../src/runtime/node/disk/data-folder.ts";
 import { lockDirectory } from "../../../src/runtime/node/disk/directory-lock.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { AREA } from "../../../src/store/persistence.ts";
-import { freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { senderTo } from "../full-node.ts";
-import { runRinglet, startNode } from "../harness.ts";
-import { newDirectory } from "../killed-under-load.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { senderTo } from "../helpers/full-node.ts";
+import { runRinglet, startNode } from "../helpers/harness.ts";
+import { newDirectory } from "../helpers/killed-under-load.ts";
 import { deleteSockets, socketsIn } from "./sockets.ts";
 
 const MEMBER = { cluster: { datacenter: "dc", rack: "r1", tokens: "0", listen: "127.0.0.1:0" } };

@@ -7,11 +7,11 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
-import { serveInProcess } from "../in-process.ts";
-import { newDirectory } from "../killed-under-load.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
+import { newDirectory } from "../helpers/killed-under-load.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 
 const script = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 

@@ -2,7 +2,7 @@
 // Runs alone, because it kills processes.
 import { Cluster } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type RunningNode, runRinglet } from "../harness.ts";
+import { type RunningNode, runRinglet } from "../helpers/harness.ts";
 import { clientOf, expectKeys, KEYS, metricOf, untilReady, writeKeys } from "./machine.ts";
 import { network, racksOf } from "./network.ts";
 

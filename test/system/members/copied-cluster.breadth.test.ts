@@ -1,7 +1,7 @@
 // Follows docs/operations/moving.md on machines with `--members`, strict shards and a ring database.
 import { cpSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { type RunningNode, runRinglet } from "../harness.ts";
+import { type RunningNode, runRinglet } from "../helpers/harness.ts";
 import { clientOf, expectKeys, untilReady, writeKeys } from "./machine.ts";
 import { network, racksOf } from "./network.ts";
 import { databasesOf, untilRedundant } from "./runbook.ts";

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { Cluster } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { NODE_MAJORS, requireNode } from "../../long/package/runtimes.ts";
-import { Authority, testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet, startNode, startRinglet } from "../harness.ts";
-import { until } from "../until.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet, startNode, startRinglet } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   clientOf,
   connect,

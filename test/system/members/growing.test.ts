@@ -2,9 +2,9 @@
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { type RunningNode, runRinglet } from "../harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { type RunningNode, runRinglet } from "../helpers/harness.ts";
 import { clientOf, metricOf, startMachine, untilReady } from "./machine.ts";
 
 const LIMIT = 24 * 2 ** 20;

@@ -2,7 +2,12 @@
 import { execFileSync } from "node:child_process";
 import { Redis, type RedisOptions } from "ioredis";
 import { expect, onTestFinished } from "vitest";
-import { type NodeOptions, type RingletProcess, type RunningNode, startNode } from "../harness.ts";
+import {
+  type NodeOptions,
+  type RingletProcess,
+  type RunningNode,
+  startNode,
+} from "../helpers/harness.ts";
 
 export const KEYS = Array.from({ length: 200 }, (_, i) => `key:${i}`);
 

@@ -1,9 +1,9 @@
 // Starts clusters of machines with `--members`. A loopback address stands for each machine.
 import { join } from "node:path";
-import { testDirectory } from "../certificates.ts";
-import { freePorts } from "../cluster-harness.ts";
-import type { RunningNode } from "../harness.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import type { RunningNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import { clientOf, startMachine } from "./machine.ts";
 
 /** Returns functions that start machines with the default ports, on addresses of their own. */

@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { takeImage } from "../directory-images.ts";
+import { takeImage } from "../helpers/directory-images.ts";
 import { expectKeys, untilReady, writeKeys } from "./machine.ts";
 import { network } from "./network.ts";
 import { databasesOf, untilRedundant } from "./runbook.ts";

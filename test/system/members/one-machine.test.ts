@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { Cluster } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { testDirectory } from "../certificates.ts";
 import { serveInProcess } from "../cluster/in-process.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { runRinglet } from "../harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import {
   clientOf,
   connect,

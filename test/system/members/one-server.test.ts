@@ -5,10 +5,10 @@ import { CommandTable } from "../../../src/engine/command-table.ts";
 import { allCommands } from "../../../src/server/all-commands.ts";
 import { breadth } from "../../breadth.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
-import { testDirectory } from "../certificates.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import type { RunningNode } from "../harness.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import type { RunningNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   clientOf,
   KEYS,

@@ -1,7 +1,7 @@
 // Follows the runbook up to a cluster that tolerates a failure again. Runs alone, because it kills
 // processes.
 import { describe, expect, it } from "vitest";
-import { runRinglet } from "../harness.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import { clientOf, expectKeys, startMachine, untilReady } from "./machine.ts";
 import { network, racksOf } from "./network.ts";
 import { databasesOf, runbook, untilRedundant } from "./runbook.ts";

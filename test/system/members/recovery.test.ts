@@ -1,6 +1,6 @@
 // Follows the runbook after the loss of a majority. Runs alone, because it kills processes.
 import { expect, it } from "vitest";
-import { runInProcess } from "../run-in-process.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { clientOf, expectKeys, KEYS, metricOf, untilReady, writeKeys } from "./machine.ts";
 import { databasesOf, runbook } from "./runbook.ts";
 

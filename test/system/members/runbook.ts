@@ -1,8 +1,8 @@
 // Runs the commands of docs/operations/recovery.md against three machines with `--members`.
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished } from "vitest";
-import { type RunningNode, runRinglet, startRinglet } from "../harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { type RunningNode, runRinglet, startRinglet } from "../helpers/harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { clientOf, KEYS, memberPortsOf, untilReady, writeKeys } from "./machine.ts";
 import { network } from "./network.ts";
 

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { requirePackages } from "../programs.ts";
-import { until } from "../until.ts";
+import { requirePackages } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import {
   clientOf,
   memberPortsOf,

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { onTestFinished } from "vitest";
-import type { RunningNode } from "../harness.ts";
+import type { RunningNode } from "../helpers/harness.ts";
 import { withoutPadding } from "./generated-commands.ts";
 
 export async function metricOf(node: RunningNode, name: string): Promise<number> {

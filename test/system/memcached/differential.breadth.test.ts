@@ -5,7 +5,7 @@
  */
 import { expect, it } from "vitest";
 import { Random } from "../../fuzz/random.ts";
-import { startMemcached } from "../other-servers.ts";
+import { startMemcached } from "../helpers/other-servers.ts";
 import { generateCommand, runCommand, withoutPadding } from "./generated-commands.ts";
 import { LineClient, startMemcachedNode } from "./servers.ts";
 

@@ -5,9 +5,9 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, expect, it, type TestContext } from "vitest";
-import { serveBefore } from "../in-process.ts";
-import { startMemcached } from "../other-servers.ts";
-import { RestartableServer, startBefore } from "../restartable-server.ts";
+import { serveBefore } from "../helpers/in-process.ts";
+import { startMemcached } from "../helpers/other-servers.ts";
+import { RestartableServer, startBefore } from "../helpers/restartable-server.ts";
 import { LineClient, serveMemcached } from "./servers.ts";
 
 const MIB = 1024 * 1024;

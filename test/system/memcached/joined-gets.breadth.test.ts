@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../../fuzz/random.ts";
-import type { RunningNode } from "../harness.ts";
-import { RestartableServer, startBefore } from "../restartable-server.ts";
+import type { RunningNode } from "../helpers/harness.ts";
+import { RestartableServer, startBefore } from "../helpers/restartable-server.ts";
 import { LineClient } from "./servers.ts";
 
 const ERROR = /^(SERVER_ERROR Storage: [^\r]*\r\n)+$/;

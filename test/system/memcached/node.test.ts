@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import Memcached from "memcached";
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { serveInProcess } from "../in-process.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { LineClient, serveMemcached, startMemcachedNode } from "./servers.ts";
 
 /** A call of the client as a promise. */

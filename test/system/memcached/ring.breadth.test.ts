@@ -3,7 +3,7 @@
  * the other replicas.
  */
 import { expect, it } from "vitest";
-import { freePorts, places, startCluster } from "../cluster-harness.ts";
+import { freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
 import { LineClient } from "./servers.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key:${i}`);

@@ -5,17 +5,17 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
+import { Asker, REQ_FORWARD } from "../dnode-driver/driver-peer.ts";
 import {
   type Cluster,
   type ClusterMember,
   type Place,
   places,
   startCluster,
-} from "../cluster-harness.ts";
-import { Asker, REQ_FORWARD } from "../dnode-driver/driver-peer.ts";
-import { freePort } from "../other-servers.ts";
-import { RestartableServer, temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+} from "../helpers/cluster-harness.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { RestartableServer, temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { withoutPadding } from "./generated-commands.ts";
 import { LineClient } from "./servers.ts";
 

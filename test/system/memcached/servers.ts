@@ -1,8 +1,8 @@
 /** Starts a node with a memcached listener, and provides a line-based client. */
 import { connect, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import { type NodeOptions, type RunningNode, startNode } from "../harness.ts";
-import { serveInProcess } from "../in-process.ts";
+import { type NodeOptions, type RunningNode, startNode } from "../helpers/harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
 
 const TIMEOUT_MS = 20_000;
 const MEMCACHED = /memcached on 127\.0\.0\.1:(\d+)/;

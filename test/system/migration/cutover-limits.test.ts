@@ -8,8 +8,8 @@ import { TargetWriter } from "../../../src/migration/replication/target-writer.t
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { allCommands, LATER } from "../../unit/digest/values.ts";
 import { compare } from "../compare/data.ts";
+import { until } from "../helpers/until.ts";
 import { replace, textOf } from "../moves/faults.ts";
-import { until } from "../until.ts";
 import { askMigration, FOLLOWING, runMigrate, startMigration, startSource } from "./migration.ts";
 import { type Endpoint, HOST, runLines, startStandalone } from "./servers.ts";
 

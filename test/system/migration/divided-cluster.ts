@@ -2,7 +2,7 @@
 import { onTestFinished } from "vitest";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { connect, HOST } from "./servers.ts";
 
 export const NATIVE = ["--entropy-allow-plain", "yes"];

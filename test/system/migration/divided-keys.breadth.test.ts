@@ -1,9 +1,9 @@
 /** Backups of members and shards are complete or fail, also with a lost member or a split. */
 import { existsSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { freePort } from "../helpers/other-servers.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { startMachine } from "../members/machine.ts";
-import { freePort } from "../other-servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 import { addSpares, atRest, shardCommand, startOneShard } from "../shards/splitting.ts";
 import { contentsOf } from "./contents.ts";
 import { DIVISIONS, KEYS, NATIVE, startDivided } from "./divided-cluster.ts";

@@ -9,7 +9,7 @@ import { openSource } from "../../../src/backup/rdb/import-source.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";
 import { loadCodec } from "../../../src/runtime/node/wasm/whole-codec.ts";
 import { breadth } from "../../breadth.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { contentsOf } from "./contents.ts";
 import { DIVISIONS, KEYS, NATIVE, startDivided } from "./divided-cluster.ts";
 import {

@@ -1,9 +1,9 @@
 /** Migrations from a Redis Cluster with failures, atomic slot migration, TLS and wrong addresses. */
 import { expect, it } from "vitest";
-import { Authority, testDirectory } from "../certificates.ts";
-import { freePort } from "../other-servers.ts";
-import { CuttableProxy } from "../proxy.ts";
-import { until } from "../until.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { until } from "../helpers/until.ts";
 import {
   askMigration,
   FOLLOWING,

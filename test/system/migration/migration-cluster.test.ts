@@ -1,7 +1,7 @@
 /** `ringlet migrate` from a real Redis Cluster under write load, with every key compared. */
 import { expect, it, vi } from "vitest";
 import { ClusterPause } from "../../../src/migration/replication/cluster/cluster-pause.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { askMigration, FOLLOWING, moreWrites, startMigration } from "./migration.ts";
 import { connect, HOST, runLines, startStandalone } from "./servers.ts";
 import {

@@ -2,11 +2,11 @@
 import { execFileSync, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
-import { Authority, testDirectory } from "../certificates.ts";
-import { freePort } from "../other-servers.ts";
-import { requireProgram } from "../programs.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { askMigration, FOLLOWING, runMigrate, startMigration, startSource } from "./migration.ts";
 import { connect, type Endpoint, exportFrom, HOST, runLines, startStandalone } from "./servers.ts";
 

@@ -4,10 +4,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { unfriendlyBytes } from "../../unfriendly-data.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
-import { CuttableProxy } from "../proxy.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 import {
   askMigration,
   expectSameData,

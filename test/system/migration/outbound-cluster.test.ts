@@ -2,9 +2,9 @@
 
 import { expect, it } from "vitest";
 import { restartHere, startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { DIVISIONS, startDivided } from "./divided-cluster.ts";
 import { askMigration, startMigration } from "./migration.ts";
 import { expectEqual, follow, isPaused, startCounting, VERIFIED } from "./outbound.ts";

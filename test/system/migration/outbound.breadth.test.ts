@@ -5,14 +5,14 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { randomBytes } from "../../unfriendly-data.ts";
 import { loadPackage } from "../adapters/nodes.ts";
-import { Authority, testDirectory } from "../certificates.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
-import { startNode, startRinglet } from "../harness.ts";
+import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { startNode, startRinglet } from "../helpers/harness.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { startHaproxy } from "../one-url/haproxy.ts";
-import { freePort } from "../other-servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 import { contentsOf } from "./contents.ts";
 import {
   askMigration,

@@ -3,8 +3,8 @@
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { randomBytes, unfriendlyBytes } from "../../unfriendly-data.ts";
-import { CuttableProxy } from "../proxy.ts";
-import { until } from "../until.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { until } from "../helpers/until.ts";
 import { askMigration, startLoad, startMigration, startSource } from "./migration.ts";
 import {
   COMPLETE,

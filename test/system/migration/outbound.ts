@@ -1,7 +1,7 @@
 /** Helpers for the tests of `ringlet migrate` from a Ringlet source. */
 
 import { expect, onTestFinished } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "./contents.ts";
 import { FOLLOWING, type Run, startMigration } from "./migration.ts";
 import { connect, type Endpoint } from "./servers.ts";

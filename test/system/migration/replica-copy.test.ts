@@ -4,11 +4,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { startNode } from "../harness.ts";
-import { freePort } from "../other-servers.ts";
-import { requireProgram } from "../programs.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { startNode } from "../helpers/harness.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { askMigration, FOLLOWING, startMigration, startSource } from "./migration.ts";
 import { connect, type Endpoint, HOST, runLines, startServer, startStandalone } from "./servers.ts";
 

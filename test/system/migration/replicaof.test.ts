@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { CuttableProxy } from "../proxy.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { expectSameData, moreWrites, startLoad, startSource } from "./migration.ts";
 import { connect, type Endpoint, HOST, runLines, startStandalone } from "./servers.ts";
 

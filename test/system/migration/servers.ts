@@ -7,9 +7,9 @@ import { type Invocation, readInvocation } from "../../../src/cli/arguments/opti
 import { snapshot } from "../../../src/cli/snapshot/snapshot.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { freePort } from "../other-servers.ts";
-import { requireProgram, requireServer } from "../programs.ts";
-import { until } from "../until.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { requireProgram, requireServer } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 
 export const HOST = "127.0.0.1";
 

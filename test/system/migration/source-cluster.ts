@@ -2,8 +2,8 @@
 import { Cluster } from "ioredis";
 import { expect, onTestFinished, type TestContext } from "vitest";
 import { keySlot, SLOTS } from "../../../src/base/key-slot.ts";
-import { freePort } from "../other-servers.ts";
-import { until } from "../until.ts";
+import { freePort } from "../helpers/other-servers.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "./contents.ts";
 import { startSource } from "./migration.ts";
 import { type Endpoint, HOST, type ServerName } from "./servers.ts";

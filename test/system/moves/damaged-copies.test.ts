@@ -12,7 +12,7 @@ import { splitFrames } from "../../../src/store/replication/state-frames.ts";
 import { LogLimits } from "../../../src/strict/log/log-limits.ts";
 import { MovingState } from "../../../src/strict/transfer/moving-state.ts";
 import { breadth } from "../../breadth.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { differences, readContents } from "./checker.ts";
 import { askOnce, type Command, connected } from "./connection.ts";
 import { Deployment, type DeploymentOptions, type Mode } from "./deployment.ts";

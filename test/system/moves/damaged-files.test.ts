@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { afterAll, describe, expect, it, type TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { runHere } from "../run-in-process.ts";
+import { runHere } from "../helpers/run-in-process.ts";
 import { type Command, connected } from "./connection.ts";
 import { type Deployment, type Mode, PLAIN } from "./deployment.ts";
 import { type Edit, editingCommands, editingFrames, editRdb, editSnapshot } from "./file-edits.ts";

@@ -4,8 +4,8 @@ import { DeferredExpiry } from "../../../src/migration/replication/deferred-expi
 import { SourcePause } from "../../../src/migration/replication/source-pause.ts";
 import { TargetWriter } from "../../../src/migration/replication/target-writer.ts";
 import { breadth } from "../../breadth.ts";
+import { until } from "../helpers/until.ts";
 import { askMigration, FOLLOWING, startMigration } from "../migration/migration.ts";
-import { until } from "../until.ts";
 import { askOnce, type Command, connected, HOST } from "./connection.ts";
 import type { Deployment, Mode } from "./deployment.ts";
 import { edited, replace, textOf } from "./faults.ts";

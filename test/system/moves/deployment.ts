@@ -9,11 +9,11 @@ import { atLevel } from "../../../src/base/logger.ts";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 import type { OwnersReport } from "../../../src/server/clustering/key-owners.ts";
-import { freePorts, places, planMembers } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
-import { loggerInto, startWith } from "../in-process.ts";
-import { requireServer } from "../programs.ts";
-import { until } from "../until.ts";
+import { freePorts, places, planMembers } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { loggerInto, startWith } from "../helpers/in-process.ts";
+import { requireServer } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { askOnce, HOST } from "./connection.ts";
 
 /** The modes in which Ringlet stores the keys. */

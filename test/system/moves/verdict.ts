@@ -1,5 +1,5 @@
 /** Runs `ringlet compare`, so that tests can check its verdict against the checker's. */
-import { runHere } from "../run-in-process.ts";
+import { runHere } from "../helpers/run-in-process.ts";
 import { keyName } from "./checker.ts";
 
 interface Listed {

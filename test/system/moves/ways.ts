@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type { TestContext } from "vitest";
+import { requireProgram } from "../helpers/programs.ts";
+import { runHere } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { askMigration, FOLLOWING, startMigration } from "../migration/migration.ts";
-import { requireProgram } from "../programs.ts";
-import { runHere } from "../run-in-process.ts";
-import { until } from "../until.ts";
 import { DATABASES, inGroups, listKeys } from "./checker.ts";
 import { askOnce, connected, HOST } from "./connection.ts";
 import {

@@ -7,7 +7,7 @@ import { onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import type { PeerKey } from "../../reference/entropy-peer.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 
 export const HOST = "127.0.0.1";
 

@@ -14,7 +14,9 @@ import { FrozenParts } from "../../../src/store/replication/frozen-parts.ts";
 import { splitFrames } from "../../../src/store/replication/state-frames.ts";
 import { TablePages } from "../../../src/store/replication/table-pages.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -24,8 +26,6 @@ import {
   runSnapshot,
   startServer,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 
 const CHANNEL = { entropyListen: `${HOST}:0`, entropyAllowPlain: true };
 const PLAIN = ["--entropy-allow-plain", "yes"];

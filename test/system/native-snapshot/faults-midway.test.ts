@@ -4,7 +4,7 @@ import { expect, it, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
 import { TablePages } from "../../../src/store/replication/table-pages.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { ask, exported, importTo, range, startNode, startRing } from "./import-rig.ts";
 
 // One key is one batch. A further batch would also ask the replica to copy.

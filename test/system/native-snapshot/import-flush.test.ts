@@ -7,10 +7,10 @@ import { nextStamp } from "../../../src/ring/stamps/stamp-limit.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 import {
   ask,
   exported,

@@ -5,7 +5,7 @@ import { EntropyError } from "../../../src/native-snapshot/entropy-error.ts";
 import { withoutMarks } from "../../../src/native-snapshot/old-senders/unmarked-stream.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { unfriendlyText } from "../../unfriendly-data.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { contentsOf } from "../migration/contents.ts";
 import { connect, HOST } from "../migration/servers.ts";
 import {

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { Ring } from "../../../src/ring/ring.ts";
 import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { ask, exported, importTo, QUORUM, range, startNode, startRing } from "./import-rig.ts";
 
 const KEYS = 2000;

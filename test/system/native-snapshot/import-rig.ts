@@ -8,9 +8,9 @@ import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import type { Place } from "../cluster-harness.ts";
+import type { Place } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 import { plain } from "./channel-nodes.ts";
 
 export const CHANNEL = { entropyListen: `${HOST}:0`, entropyAllowPlain: true };

@@ -9,7 +9,7 @@ import { readMarkedFrames } from "../../../src/native-snapshot/snapshot-body.ts"
 import { StagedBytes } from "../../../src/native-snapshot/staged-bytes.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { ask, exported, importTo, QUORUM, range, startNode, startRing } from "./import-rig.ts";
 
 type Words = (string | number)[];

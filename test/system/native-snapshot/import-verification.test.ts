@@ -17,8 +17,8 @@ import {
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   ask,
   exported,

@@ -5,8 +5,8 @@ import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { receiveSnapshots } from "../../../src/runtime/node/native-snapshot/snapshots.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { FrozenParts } from "../../../src/store/replication/frozen-parts.ts";
+import { until } from "../helpers/until.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";
-import { until } from "../until.ts";
 import { ask, exported, PLAIN, range, startNode } from "./import-rig.ts";
 
 const ITEMS = range(90).map((i) => `${i}`.padEnd(10_000, "."));

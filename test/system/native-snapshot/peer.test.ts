@@ -10,8 +10,8 @@ import {
   peerSends,
   peerStream,
 } from "../../reference/entropy-peer.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 import { type ChannelNode, channelNode, HOST, KEY, until } from "./channel-nodes.ts";
 
 const NOT_SAID = { debug: () => {}, info: () => {}, error: () => {} };

@@ -15,7 +15,7 @@ import {
 } from "../../../src/runtime/node/native-snapshot/snapshot-channel.ts";
 import { breadth } from "../../breadth.ts";
 import { peerReceives, peerSaysBytes, peerSends } from "../../reference/entropy-peer.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { channelNode, HOST, KEY, keyFiles, until } from "./channel-nodes.ts";
 
 /** A sink that keeps what comes as text, and where it listens. */

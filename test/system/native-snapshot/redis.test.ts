@@ -12,10 +12,10 @@ import {
   peerSaysBytes,
   peerSends,
 } from "../../reference/entropy-peer.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
+import { RestartableServer, temporaryFolder } from "../helpers/restartable-server.ts";
 import { clientOf } from "../redis-ring.ts";
-import { RestartableServer, temporaryFolder } from "../restartable-server.ts";
 import { channelNode, HOST, KEY, until } from "./channel-nodes.ts";
 
 async function nodeBefore(context: TestContext) {

@@ -17,11 +17,11 @@ import { splitFrames } from "../../../src/store/replication/state-frames.ts";
 import { TablePages } from "../../../src/store/replication/table-pages.ts";
 import { breadth } from "../../breadth.ts";
 import { allCommands } from "../../unit/digest/values.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { HOST, logOf, runSnapshot } from "../migration/servers.ts";
 import { editingCommands, editingFrames, editSnapshot } from "../moves/file-edits.ts";
-import { temporaryFolder } from "../restartable-server.ts";
-import { until } from "../until.ts";
 import {
   ask,
   exported,

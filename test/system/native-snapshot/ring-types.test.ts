@@ -5,7 +5,9 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { breadth } from "../../breadth.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
+import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
 import {
   connect,
@@ -15,9 +17,7 @@ import {
   runLines,
   runSnapshot,
 } from "../migration/servers.ts";
-import { temporaryFolder } from "../restartable-server.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 import { STREAM_BYTES, writeSlicedKeys } from "./sliced-keys.ts";
 
 /** Small streams, so that a snapshot has several and the large keys exceed one. */

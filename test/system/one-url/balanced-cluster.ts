@@ -13,9 +13,9 @@ import {
   runTrial,
   type Setup,
 } from "../../../bench/client-failover/one-url/trial.ts";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import type { RunOptions } from "../harness.ts";
-import { requireFound } from "../programs.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import type { RunOptions } from "../helpers/harness.ts";
+import { requireFound } from "../helpers/programs.ts";
 import { ROOT, startHaproxy } from "./haproxy.ts";
 
 const PASSWORD = "secret";

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { startNode } from "../harness.ts";
-import { until } from "../until.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 
 const PRELOAD = fileURLToPath(new URL("block-on-request.cjs", import.meta.url));
 

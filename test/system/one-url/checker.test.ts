@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { type Call, findViolations } from "../../../bench/client-failover/one-url/checker.ts";
 import { User, type Workload } from "../../../bench/client-failover/one-url/user.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { ROOT } from "./haproxy.ts";
 
 /** Runs a user on a store that repeats the first `command` before call number 30. */

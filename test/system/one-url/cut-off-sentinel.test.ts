@@ -1,7 +1,7 @@
 // A member that is cut off must not name itself, or an outdated leader, to Sentinel clients.
 import { expect, it } from "vitest";
 import { PartitionedCluster } from "../cluster/partitions.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
 
 const ask = (member: ClusterMember) =>
   member.send(

@@ -10,8 +10,8 @@ import { LIBRARIES } from "../../../bench/client-failover/one-url/connections.ts
 import { FAULTS } from "../../../bench/client-failover/one-url/trial.ts";
 import { BULLMQ } from "../../../bench/client-failover/settings.ts";
 import { releasedMain } from "../../long/package/released.ts";
-import { requirePackages } from "../programs.ts";
-import { until } from "../until.ts";
+import { requirePackages } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { expectNoProblems, problemsOf, startBalancedCluster } from "./balanced-cluster.ts";
 
 const LOAD = { libraries: LIBRARIES, users: 3, pauseMs: 100 };

@@ -10,8 +10,8 @@ import {
   podVariables,
   readDeployFile,
   type Variables,
-} from "../deploy-files.ts";
-import { blocksOf } from "../page-shell.ts";
+} from "../helpers/deploy-files.ts";
+import { blocksOf } from "../helpers/page-shell.ts";
 
 const SECRETS = { password: "password", cluster: "secret" };
 const CONFIG = readDeployFile("haproxy.cfg").replace(/^ *(#.*)?\n/gm, "");

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { freePorts } from "../cluster-harness.ts";
-import { readDeployFile } from "../deploy-files.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { readDeployFile } from "../helpers/deploy-files.ts";
+import { until } from "../helpers/until.ts";
 import { startHaproxy } from "./haproxy.ts";
 
 /** A member that replies to any input with its name. */

@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished, type TestContext } from "vitest";
 import { type Addresses, haproxyConfig } from "../../../bench/client-failover/one-url/haproxy.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 

@@ -2,7 +2,7 @@
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { IOREDIS } from "../../../bench/client-failover/settings.ts";
-import { places, startCluster } from "../cluster-harness.ts";
+import { places, startCluster } from "../helpers/cluster-harness.ts";
 import { startHaproxy } from "./haproxy.ts";
 
 const COMMAND_MS = 6000;

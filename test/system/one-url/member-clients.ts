@@ -1,9 +1,9 @@
 // Connections to chosen members, which stand for the connections that a load balancer spreads.
 import { expect, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import type { ClusterMember } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { runInProcess } from "../run-in-process.ts";
+import type { ClusterMember } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 
 export type Three = readonly [ClusterMember, ClusterMember, ClusterMember];
 

@@ -1,10 +1,10 @@
 // Tests --one-server with a frozen member, with the previous release, and together with --members.
 import { expect, it } from "vitest";
 import { PREVIOUS, releasedMain } from "../../long/package/released.ts";
-import { testDirectory } from "../certificates.ts";
 import { expectTrafficCounters } from "../client-traffic.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { memberPortsOf, metricOf, startMachine, untilReady } from "../members/machine.ts";
 import { pinLeader } from "../strict/pin-leader.ts";
 import {

@@ -1,9 +1,9 @@
 // Tests --one-server on a strict cluster, with clients on different members.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Cluster, places } from "../cluster-harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { type Cluster, places } from "../helpers/cluster-harness.ts";
 import {
   addressOf,
   ask,

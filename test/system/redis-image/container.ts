@@ -9,8 +9,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { onTestFailed, onTestFinished } from "vitest";
 import { CHILD_FLAGS } from "../../v8-flags.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const MAIN = join(ROOT, "dist/cli/main.js");

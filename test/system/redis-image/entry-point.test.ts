@@ -4,8 +4,8 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 import { CAN_RUN, container, IS_ROOT } from "./container.ts";
 
 const filesIn = (folder: string) => fs.readdirSync(folder).sort();

@@ -6,8 +6,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { Redis } from "ioredis";
 import { HOSTS, Network } from "../../whole-system/network.ts";
 import { sh } from "../../whole-system/shell.ts";
-import { kubernetesMembers, readAsStrict } from "../deploy-files.ts";
-import { until } from "../until.ts";
+import { kubernetesMembers, readAsStrict } from "../helpers/deploy-files.ts";
+import { until } from "../helpers/until.ts";
 
 const [main, folder, services] = process.argv.slice(2) as [string, string, "with" | "without"];
 const SECRETS = { password: "the password", cluster: "the secret of the cluster" };

@@ -3,8 +3,8 @@
 import { afterAll, beforeAll } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
-import { ELECTION, places, startCluster } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
+import { ELECTION, places, startCluster } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
 
 export const DEPLOYMENTS = ["a standalone node", "a strict cluster", "a sharded ring"] as const;
 

@@ -1,8 +1,8 @@
 // Uses search and JSON through GLIDE with its default settings.
 import { createRequire } from "node:module";
 import { describe, expect, it } from "vitest";
-import { useMode } from "../modes.ts";
-import { requirePackages } from "../programs.ts";
+import { useMode } from "../helpers/modes.ts";
+import { requirePackages } from "../helpers/programs.ts";
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   const connect = useMode(mode, { answerAs: "plain" });

@@ -2,7 +2,7 @@
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { useMode } from "../modes.ts";
+import { useMode } from "../helpers/modes.ts";
 
 const vector = (...elements: number[]) => Buffer.from(Float32Array.from(elements).buffer);
 const SCHEMA = "name TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2".split(" ");

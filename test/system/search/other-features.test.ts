@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { issuerOf } from "../../unit/server/tickets/issuer.ts";
-import { useMode } from "../modes.ts";
+import { useMode } from "../helpers/modes.ts";
 
 const issuer = await issuerOf("EdDSA");
 const folder = mkdtempSync(join(tmpdir(), "ringlet-search-tickets-"));

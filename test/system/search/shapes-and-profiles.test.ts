@@ -2,7 +2,7 @@
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { useMode } from "../modes.ts";
+import { useMode } from "../helpers/modes.ts";
 
 const QUERY = "@area:[CONTAINS $place]";
 const PLACE = "POINT (8.54 47.37)";

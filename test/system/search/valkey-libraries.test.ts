@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
-import { useMode } from "../modes.ts";
-import { until } from "../until.ts";
+import { useMode } from "../helpers/modes.ts";
+import { until } from "../helpers/until.ts";
 
 const END = "$5\r\n<end>\r\n";
 

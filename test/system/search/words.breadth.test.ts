@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 
 const WORDS = Array.from({ length: 100_000 }, (_, i) => `word${i}`).sort();
 

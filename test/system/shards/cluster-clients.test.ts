@@ -5,8 +5,8 @@ import { Cluster as IoCluster } from "ioredis";
 import { createCluster } from "redis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
-import type { Cluster, ClusterMember } from "../cluster-harness.ts";
-import { requireProgram } from "../programs.ts";
+import type { Cluster, ClusterMember } from "../helpers/cluster-harness.ts";
+import { requireProgram } from "../helpers/programs.ts";
 import {
   asClusterClient,
   HIGH,

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { restartHere } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { connect, error } from "./plain-client.ts";
 import { HIGH, LOW, startSharded } from "./sharded-cluster.ts";
 

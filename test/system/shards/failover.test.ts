@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { loadPackage } from "../adapters/nodes.ts";
-import { testDirectory } from "../certificates.ts";
 import { restartHere } from "../cluster/in-process.ts";
-import { Pace } from "../pace.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { Pace } from "../helpers/pace.ts";
+import { until } from "../helpers/until.ts";
 import { slotOf, slotsAt, startSharded, untilLeads } from "./sharded-cluster.ts";
 
 const HOST = "127.0.0.1";

@@ -1,7 +1,7 @@
 // --strict-shards on nodes and directories that it does and does not fit.
 import { expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
-import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
 import { asClusterClient, HIGH, LOW, SHARDED, slotsAt, startSharded } from "./sharded-cluster.ts";
 
 const HOST = "127.0.0.1";

@@ -3,7 +3,8 @@
 // kills processes.
 import { expect, it, onTestFinished } from "vitest";
 import type { DescribedShards } from "../../../src/group/status/described-shards.ts";
-import type { RunningNode } from "../harness.ts";
+import type { RunningNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   clientOf,
   expectKeys,
@@ -14,7 +15,6 @@ import {
 } from "../members/machine.ts";
 import { network, racksOf } from "../members/network.ts";
 import { History } from "../strict/history.ts";
-import { until } from "../until.ts";
 
 const shardsAt = async ({ statsUrl }: RunningNode): Promise<DescribedShards> =>
   ((await (await fetch(`${statsUrl}/ring`)).json()) as { shards: DescribedShards }).shards;

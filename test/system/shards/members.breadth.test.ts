@@ -1,7 +1,7 @@
 // Members join, leave and are replaced in a cluster with strict shards.
 import { expect, it, onTestFinished } from "vitest";
-import { type Cluster, ClusterMember, freePorts, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type Cluster, ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import {
   asClusterClient,
   HIGH,

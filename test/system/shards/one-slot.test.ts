@@ -1,8 +1,8 @@
 // The rule of one slot for each atomic command, which also holds while there is only one shard.
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import type { Argument } from "../../unit/store/harness.ts";
-import type { Cluster } from "../cluster-harness.ts";
-import { places } from "../cluster-harness.ts";
+import type { Cluster } from "../helpers/cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 import { asClusterClient, startSharded } from "./sharded-cluster.ts";
 
 const OK = "+OK\r\n";

@@ -2,9 +2,9 @@
 import { expect, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
-import type { ClusterMember } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import type { ClusterMember } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 type Command = string | readonly Argument[];
 

@@ -14,10 +14,10 @@ import type { Argument } from "../../unit/store/harness.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
 import { expectSilentPipelines } from "../client-reply.ts";
 import { serveInProcess } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, freePorts, places } from "../cluster-harness.ts";
 import { type CommandSource, KEYS } from "../differential/command-source.ts";
 import { saysTheSame } from "../differential/equivalence.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { connect, error, isBlocked } from "./plain-client.ts";
 import { HIGH, LOW, startSharded } from "./sharded-cluster.ts";
 

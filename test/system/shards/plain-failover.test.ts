@@ -9,9 +9,9 @@ import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { edgeNodeMaker } from "../../../src/runtime/web/create-node.ts";
 import { unfriendlyBytes } from "../../unfriendly-data.ts";
 import { type Issuer, issuerOf } from "../../unit/server/tickets/issuer.ts";
-import { type Cluster, type ClusterMember, freePorts } from "../cluster-harness.ts";
-import { CuttableProxy } from "../proxy.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, freePorts } from "../helpers/cluster-harness.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { until } from "../helpers/until.ts";
 import { connect, error, isBlocked } from "./plain-client.ts";
 import { HIGH, LOW, leaderOf, startSharded, untilLeads } from "./sharded-cluster.ts";
 

@@ -1,6 +1,6 @@
 // Plain clients while a shard is split.
 import { expect, it } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { connect, isBlocked } from "./plain-client.ts";
 import { HIGH, LOW } from "./sharded-cluster.ts";
 import { addSpares, atRest, shardCommand, startOneShard } from "./splitting.ts";

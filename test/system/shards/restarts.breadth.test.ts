@@ -1,7 +1,7 @@
 // Strict shards whose members are all killed.
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { asClusterClient, HIGH, LOW, leaderOf, startSharded } from "./sharded-cluster.ts";
 
 it("shards restart from their disks, and a shard that is down does not stop the other", async () => {

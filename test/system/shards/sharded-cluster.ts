@@ -3,8 +3,8 @@ import { keySlot } from "../../../src/base/key-slot.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
 import { type MixedOptions, startEither } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 export const SHARDED = ["--strict", "all", "--strict-shards"];
 

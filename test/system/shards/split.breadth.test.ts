@@ -1,9 +1,9 @@
 // Repeats a sample of the simulated splits with real processes: clients run while members are killed
 // at different steps of a split, and their history must be linearizable.
 import { expect, it } from "vitest";
-import type { ClusterMember } from "../cluster-harness.ts";
+import type { ClusterMember } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { History } from "../strict/history.ts";
-import { until } from "../until.ts";
 import { asClusterClient, leaderOf, slotOf } from "./sharded-cluster.ts";
 import { addSpares, atRest, shardCommand, shardsAt, startOneShard } from "./splitting.ts";
 

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { serveInProcess } from "../cluster/in-process.ts";
-import type { ClusterMember } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import type { ClusterMember } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
 import { asClusterClient, HIGH, LOW, slotOf, slotsAt } from "./sharded-cluster.ts";
 import { addSpares, atRest, shardCommand, startOneShard } from "./splitting.ts";
 

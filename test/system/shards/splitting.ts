@@ -2,11 +2,17 @@
 import { join } from "node:path";
 import type { DescribedShards } from "../../../src/group/status/described-shards.ts";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
-import { testDirectory } from "../certificates.ts";
 import { isHere, MixedCluster, MixedMember } from "../cluster/in-process.ts";
-import { type Cluster, ClusterMember, ELECTION, freePorts, places } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import {
+  type Cluster,
+  ClusterMember,
+  ELECTION,
+  freePorts,
+  places,
+} from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { SHARDED, startSharded } from "./sharded-cluster.ts";
 
 const HOST = "127.0.0.1";

@@ -1,6 +1,6 @@
 // Tests `ringlet cli --scan` and `--pipe`.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type ServedNode, serveInProcess } from "../in-process.ts";
+import { type ServedNode, serveInProcess } from "../helpers/in-process.ts";
 import { cli, cliInProcess } from "./run-cli.ts";
 
 let node: ServedNode;

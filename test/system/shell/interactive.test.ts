@@ -1,9 +1,9 @@
 // Tests the shell of `ringlet cli` in a pseudo-terminal.
 import { readFileSync, statSync } from "node:fs";
 import { afterAll, beforeAll, expect, it, type TestContext } from "vitest";
-import { type ServedNode, serveInProcess } from "../in-process.ts";
-import { CuttableProxy } from "../proxy.ts";
-import { until } from "../until.ts";
+import { type ServedNode, serveInProcess } from "../helpers/in-process.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { until } from "../helpers/until.ts";
 import { CLI, cliInProcess, inTerminal } from "./run-cli.ts";
 
 const [CTRL_C, CTRL_D, UP] = ["\x03", "\x04", "\x1b[A"];

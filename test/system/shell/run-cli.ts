@@ -8,9 +8,9 @@ import { onTestFinished, type TestContext, vi } from "vitest";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import { shell } from "../../../src/cli/shell/shell.ts";
 import { breadth } from "../../breadth.ts";
-import { testDirectory } from "../certificates.ts";
-import { requireProgram } from "../programs.ts";
-import { until } from "../until.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { requireProgram } from "../helpers/programs.ts";
+import { until } from "../helpers/until.ts";
 
 export const CLI = [
   process.execPath,

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { CLI, inTerminal, Running } from "../shell/run-cli.ts";
-import { until } from "../until.ts";
 import { pinLeader } from "./pin-leader.ts";
 
 const groupStatus = async (member: ClusterMember) =>

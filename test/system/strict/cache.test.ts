@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { sendTo } from "../cluster/in-process-ring.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "./targets.ts";
 
 const keys = (prefix: string, count: number) =>

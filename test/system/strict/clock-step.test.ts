@@ -3,8 +3,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { type Logger, SILENT } from "../../../src/base/logger.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
-import { linked } from "../linked.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 import { type StrictOptions, startNodes } from "./targets.ts";
 
 const HOUR_MS = 3_600_000;

@@ -4,9 +4,9 @@ import { createClient } from "redis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { strictText } from "../../../src/cli/status/strict.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { CountingClients } from "./foreign-clients.ts";
 import { pinLeader } from "./pin-leader.ts";
 

@@ -4,8 +4,8 @@
  */
 import { expect, it } from "vitest";
 import { startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { pinLeader } from "./pin-leader.ts";
 
 const FAULTY_MEMORY = new URL("./faulty-memory.mjs", import.meta.url);

@@ -2,7 +2,7 @@
 import { Cluster, Redis } from "ioredis";
 import { createCluster, createSentinel } from "redis";
 import { onTestFinished } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 
 export interface Address {
   readonly host: string;

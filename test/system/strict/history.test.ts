@@ -1,9 +1,9 @@
 // The negative control of the client histories: two unrelated nodes are not one database.
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { testDirectory } from "../certificates.ts";
+import { testDirectory } from "../helpers/certificates.ts";
+import { until } from "../helpers/until.ts";
 import { startStandalone } from "../migration/servers.ts";
-import { until } from "../until.ts";
 import { History } from "./history.ts";
 
 it("a history that is not linearizable is reported, and saved whole", async () => {

@@ -1,8 +1,8 @@
 // Tests members, including the leader, that join and leave a strict cluster under load. Some are
 // killed during the change.
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { CountingClients } from "./foreign-clients.ts";
 import { History } from "./history.ts";
 

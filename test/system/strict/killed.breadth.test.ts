@@ -1,8 +1,8 @@
 // Tests that strict databases stay linearizable while members are killed and paused under load. As
 // a negative control, the same clients must find violations in a ring.
 import { expect, it, onTestFinished } from "vitest";
-import { type Cluster, places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { type Cluster, places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { History, pause } from "./history.ts";
 
 const CLIENTS = 6;

@@ -1,7 +1,7 @@
 // Tests that large values cause no election at the default timeout. Runs alone.
 import { expect, it } from "vitest";
-import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { pinLeader } from "./pin-leader.ts";
 
 async function termOf(member: ClusterMember): Promise<string> {

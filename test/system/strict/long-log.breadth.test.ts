@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { built } from "../bucket/nodes.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 
 const MIB = 1024 * 1024;
 const KEYS = 400;

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { MAX_ATTEMPTS } from "../../../src/strict/clients/attempt-window.ts";
 import { breadth } from "../../breadth.ts";
 import { startInProcess } from "../cluster/in-process.ts";
-import { type Cluster, type ClusterMember, places } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 let cluster: Cluster;
 let follower: ClusterMember;

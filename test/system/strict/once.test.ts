@@ -5,8 +5,8 @@ import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { edgeNodeMaker } from "../../../src/runtime/web/create-node.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { CuttableProxy } from "../proxy.ts";
-import { until } from "../until.ts";
+import { CuttableProxy } from "../helpers/proxy.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "./targets.ts";
 
 const FREE = { host: "127.0.0.1", port: 0 };

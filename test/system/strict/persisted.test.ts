@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { restartHere, startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 
 it.each(breadth(["always"], ["always", "everysec"]))(
   "strict databases keep their data after all members are killed (--fsync %s)",

@@ -1,6 +1,6 @@
 // Makes a given member the leader, so that only this member needs a process to be killed.
-import type { Cluster, ClusterMember } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import type { Cluster, ClusterMember } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 /**
  * Transfers the leadership of the strict databases in a cluster of `places(n)`, and waits until all

@@ -4,8 +4,8 @@ import { expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { SECRET, Site, TEXT } from "../bucket/nodes.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 
 const QUIET_MS = 4000;
 /** The time can lag by the round trip of a poll, which is long on a busy machine. */

@@ -1,12 +1,12 @@
 /** Scripts that never end, on real processes with strict databases. */
 import { expect, it } from "vitest";
 import { restartHere, startInProcess } from "../cluster/in-process.ts";
-import { type ClusterMember, places } from "../cluster-harness.ts";
-import { startNode } from "../harness.ts";
-import { newDirectory } from "../killed-under-load.ts";
-import { runInProcess } from "../run-in-process.ts";
+import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { newDirectory } from "../helpers/killed-under-load.ts";
+import { runInProcess } from "../helpers/run-in-process.ts";
+import { until } from "../helpers/until.ts";
 import { connect, error } from "../shards/plain-client.ts";
-import { until } from "../until.ts";
 
 const FLAGS = ["--strict", "all", "--busy-reply-threshold", "200"];
 

@@ -14,7 +14,7 @@ import { type CommandSource, KEYS } from "../differential/command-source.ts";
 import { saysTheSame } from "../differential/equivalence.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { WATCH_CHANGES } from "../differential/watch-changes.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { type StrictTarget, startTarget } from "./targets.ts";
 
 const FOLDER = new URL("../differential/", import.meta.url);

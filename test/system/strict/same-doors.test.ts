@@ -12,7 +12,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import { edgeNodeMaker } from "../../../src/runtime/web/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "./targets.ts";
 
 const FREE = { host: "127.0.0.1", port: 0 };

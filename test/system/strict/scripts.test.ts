@@ -4,7 +4,7 @@ import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { RawClient } from "../differential/raw-client.ts";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "./targets.ts";
 
 const CODE = "return redis.call('INCRBY', KEYS[1], ARGV[1])";

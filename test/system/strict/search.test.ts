@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { restartHere, startInProcess } from "../cluster/in-process.ts";
-import { places } from "../cluster-harness.ts";
-import { temporaryFolder } from "../restartable-server.ts";
+import { places } from "../helpers/cluster-harness.ts";
+import { temporaryFolder } from "../helpers/restartable-server.ts";
 
 const words = (line: string) => line.split(" ");
 const COUNT = words("FT.SEARCH alias red LIMIT 0 0");

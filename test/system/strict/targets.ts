@@ -4,10 +4,10 @@
  */
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
-import { ELECTION, freePorts } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { SharedTarget, SocketTarget, type Target } from "../differential/targets.ts";
-import { linked } from "../linked.ts";
+import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { linked } from "../helpers/linked.ts";
 
 export interface StrictTarget {
   readonly target: Target;

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { until } from "../until.ts";
+import { until } from "../helpers/until.ts";
 import { type Address, type Device, errorOf } from "./device.ts";
 
 export function newFolder(): string {

@@ -6,9 +6,9 @@ import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { putImage } from "../../../src/store/changes/key-image.ts";
 import { Harness } from "../../unit/store/harness.ts";
-import { startNode } from "../harness.ts";
+import { startNode } from "../helpers/harness.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 import { newFolder, writeAcross } from "./crashes.ts";
 import { Connection, Device, errorOf } from "./device.ts";
 

@@ -2,8 +2,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "vitest";
-import { places, startCluster } from "../cluster-harness.ts";
-import { until } from "../until.ts";
+import { places, startCluster } from "../helpers/cluster-harness.ts";
+import { until } from "../helpers/until.ts";
 import { newFolder, writeAcross } from "./crashes.ts";
 import { Device } from "./device.ts";
 

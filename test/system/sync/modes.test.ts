@@ -8,8 +8,8 @@ import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { putImage } from "../../../src/store/changes/key-image.ts";
 import { issuerOf, SECRET } from "../../unit/server/tickets/issuer.ts";
 import { Harness } from "../../unit/store/harness.ts";
+import { until } from "../helpers/until.ts";
 import { startNodes } from "../strict/targets.ts";
-import { until } from "../until.ts";
 import { type Address, type Command, Connection, Device, errorOf } from "./device.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "ringlet-sync-"));

@@ -6,11 +6,11 @@ import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { breadth } from "../../breadth.ts";
 import { CHILD_FLAGS } from "../../v8-flags.ts";
-import { freePorts } from "../cluster-harness.ts";
-import { senderTo } from "../full-node.ts";
-import { type RunOptions, runRinglet, startNode } from "../harness.ts";
-import { serveInProcess } from "../in-process.ts";
-import { newDirectory } from "../killed-under-load.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
+import { senderTo } from "../helpers/full-node.ts";
+import { type RunOptions, runRinglet, startNode } from "../helpers/harness.ts";
+import { serveInProcess } from "../helpers/in-process.ts";
+import { newDirectory } from "../helpers/killed-under-load.ts";
 
 const script = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 

@@ -4,7 +4,7 @@ import { type Operation, whyNotLinearizable } from "../../../../src/sim/group/li
 import type { Random } from "../../../../src/sim/random.ts";
 import { type Decoded, decodeReply } from "../../../unit/store/decode-reply.ts";
 import { RawClient } from "../../differential/raw-client.ts";
-import { until } from "../../until.ts";
+import { until } from "../../helpers/until.ts";
 import { type Audit, audit, type Crash, type Write } from "./audit.ts";
 
 type Words = (string | number)[];

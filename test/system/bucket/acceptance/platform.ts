@@ -2,9 +2,9 @@
 import type { TestContext } from "vitest";
 import { Random } from "../../../../src/sim/random.ts";
 import { SEED } from "../../../seed.ts";
-import { freePorts } from "../../cluster-harness.ts";
-import type { RingletProcess } from "../../harness.ts";
-import { until } from "../../until.ts";
+import { freePorts } from "../../helpers/cluster-harness.ts";
+import type { RingletProcess } from "../../helpers/harness.ts";
+import { until } from "../../helpers/until.ts";
 import { FaultyProxy } from "../faulty-proxy.ts";
 import { Site } from "../nodes.ts";
 import { ENVIRONMENT, type S3Server } from "../s3-servers.ts";

@@ -10,7 +10,7 @@ import {
 } from "../../../../src/runtime/node/exports.ts";
 import { loadClientCodec } from "../../../../src/runtime/node/wasm/client-codec.ts";
 import { clientMaker } from "../../../../src/runtime/web/client.ts";
-import { freePorts } from "../../../system/cluster-harness.ts";
+import { freePorts } from "../../../system/helpers/cluster-harness.ts";
 
 const COMMON: CreateNodeOptions = { listen: false, webListen: "127.0.0.1:0", maxBulkBytes: "1mb" };
 

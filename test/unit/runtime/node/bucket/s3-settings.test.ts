@@ -10,7 +10,7 @@ import { chooseProxy } from "../../../../../src/runtime/node/bucket/proxy-choice
 import { addressOf } from "../../../../../src/runtime/node/bucket/s3-access.ts";
 import { S3Timeouts } from "../../../../../src/runtime/node/bucket/s3-timeouts.ts";
 import { ignoredSettings } from "../../../../../src/runtime/node/bucket/s3-warnings.ts";
-import { testDirectory } from "../../../../system/certificates.ts";
+import { testDirectory } from "../../../../system/helpers/certificates.ts";
 
 const at = (url: string) => parseBucketUrl(url) as S3Location;
 

@@ -4,11 +4,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished } from "vitest";
-import { CHILD_FLAGS } from "../v8-flags.ts";
+import { CHILD_FLAGS } from "../../v8-flags.ts";
 import { claimBlocks } from "./free-ports.ts";
 import { HAS_STALLS, stallAtRandom } from "./stalls.ts";
 
-const MAIN = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
+const MAIN = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
 
 /**
  * The variables of the test run that processes do not inherit. With NODE_EXTRA_CA_CERTS, Node.js

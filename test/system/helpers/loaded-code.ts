@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 
-const LIB = new URL("../../dist/lib/", import.meta.url);
+const LIB = new URL("../../../dist/lib/", import.meta.url);
 
 export interface LoadedFile {
   readonly url: string;

@@ -36,7 +36,7 @@ const SERVERS = {
   seaweedfs: ["seaweedfs=4.18", "weed"],
 } as const;
 
-const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
 /** Returns the program's path, or undefined if it is not installed. */
 export function findProgram(name: Program | "micromamba"): string | undefined {

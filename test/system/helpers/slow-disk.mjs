@@ -13,4 +13,4 @@ fs.fdatasync = (file, done) => {
   fdatasync(file, (error) => (isSlow ? setTimeout(done, 8000, error) : done(error)));
 };
 syncBuiltinESMExports();
-await import("../../dist/cli/main.js");
+await import("../../../dist/cli/main.js");

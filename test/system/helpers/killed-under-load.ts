@@ -4,10 +4,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { breadth } from "../breadth.ts";
-import { unfriendlyBytes } from "../unfriendly-data.ts";
-import { decodeReply } from "../unit/store/decode-reply.ts";
-import { RawClient } from "./differential/raw-client.ts";
+import { breadth } from "../../breadth.ts";
+import { unfriendlyBytes } from "../../unfriendly-data.ts";
+import { decodeReply } from "../../unit/store/decode-reply.ts";
+import { RawClient } from "../differential/raw-client.ts";
 import { type RunningNode, startNode } from "./harness.ts";
 import { until } from "./until.ts";
 

@@ -1,6 +1,6 @@
 /** Slows the background load of a test while the test only waits, which saves processor time. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { breadth } from "../breadth.ts";
+import { breadth } from "../../breadth.ts";
 
 export class Pace {
   readonly #pauseMs: number;

@@ -2,14 +2,14 @@
 // flags take the same path as in a real process, but there are no signals. Breadth runs use real
 // processes.
 import { onTestFinished } from "vitest";
-import { atLevel, type Logger } from "../../src/base/logger.ts";
-import { readInvocation } from "../../src/cli/arguments/options.ts";
-import { warnOfOpenListeners } from "../../src/cli/serve/open-listeners.ts";
-import { readyLine } from "../../src/cli/serve/ready-line.ts";
-import { completed, drain, start } from "../../src/cli/serve/serve.ts";
-import type { ServeOptions } from "../../src/cli/serve/serve-options.ts";
-import type { Node } from "../../src/runtime/node/create-node.ts";
-import { breadth } from "../breadth.ts";
+import { atLevel, type Logger } from "../../../src/base/logger.ts";
+import { readInvocation } from "../../../src/cli/arguments/options.ts";
+import { warnOfOpenListeners } from "../../../src/cli/serve/open-listeners.ts";
+import { readyLine } from "../../../src/cli/serve/ready-line.ts";
+import { completed, drain, start } from "../../../src/cli/serve/serve.ts";
+import type { ServeOptions } from "../../../src/cli/serve/serve-options.ts";
+import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { type NodeOptions, type RunningNode, startNode } from "./harness.ts";
 import { proxyFlags, type startBefore } from "./restartable-server.ts";
 

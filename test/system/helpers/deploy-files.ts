@@ -30,7 +30,7 @@ export interface Secrets {
 const HOSTS = ["machine1", "machine2", "machine3"];
 
 export const readDeployFile = (name: string): string =>
-  readFileSync(new URL(`../../deploy/${name}`, import.meta.url), "utf8");
+  readFileSync(new URL(`../../../deploy/${name}`, import.meta.url), "utf8");
 
 /** Reads a file in which the operator has uncommented the lines for a strict cluster. */
 export const readAsStrict = (name: string): string =>

@@ -1,8 +1,8 @@
 /** Nodes of each mode in this process, with ioredis clients, for tests that run in every mode. */
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, onTestFinished } from "vitest";
-import type { Node } from "../../src/runtime/node/create-node.ts";
-import { type StrictOptions, startNodes } from "./strict/targets.ts";
+import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { type StrictOptions, startNodes } from "../strict/targets.ts";
 import { until } from "./until.ts";
 
 export type Mode = "standalone" | "strict" | "ring";

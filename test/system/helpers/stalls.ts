@@ -2,8 +2,8 @@
 // server if RINGLET_TEST_STALLS is set, as in `.ci/run --full stalls`.
 import type { ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SEED } from "../seed.ts";
-import { RandomSource } from "../unit/store/random-source.ts";
+import { SEED } from "../../seed.ts";
+import { RandomSource } from "../../unit/store/random-source.ts";
 
 /** Longer than the default election timeout, and shorter than the default link timeout. */
 const STALL_MS = 1200;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 export default async function setup(): Promise<() => void> {
   // A plain JavaScript module without types.
-  const steps: string = "../../tools/steps.mjs";
+  const steps: string = "../../../tools/steps.mjs";
   const { setUp } = await import(steps);
   if (!(await setUp({ quiet: true }))) throw new Error("the build failed: see above");
   // Each project of a run calls this function.

@@ -1,7 +1,7 @@
 // Shared helpers for the tests of nodes at their memory limit.
-import { replyText, type Send } from "../fill.ts";
-import { decodeReply } from "../unit/store/decode-reply.ts";
-import { RawClient } from "./differential/raw-client.ts";
+import { replyText, type Send } from "../../fill.ts";
+import { decodeReply } from "../../unit/store/decode-reply.ts";
+import { RawClient } from "../differential/raw-client.ts";
 import { until } from "./until.ts";
 
 export const FULL_FLAGS = [

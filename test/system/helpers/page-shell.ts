@@ -10,7 +10,7 @@ import { onTestFinished } from "vitest";
 import { claimTenPorts, type TenPorts, withDevPorts } from "./free-ports.ts";
 import { until } from "./until.ts";
 
-const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const MAIN = join(ROOT, "dist/cli/main.js");
 
 export interface Block {

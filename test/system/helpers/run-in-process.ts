@@ -1,7 +1,7 @@
 // Runs `ringlet` commands in the test's process, which saves the start of Node.js and of the modules.
-import { SILENT } from "../../src/base/logger.ts";
-import { type ProcessInvocation, run } from "../../src/cli/run.ts";
-import { breadth } from "../breadth.ts";
+import { SILENT } from "../../../src/base/logger.ts";
+import { type ProcessInvocation, run } from "../../../src/cli/run.ts";
+import { breadth } from "../../breadth.ts";
 import { type Ending, type RunOptions, runRinglet } from "./harness.ts";
 import { startWith } from "./in-process.ts";
 
