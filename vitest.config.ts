@@ -47,7 +47,7 @@ const QUICK_SYSTEM = [
   "test/system/bucket/home.test.ts",
   "test/system/clients/ioredis.test.ts",
   "test/system/clients/node-redis.test.ts",
-  "test/system/kill-and-restart.test.ts",
+  "test/system/persistence/kill-and-restart.test.ts",
 ];
 const QUICK_SERIAL = SYSTEM_SERIAL.filter((path) => QUICK_SYSTEM.includes(path));
 

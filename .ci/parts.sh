@@ -26,11 +26,11 @@ part_quick() {
 # The tests of code whose behaviour depends on the version of Node.js.
 version_files=(
   # TLS. credentials/resumed-sessions.test.ts starts each version by itself.
-  test/system/tls.test.ts
+  test/system/credentials/tls.test.ts
   # The private handle of a socket
-  test/system/tcp-writes.test.ts
+  test/system/clients/tcp-writes.test.ts
   # Timers, HTTP and name lookups
-  test/system/fake-timers.test.ts test/system/web.test.ts test/unit/runtime/node/net/
+  test/system/library/fake-timers.test.ts test/system/http-api/web.test.ts test/unit/runtime/node/net/
 )
 
 # The quick tests that depend most on Node.js itself. The compiler checks the code of the others
@@ -154,8 +154,8 @@ part_stalls() {
 # Valkey's folder has a redis-server too, so the proxy tests use Valkey as their backend.
 part_valkey() {
   has_micromamba || return 0
-  PATH="$PWD/build/valkey-9.1/bin:$PATH" suite valkey "${vitest[@]}" test/system/backend.test \
-    test/system/backend-failures test/system/redis-ring.test test/system/redis-ring.breadth test/system/redis-ring-servers
+  PATH="$PWD/build/valkey-9.1/bin:$PATH" suite valkey "${vitest[@]}" \
+    test/system/proxy-mode/{backend.test,backend-failures,redis-ring.test,redis-ring.breadth,redis-ring-servers}
 }
 
 part_firefox() {

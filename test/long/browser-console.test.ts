@@ -1,8 +1,8 @@
 // Uses the console in a browser, on a standalone node and on a cluster whose members are killed.
 import { afterAll, expect, it, onTestFinished, type TestContext } from "vitest";
-import { postCommands } from "../system/console-request.ts";
 import { places, startCluster } from "../system/helpers/cluster-harness.ts";
 import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { postCommands } from "../system/monitoring/console-request.ts";
 import { BROWSER, type Browser, launchBrowser, type Page } from "./package/page.ts";
 
 let browser: Promise<Browser> | undefined;

@@ -1,17 +1,17 @@
 // Clients that disconnect while a blocking command waits: in a Durable Object, on Deno and on Bun.
 import { fileURLToPath } from "node:url";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { testDirectory } from "../system/helpers/certificates.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { until } from "../system/helpers/until.ts";
 import {
   ask,
   checkDisconnects,
   overHttp,
   overWebSocket,
   untilBlocked,
-} from "../system/blocked-web-clients.ts";
-import { testDirectory } from "../system/helpers/certificates.ts";
-import { freePorts } from "../system/helpers/cluster-harness.ts";
-import { startNode } from "../system/helpers/harness.ts";
-import { until } from "../system/helpers/until.ts";
+} from "../system/http-api/blocked-web-clients.ts";
 import { inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
 import { workerStarter } from "./package/workerd.ts";
 

@@ -101,7 +101,7 @@ describe(".ci/run", () => {
       expect.stringContaining("npm test"),
       expect.stringContaining("test/system/members/one-machine.test.ts"),
       expect.stringContaining("--project long-package"),
-      expect.stringContaining("test/system/tls.test.ts"),
+      expect.stringContaining("test/system/credentials/tls.test.ts"),
     ]);
     // Vitest ignores a path that matches no test, as long as another path matches.
     const paths = commands.join(" ").match(/(?<= )test\/\S+/g)!;

@@ -15,7 +15,7 @@ import { PROCESS_FACTS } from "../../../src/runtime/node/process-facts.ts";
 import { archiveOf, restoreValues } from "../../../src/server/archived-values.ts";
 import { usersOf } from "../../../src/server/users/users.ts";
 import { loaderOf } from "../../unit/bucket/table/archived-node.ts";
-import { clientOf } from "../redis-ring.ts";
+import { clientOf } from "../proxy-mode/redis-ring.ts";
 import { ENVIRONMENT } from "./s3-servers.ts";
 
 const COMMON = { writer: { description: "web-1 (pid 7)" }, retentionMs: 86_400_000 };

@@ -20,7 +20,7 @@ import { runRinglet, startRinglet } from "../helpers/harness.ts";
 import { RestartableServer, temporaryFolder } from "../helpers/restartable-server.ts";
 import { runHere, runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
-import { clientOf } from "../redis-ring.ts";
+import { clientOf } from "../proxy-mode/redis-ring.ts";
 import { backedUpIn, bucketAt, homeIn } from "./bucket-writers.ts";
 import { FaultyProxy } from "./faulty-proxy.ts";
 import { ENVIRONMENT, sharedS3Server } from "./s3-servers.ts";

@@ -1,7 +1,7 @@
 // Tests blocking commands on a ring through HTTP, WebSockets, an edge node and the embedded client.
 import { afterAll, beforeAll, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
-import { checkDisconnects, overHttp, overWebSocket } from "../blocked-web-clients.ts";
+import { checkDisconnects, overHttp, overWebSocket } from "../http-api/blocked-web-clients.ts";
 import { startNodes } from "../strict/targets.ts";
 
 let nodes: Node[];

@@ -4,7 +4,13 @@ import { expect, it, type TestContext } from "vitest";
 import { type ClusterMember, type Place, places } from "../helpers/cluster-harness.ts";
 import type { RestartableServer } from "../helpers/restartable-server.ts";
 import { until } from "../helpers/until.ts";
-import { becomeEqual, clientOf, type RedisRing, SIDE_DATABASE, startRing } from "../redis-ring.ts";
+import {
+  becomeEqual,
+  clientOf,
+  type RedisRing,
+  SIDE_DATABASE,
+  startRing,
+} from "../proxy-mode/redis-ring.ts";
 import { DnodeClient, REQ_FORWARD, request } from "./dnode-client.ts";
 import type { FakeCNode } from "./fake-c-node.ts";
 import { argsOf, replacedByC } from "./mixed-ring.ts";

@@ -15,7 +15,7 @@ import {
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { linked } from "../helpers/linked.ts";
 import { RestartableServer, temporaryFolder } from "../helpers/restartable-server.ts";
-import { clientOf } from "../redis-ring.ts";
+import { clientOf } from "../proxy-mode/redis-ring.ts";
 import { channelNode, HOST, KEY, until } from "./channel-nodes.ts";
 
 async function nodeBefore(context: TestContext) {

@@ -1,7 +1,7 @@
 // Tests --one-server with a frozen member, with the previous release, and together with --members.
 import { expect, it } from "vitest";
 import { PREVIOUS, releasedMain } from "../../long/package/released.ts";
-import { expectTrafficCounters } from "../client-traffic.ts";
+import { expectTrafficCounters } from "../clients/client-traffic.ts";
 import { startInProcess } from "../cluster/in-process.ts";
 import { testDirectory } from "../helpers/certificates.ts";
 import { places } from "../helpers/cluster-harness.ts";

@@ -12,7 +12,7 @@ import { unfriendlyText } from "../../unfriendly-data.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
-import { expectSilentPipelines } from "../client-reply.ts";
+import { expectSilentPipelines } from "../clients/client-reply.ts";
 import { serveInProcess } from "../cluster/in-process.ts";
 import { type CommandSource, KEYS } from "../differential/command-source.ts";
 import { saysTheSame } from "../differential/equivalence.ts";

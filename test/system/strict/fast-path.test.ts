@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { encodeRequest } from "../../unit/store/harness.ts";
-import { expectSilentPipelines } from "../client-reply.ts";
+import { expectSilentPipelines } from "../clients/client-reply.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { startNodes } from "./targets.ts";
 

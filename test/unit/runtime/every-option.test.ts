@@ -1,5 +1,5 @@
 // Checks that each runtime uses, refuses or warns about every option. Node.js, Deno and Bun share
-// createNode(), whose options test/system/settings-table.test.ts covers.
+// createNode(), whose options test/system/cli/settings-table.test.ts covers.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
