@@ -8,7 +8,7 @@ import { noticesOf } from "./notices.mjs";
 const pathOf = (file) => fileURLToPath(new URL(`../${file}`, import.meta.url));
 const read = (file) => readFileSync(pathOf(file), "utf8");
 
-/** Returns the exports of src/doors/admin-http/console/assets.ts, built from the compiler's output. */
+/** Returns the exports of src/doors/admin-http/console/assets.ts, built from dist/. */
 export async function consoleAssets() {
   const { code } = await bundlePage("dist/console/main.js");
   const sheets = ["node_modules/uplot/dist/uPlot.min.css", "src/console/console.css"];

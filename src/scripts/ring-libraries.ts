@@ -3,7 +3,8 @@
  * If the cluster has strict databases, their Raft log holds the libraries instead, and the ring
  * runs the same libraries.
  *
- * REQUEST_KIND.libraries carries the requests of ring/replicated-metadata/replicated-records.ts, and one more:
+ * REQUEST_KIND.libraries carries the requests of ring/replicated-metadata/replicated-records.ts,
+ * and one more:
  *
  *   u8 CATCH_UP        response: empty, after the member has caught up with the Raft log
  */

@@ -6,7 +6,8 @@
  * A member that lost its votes in a restart does not vote until it has recovered them from the
  * other voters. It needs responses from a majority of the others that still have their votes, or
  * from all of the others. A vote from before the restart is ignored if any voter already knows the
- * member's new process. The Paxos of the ACL users (replicated-metadata/voted-record.ts) shares both rules.
+ * member's new process. The Paxos of the ACL users (replicated-metadata/voted-record.ts) shares
+ * both rules.
  */
 import type { Invariant } from "../../base/invariant.ts";
 import type { TopologyDocument } from "./document.ts";

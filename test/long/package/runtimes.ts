@@ -1,5 +1,5 @@
-// Locates the runtimes in which the package is tested: those in test/packages/runtimes, if installed, and
-// the one that runs this test.
+// Locates the runtimes in which the package is tested: those in test/packages/runtimes, if
+// installed, and the one that runs this test.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
