@@ -8,7 +8,7 @@ import { breadth } from "../../breadth.ts";
 import { until } from "../helpers/until.ts";
 import { replace } from "../moves/faults.ts";
 import { askMigration, FOLLOWING, startMigration, startSource } from "./migration.ts";
-import { expectEqual, VERIFIED } from "./outbound.ts";
+import { expectEqual } from "./outbound.ts";
 import { relayTo } from "./relay.ts";
 import { type Endpoint, runLines, startStandalone } from "./servers.ts";
 
@@ -112,7 +112,7 @@ it.runIf(breadth(false, true))(
       await writeTooLate(source, target);
       await runLines(source, "RENAME hash renamed");
     });
-    expect(await askMigration("cutover", target)).toMatch(VERIFIED);
+    expect(await askMigration("cutover", target)).toMatch(UNREPAIRED);
     await expectEqual(source, target, 1);
   },
 );

@@ -21,13 +21,12 @@ import { RdbError } from "../../../rdb/rdb-error.ts";
 import { RdbInput } from "../../../rdb/rdb-input.ts";
 import type { Sides } from "../../compare/read-both.ts";
 import { CompareError, type Server } from "../../compare/server.ts";
-import { GONE } from "./field-times.ts";
+import { GONE, PAGE_FIELDS } from "./field-times.ts";
 
 /** Shifts the expiry time in a command for the target. `name` is in lower case. */
 export type Defer = (name: string, command: Command) => Command;
 
 const PIPELINE_BYTES = 256 * 1024;
-const PAGE_FIELDS = 500;
 /** No hash field counts as expired: the source decides that. */
 const NOW = 0;
 

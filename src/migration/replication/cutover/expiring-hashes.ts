@@ -159,12 +159,12 @@ export class ExpiringHashes {
     copy: (database: number, key: Uint8Array, fields: Uint8Array[]) => Promise<void>,
   ): Promise<void> {
     for (const { database, key, recent, doubted } of this.#hashes.values()) {
-      // The commands of an unfinished copy must not end the doubt.
       const fields = [...new Set([...doubted, ...recent.keys()])];
       if (fields.length === 0) continue;
       try {
         await copy(database, key, fields.map(fromLatin1));
       } catch (error) {
+        // The commands of an unfinished copy must not end the doubt.
         for (const field of fields) doubted.add(field);
         throw error;
       }
