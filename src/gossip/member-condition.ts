@@ -20,7 +20,7 @@ export interface MemberCondition extends WriteFindings {
   readonly hasWrongClock?: boolean | undefined;
   /** True if the member has just refused a connection at maxclients. Omitted up to release 0.7.0. */
   readonly isAtMaxClients?: boolean | undefined;
-  /** True while the member has stepped aside (doors/verdict/). Omitted up to release 0.8.0. */
+  /** True while the member has stepped aside (doors/stepping-aside/). Omitted up to release 0.8.0. */
   readonly hasSteppedAside?: boolean | undefined;
   /** True if the last attempt to write the RDB file failed. */
   readonly hasSaveFailure?: boolean | undefined;

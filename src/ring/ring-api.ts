@@ -95,7 +95,7 @@ export const REQUEST_KIND = {
   messages: 21,
   /** Carries Pub/Sub frames around a broken link (messages/relay-packets.ts). One-way. */
   relay: 26,
-  /** Reports which commands the sender completes (doors/verdict/reports.ts). One-way. */
+  /** Reports which commands the sender completes (doors/stepping-aside/reports.ts). One-way. */
   probes: 27,
   /** Exchanges the membership, and votes on changes to it (membership/messages.ts). */
   topology: 22,

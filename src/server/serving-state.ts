@@ -59,7 +59,7 @@ export interface Loading {
   blocks(row: CommandRow): boolean;
 }
 
-/** Whether a member has stepped aside. See src/doors/verdict/. */
+/** Whether a member has stepped aside. See src/doors/stepping-aside/. */
 export interface ServingVerdict {
   readonly isAside: boolean;
   /** Tests whether a member that has just started completes a command. Takes at most a second. */

@@ -19,7 +19,7 @@ export interface Majorities {
   affects(session: ClientState): boolean;
 }
 
-/** The verdict on this member's commands. See ../verdict/. */
+/** The verdict on this member's commands. See ../stepping-aside/. */
 export interface SteppingAside extends Pick<Majorities, "isInDoubt" | "affects"> {
   readonly closesClients: boolean;
   /** Returns true if a connection has got no reply, not even an error, long after the timeout. */

@@ -414,7 +414,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     if (member || strict || node.persisted || (given.statsListen !== undefined && !backend)) {
       (await import("../../doors/write-health/write-health.ts")).watchWrites(served);
     }
-    if (member) (await import("../../doors/verdict/member-verdict.ts")).watchVerdict(served);
+    if (member) (await import("../../doors/stepping-aside/member-verdict.ts")).watchVerdict(served);
     const first = strict;
     await node.start();
     await first?.group.start();

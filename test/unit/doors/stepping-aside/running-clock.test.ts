@@ -1,7 +1,7 @@
 // Tests for which kinds of work the clock of the probes stands still.
 import { expect, it } from "vitest";
 import { PauseDetector } from "../../../../src/base/pause-detector.ts";
-import { RunningClock } from "../../../../src/doors/verdict/running-clock.ts";
+import { RunningClock } from "../../../../src/doors/stepping-aside/running-clock.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 // A cluster in virtual time whose members have verdicts, and a record of what a load balancer sees.
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { reportReadiness, whyNotReadyNow } from "../../../../src/doors/admin-http/readiness.ts";
-import { watchVerdict } from "../../../../src/doors/verdict/member-verdict.ts";
+import { watchVerdict } from "../../../../src/doors/stepping-aside/member-verdict.ts";
 import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
 import type { SimulatedRing } from "../../ring/simulated-ring.ts";

@@ -1,7 +1,7 @@
 // Tests the rules of the verdict with probes and reports that the test controls.
 import { expect, it } from "vitest";
-import type { CommandPath, ProbeResult } from "../../../../src/doors/verdict/probes.ts";
-import { type Report, Verdict } from "../../../../src/doors/verdict/verdict.ts";
+import type { CommandPath, ProbeResult } from "../../../../src/doors/stepping-aside/probes.ts";
+import { type Report, Verdict } from "../../../../src/doors/stepping-aside/verdict.ts";
 
 const TICK_MS = 100;
 

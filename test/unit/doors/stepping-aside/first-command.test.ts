@@ -1,7 +1,7 @@
 // Tests in virtual time that a member that has just started is ready only if a command completes.
 import { expect, it } from "vitest";
-import { FirstCommand } from "../../../../src/doors/verdict/first-command.ts";
-import { watchVerdict } from "../../../../src/doors/verdict/member-verdict.ts";
+import { FirstCommand } from "../../../../src/doors/stepping-aside/first-command.ts";
+import { watchVerdict } from "../../../../src/doors/stepping-aside/member-verdict.ts";
 import type { Mode } from "../watch/watched-cluster.ts";
 import { FAULTS } from "./faults.ts";
 import { Scene } from "./scene.ts";
