@@ -156,16 +156,19 @@ describe("one of three nodes", () => {
     pauseReplica(context, PAUSED_MS));
 });
 
-describe("each node in turn", () => {
+describe(breadth("the executor", "each node in turn"), () => {
   it("is killed and restarted without losing an acknowledged write", async () => {
-    const { cluster, members } = await threeRacks([0, 1, 2]);
+    // The first member is the executor. Another test of this file kills a replica.
+    const killed = breadth([0], [0, 1, 2]);
+    const { cluster, members } = await threeRacks(killed);
     const pace = new Pace(25);
     const writers = await Promise.all(
       members.map((member, i) => Writer.start(member, `w${i}`, pace)),
     );
     const all = [...writers];
     for (const writer of writers) await writer.more();
-    for (const [i, member] of members.entries()) {
+    for (const i of killed) {
+      const member = members[i]!;
       await member.kill();
       await writers[i]!.stop();
       for (const writer of writers) if (writer !== writers[i]) await writer.more(200);

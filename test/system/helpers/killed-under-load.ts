@@ -45,9 +45,7 @@ export function testKilledUnderLoad(modes: readonly string[]): void {
     async (fsync) => {
       const flags = ["--data", await newDirectory(), "--fsync", fsync, "--rewrite-min", "100kb"];
       const answered = new Map<string, number>();
-      for (let life = 0; life < breadth(2, 3); life++) {
-        const node = await startNode({ flags });
-        const reader = await connect(node);
+      const expectAnswered = async (reader: RawClient) => {
         for (const [name, round] of answered) {
           const keys = PADDINGS.map((_, i) => ["GET", `${name}:${i}`]);
           const values = (await reader.send(keys)).map((reply) => String(decodeReply(reply)));
@@ -57,6 +55,11 @@ export function testKilledUnderLoad(modes: readonly string[]): void {
           const [fields] = await reader.send([["HLEN", `${name}:hash`]]);
           expect(decodeReply(fields!)).toBeGreaterThanOrEqual(round);
         }
+      };
+      for (let life = 0; life < breadth(1, 3); life++) {
+        const node = await startNode({ flags });
+        const reader = await connect(node);
+        await expectAnswered(reader);
         await reader.send([
           ["SET", "soon", "1", "PX", "1"],
           ["SET", "late", "1", "EX", "1000"],
@@ -75,6 +78,7 @@ export function testKilledUnderLoad(modes: readonly string[]): void {
       }
       const node = await startNode({ flags });
       const client = await connect(node);
+      await expectAnswered(client);
       const [soon, late] = await client.send([
         ["GET", "soon"],
         ["TTL", "late"],

@@ -1,9 +1,11 @@
 // Tests that writes by scripts and stream consumer groups survive a crash either completely or not
 // at all.
+
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { startNode } from "../helpers/harness.ts";
@@ -29,7 +31,8 @@ const SCRIPT = `
 it("a script's writes are atomic after kill -9 under load", async () => {
   const flags = await dataFlags();
   let answered = 0;
-  for (let life = 0; life < 4; life++) {
+  const kills = breadth(2, 3);
+  for (let life = 0; life <= kills; life++) {
     const node = await startNode({ flags });
     const client = await connect(node);
     const [values, rounds] = (
@@ -42,7 +45,7 @@ it("a script's writes are atomic after kill -9 under load", async () => {
     const last = Number(values[0] ?? 0);
     expect(last).toBeGreaterThanOrEqual(answered);
     expect(rounds.map(Number)).toEqual(Array.from({ length: last }, (_, i) => i + 1));
-    if (life === 3) break;
+    if (life === kills) break;
     answered = last;
     const writing = (async () => {
       for (; ; answered++) {
