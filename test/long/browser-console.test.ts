@@ -1,7 +1,8 @@
 // Uses the console in a browser, on a standalone node and on a cluster whose members are killed.
 import { afterAll, expect, it, onTestFinished, type TestContext } from "vitest";
 import { places, startCluster } from "../system/helpers/cluster-harness.ts";
-import { runRinglet, startNode } from "../system/helpers/harness.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { runInProcess } from "../system/helpers/run-in-process.ts";
 import { postCommands } from "../system/monitoring/console-request.ts";
 import { BROWSER, type Browser, launchBrowser, type Page } from "./package/page.ts";
 
@@ -236,7 +237,7 @@ it("the console follows a cluster with ring and strict databases while its membe
     expect.stringMatching(`^Availability: cannot lose any member .*:${first!.port} is down`),
     expect.stringMatching(/^Data: /),
   ]);
-  const status = () => runRinglet(["status", "--stats", new URL(viewed!.statsUrl).host]);
+  const status = () => runInProcess(["status", "--stats", new URL(viewed!.statsUrl).host]);
   await expect.poll(async () => (await status()).stdout.replaceAll("\n", " ")).toContain(degraded);
   await texts(page, ".member:has(.bad) [data-label=Role]").toEqual([expect.stringMatching(/^–/)]);
   await texts(page, ".arc.bad title").toEqual([expect.stringContaining(`:${first!.port} in`)]);

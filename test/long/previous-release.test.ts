@@ -2,8 +2,9 @@
 import { expect, it } from "vitest";
 import { DatacenterLink } from "../../src/cli/dev/datacenter-link.ts";
 import type { RingDescription } from "../../src/ring/report/view.ts";
+import { startInProcess } from "../system/cluster/in-process.ts";
 import { places, startCluster } from "../system/helpers/cluster-harness.ts";
-import { runRinglet } from "../system/helpers/harness.ts";
+import { runInProcess } from "../system/helpers/run-in-process.ts";
 import { until } from "../system/helpers/until.ts";
 import { testMixedRing } from "./package/mixed-ring.ts";
 import { PREVIOUS, releasedMain } from "./package/released.ts";
@@ -12,17 +13,18 @@ testMixedRing(PREVIOUS.release);
 
 it("a ring with a member of the previous release can switch to --hash slot", async (context) => {
   const released = { main: releasedMain(context, PREVIOUS.release) };
-  const cluster = await startCluster({
+  const cluster = await startInProcess({
     places: places(2),
+    processes: [1],
     flags: ["--hash-tag", "{}"],
-    runOf: (index) => (index === 1 ? released : {}),
+    runOf: () => released,
   });
   await cluster.ready();
   const upgraded = cluster.members[0]!;
   await upgraded.send(["SET", "key", "value"]);
   const [plan] = await upgraded.send(["RINGLET", "MEMBER", "PLAN", "HASH", "slot"]);
   expect(plan).not.toMatch(/^-/);
-  const { stdout, stderr } = await runRinglet([
+  const { stdout, stderr } = await runInProcess([
     "ring",
     "commit",
     "--node",

@@ -1,11 +1,14 @@
 // Deploys and kills real processes under continuous writes. deployments.breadth.test.ts has the full size.
 // Runs alone.
+
 import { expect, it, onTestFinished } from "vitest";
+import { breadth } from "../../breadth.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 it("keeps the data and the locks when every instance is replaced", async () => {
   const fleet = new Fleet((await freePorts(1))[0], { strict: "all" });
+  fleet.pauseMs = breadth(100, fleet.pauseMs);
   onTestFinished(() => fleet.close());
   await fleet.scaleTo(3);
   await fleet.fill(1000);

@@ -1,8 +1,9 @@
 // Bloom filters in a ring of real processes, through a partition and crashes.
 import { expect, it } from "vitest";
 import { DatacenterLink } from "../../../src/cli/dev/datacenter-link.ts";
+import { restartHere, startInProcess } from "../cluster/in-process.ts";
 import { testDirectory } from "../helpers/certificates.ts";
-import { places, startCluster } from "../helpers/cluster-harness.ts";
+import { places } from "../helpers/cluster-harness.ts";
 
 const itemsOf = (side: number) => Array.from({ length: 2000 }, (_, at) => `${side}:${at}`);
 
@@ -10,8 +11,9 @@ it("keeps the items of both sides, although both are killed before the partition
   const link = new DatacenterLink();
   const shape = [...places(1, 1, "dc1"), ...places(1, 1, "dc2")];
   const folders = shape.map(() => testDirectory());
-  const cluster = await startCluster({
+  const cluster = await startInProcess({
     places: shape,
+    processes: [0, 1],
     flagsOf: (index) => ["--data", folders[index]!],
     proxyOf: (index, port) => link.relay(shape[index]!.datacenter, port),
   });
@@ -29,7 +31,7 @@ it("keeps the items of both sides, although both are killed before the partition
   }
   for (const member of members) await member.kill();
   link.heal();
-  await Promise.all(members.map((member) => member.start()));
+  await restartHere(...members);
   await cluster.ready();
   await cluster.equal();
 

@@ -17,7 +17,8 @@ import {
   expectContent,
   makeChanges,
 } from "../../unit/collections/contract-round.ts";
-import { freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { restartHere, startInProcess } from "../cluster/in-process.ts";
+import { freePorts, places } from "../helpers/cluster-harness.ts";
 
 const codec = loadCodec();
 const webSocketClass = WebSocket as unknown as typeof globalThis.WebSocket;
@@ -64,7 +65,7 @@ describe("an edge node connected to three members", () => {
   it("continues on another member when its member is killed, and never reads an older value", async () => {
     const web = await freePorts(3);
     const flagsOf = (i: number) => ["--web-listen", `127.0.0.1:${web[i]}`];
-    const cluster = await startCluster({ places: places(3), flagsOf });
+    const cluster = await startInProcess({ places: places(3), processes: [0, 2], flagsOf });
     await cluster.ready();
     const connect = web.map((port) => `ws://127.0.0.1:${port}`);
     const open = async (addresses: readonly string[]) => {
@@ -90,7 +91,7 @@ describe("an edge node connected to three members", () => {
     expect(seen).toEqual(seen.toSorted((a, b) => a - b));
 
     // The same member again, and the one that the other page is connected to.
-    await cluster.members[0]!.start();
+    await restartHere(cluster.members[0]!);
     await cluster.ready();
     await cluster.members[2]!.kill();
     const { version } = await writer.set(301);

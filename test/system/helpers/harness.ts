@@ -132,6 +132,23 @@ const STATS = /stats on (http:\/\/\S+?)[,.]? /;
 /** Each member of `--members` has a client port, a peer port and a Sentinel port, 100 apart. */
 const BLOCKS_OF_MEMBERS = 3;
 
+/** Waits for the `ready on` line. Resolves to null if the process exits or takes too long. */
+function readyLineOf(started: RingletProcess): Promise<RegExpExecArray | null> {
+  return new Promise((resolve) => {
+    const finish = () => {
+      clearTimeout(timer);
+      started.process.stdout!.off("data", check);
+      // The log has a pipe of its own, and tests expect its earlier lines to have arrived too.
+      setTimeout(() => resolve(READY.exec(started.stdout)), 5);
+    };
+    const check = () => {
+      if (READY.test(started.stdout)) finish();
+    };
+    const timer = setTimeout(finish, TIMEOUT_MS);
+    started.process.once("exit", finish).stdout!.on("data", check);
+  });
+}
+
 /** Starts a node and waits for its `ready on` line. */
 export async function startNode(options: NodeOptions = {}): Promise<RunningNode> {
   const flags = options.flags ?? [];
@@ -151,16 +168,11 @@ export async function startNode(options: NodeOptions = {}): Promise<RunningNode>
     });
     onTestFailed(() => console.error(`ringlet serve ${flags.join(" ")}\n${started.stderr}`));
   }
-  const deadline = Date.now() + TIMEOUT_MS;
-  let ready = READY.exec(started.stdout);
-  while (ready === null) {
-    if (started.process.exitCode !== null || Date.now() > deadline) {
-      kill();
-      const { code, stdout, stderr } = await started.ended;
-      throw new Error(`the node did not get ready (exit code ${code}):\n${stdout}${stderr}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 5));
-    ready = READY.exec(started.stdout);
+  const ready = await readyLineOf(started);
+  if (ready === null) {
+    kill();
+    const { code, stdout, stderr } = await started.ended;
+    throw new Error(`the node did not get ready (exit code ${code}):\n${stdout}${stderr}`);
   }
   return Object.assign(started, {
     host: ready[1]!.replace(/^\[|\]$/g, ""),
