@@ -29,17 +29,18 @@ version_files=(
   test/system/credentials/tls.test.ts
   # The private handle of a socket
   test/system/clients/tcp-writes.test.ts
-  # Timers, HTTP and name lookups
-  test/system/library/fake-timers.test.ts test/system/http-api/web.test.ts test/unit/runtime/node/net/
+  # Sockets, HTTP and name lookups
+  test/unit/runtime/node/net/
 )
 
 # The quick tests that depend most on Node.js itself. The compiler checks the code of the others
 # against the oldest version, so only --full repeats them.
-quick_files=(test/unit/{base,link}/ test/system/{bucket,clients}/)
+quick_files=(test/unit/{base,link}/ test/system/bucket/ test/system/clients/ioredis.test.ts)
 # --members passes the handles of sockets between processes.
 members_tests=(test/system/members/one-machine.test.ts -t 'on.one.port')
 if $full; then
-  version_files+=(test/system/credentials/certificates.test.ts)
+  version_files+=(test/system/credentials/certificates.test.ts test/system/http-api/web.test.ts
+    test/system/library/fake-timers.test.ts)
   quick_files=() members_tests=("${members_tests[0]}")
 fi
 

@@ -18,8 +18,8 @@ export function embeddedBench(options: BenchOptions): BenchSection {
   const isNewEnough = Number.parseInt(process.versions.node, 10) >= MIN_NODE_VERSION;
   const node = isNewEnough
     ? process.execPath
-    : pathOf("../../test/packages/runtimes/node_modules/node22/bin/node");
-  if (!existsSync(node)) return skipped("npm ci --prefix test/packages/runtimes");
+    : pathOf("../../test/packages/runtimes-full/node_modules/node22/bin/node");
+  if (!existsSync(node)) return skipped("npm ci --prefix test/packages/runtimes-full");
   if (!existsSync(pathOf("../../bench/packages/sqlite-peer/node_modules/better-sqlite3"))) {
     return skipped(
       "npm install --no-package-lock --ignore-scripts --prefix bench/packages/sqlite-peer",

@@ -43,8 +43,8 @@ beforeAll(() => {
 });
 afterAll(() => installed?.remove());
 
-/** The oldest and the newest Node.js, and with the large counts every version. */
-const OUTER_MAJORS = breadth([NODE_MAJORS[0], NODE_MAJORS.at(-1)!], [...NODE_MAJORS]);
+/** The oldest Node.js, and with the large counts every version. */
+const MAJORS = NODE_MAJORS.slice(0, breadth(1, NODE_MAJORS.length));
 
 /** Tokens of the hash vectors: a runtime that reports fewer checks has not run the smoke test. */
 const TOKENS = hashVectors.keys.flatMap(({ tokens }) =>
@@ -82,7 +82,7 @@ describe.each([
     await runSmoke(node, [...nodeFlags, `${name}.process.mjs`], env);
   }
 
-  it.for(OUTER_MAJORS)("in Node.js %i", async (major, context) => {
+  it.for(MAJORS)("in Node.js %i", async (major, context) => {
     await runSmoke(requireNode(context, major), [`${name}.process.mjs`]);
   });
 
@@ -122,7 +122,7 @@ describe("the installed createNode() passes its smoke test", () => {
     expect(Number(stdout)).toBe(18 + 2 * 8);
   }
 
-  it.for(OUTER_MAJORS)("in Node.js %i", async (major, context) => {
+  it.for(MAJORS)("in Node.js %i", async (major, context) => {
     await runSmoke("ringlet/node", { node: requireNode(context, major), nodeFlags: [], env: {} });
   });
 
@@ -150,7 +150,7 @@ describe("the installed ringlet serve answers a client", () => {
     expect(await node.stop()).toMatchObject({ code: 0, signal: null });
   }
 
-  it.for(OUTER_MAJORS)("in Node.js %i", async (major, context) => {
+  it.for(MAJORS)("in Node.js %i", async (major, context) => {
     await serve({
       node: requireNode(context, major),
       main: "node_modules/ringlet/dist/cli/main.js",
@@ -178,9 +178,12 @@ describe("the installed command prints the whole help", () => {
     expect(await helpOf("--help")).toBe(helpText());
   });
 
+  // One bundle has the texts of all commands, so by default only two of them start a process.
   it.each(COMMAND_NAMES)("of ringlet %s, with a description of every flag", async (name) => {
-    const help = await helpOf(name, "--help", "all");
-    expect(help).toBe(commandHelp(name, true));
+    const help = commandHelp(name, true);
+    if (breadth(name === "serve" || name === "snapshot", true)) {
+      expect(await helpOf(name, "--help", "all")).toBe(help);
+    }
     expect(help).not.toMatch(/^ {2}-.*\n +Default:/m);
   });
 });
@@ -293,14 +296,18 @@ describe("the package", () => {
     expect(messages).toEqual([]);
   });
 
-  it("has types that resolve in every supported import mode (attw)", async () => {
-    const attw = join(ROOT, "node_modules/@arethetypeswrong/cli/dist/index.js");
-    const args = [installed.tarball, "--profile", "esm-only", "--no-definitely-typed"];
-    const files = ["--exclude-entrypoints", "codec.wasm", "kernel.wasm"];
-    await run(process.execPath, [...WORKER_FLAGS, attw, ...args, ...files]).catch((error) => {
-      throw new Error(error.stdout);
-    });
-  });
+  // By default, publint and types.test.ts check the same import modes.
+  it.for(breadth([], ["attw"]))(
+    "has types that resolve in every supported import mode (%s)",
+    async () => {
+      const attw = join(ROOT, "node_modules/@arethetypeswrong/cli/dist/index.js");
+      const args = [installed.tarball, "--profile", "esm-only", "--no-definitely-typed"];
+      const files = ["--exclude-entrypoints", "codec.wasm", "kernel.wasm"];
+      await run(process.execPath, [...WORKER_FLAGS, attw, ...args, ...files]).catch((error) => {
+        throw new Error(error.stdout);
+      });
+    },
+  );
 
   it("runs the example in docs/library/codec.md with the documented output", async () => {
     const page = readFileSync(join(ROOT, "docs/library/codec.md"), "utf8");

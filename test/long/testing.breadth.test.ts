@@ -7,6 +7,7 @@ it.for<JestCase>([
   { jest: 30, environment: "node", ioredis: 6 },
   { jest: 29, environment: "node", ioredis: 4 },
   { jest: 30, environment: "jsdom", ioredis: 6 },
+  { jest: 29, environment: "jsdom", ioredis: 5 },
 ])("ringlet/testing works in Jest $jest, in $environment, with ioredis $ioredis", testInJest);
 
 it("ringlet/testing works in Vitest", async () => {

@@ -1,16 +1,12 @@
-// Runs the behaviour of ringlet/testing, in test/long/testing/, in Jest and in the test runner of Node.js.
-// testing-examples.test.ts runs the manual's tests in Vitest and in the newest Jest.
+// Runs the behaviour of ringlet/testing, in test/long/testing/, in Jest.
+// testing-examples.test.ts runs the manual's tests in Vitest and in the test runner of Node.js.
 import { expect, it } from "vitest";
 import { FIXTURES, type JestCase, runNode, testInJest } from "./testing/runners.ts";
 
-it.for<JestCase>([{ jest: 29, environment: "jsdom", ioredis: 5 }])(
+it.for<JestCase>([{ jest: 30, environment: "jsdom", ioredis: 5 }])(
   "ringlet/testing works in Jest $jest, in $environment, with ioredis $ioredis",
   testInJest,
 );
-
-it("ringlet/testing works with the test runner of Node.js", async () => {
-  expect(await runNode(FIXTURES, ["--test", "behaviour.node.mjs"])).toMatch(/^(#|ℹ) pass \d\d$/m);
-});
 
 it("ringlet/testing names the flag that stops it from loading", async () => {
   const args = ["--no-experimental-require-module", "-e", 'require("ringlet/testing")'];

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 import { breadth } from "../../breadth.ts";
 import type { RunOptions } from "../../system/helpers/harness.ts";
-import { requireFound } from "../../system/helpers/programs.ts";
+import { requireFound, requirePackages } from "../../system/helpers/programs.ts";
 
 /** The folder in which the runtimes are installed. */
 export const RUNTIMES = fileURLToPath(new URL("../../packages/runtimes", import.meta.url));
@@ -16,13 +16,19 @@ export const NODE_MAJORS = [20, 22, 24, 26] as const;
 
 export type NodeMajor = (typeof NODE_MAJORS)[number];
 
+/** The versions in RUNTIMES. Only the full run installs the others. */
+const DEFAULT_MAJORS: readonly NodeMajor[] = [20, 24];
+
 /** A runtime's executable, flags and environment. */
 export type Runtime = Required<Pick<RunOptions, "node" | "nodeFlags" | "env">>;
 
 /** Returns the executable of a Node.js version, using the current one if its version matches. */
 export function requireNode(context: TestContext, major: NodeMajor): string {
   const running = Number(process.versions.node.split(".")[0]) === major;
-  return running ? process.execPath : requireRuntime(context, `node${major}/bin/node`);
+  if (running) return process.execPath;
+  const path = `node${major}/bin/node`;
+  if (DEFAULT_MAJORS.includes(major)) return requireRuntime(context, path);
+  return join(requirePackages(context, "runtimes-full"), "node_modules", path);
 }
 
 /** Less optimization saves processor time (see test/v8-flags.ts). Breadth runs use the defaults. */

@@ -42,12 +42,16 @@ export async function runNode(
   return stdout + stderr;
 }
 
+/** Returns the node_modules with the current packages, or with Jest 29 and ioredis 4. */
+const packagesOf = (context: TestContext, areOld: boolean): string =>
+  join(requirePackages(context, areOld ? "test-runners-full" : "test-runners"), "node_modules");
+
 /** Returns the arguments that start a version of Jest. */
 export function jestArgs(context: TestContext, version: 29 | 30): string[] {
   const jest =
     version === 30
       ? requireRuntime(context, "jest/bin/jest.js")
-      : join(requirePackages(context, "test-runners"), "node_modules/jest/bin/jest.js");
+      : join(packagesOf(context, true), "jest/bin/jest.js");
   const cache = mkdtempSync(join(tmpdir(), "ringlet-jest-"));
   context.onTestFinished(() => rmSync(cache, { recursive: true, force: true }));
   return [jest, "--runInBand", "--cacheDirectory", cache, "--testTimeout", "120000"];
@@ -66,9 +70,15 @@ export interface JestCase {
 
 /** Runs the Jest files of this folder without transforms. */
 export async function testInJest({ jest, environment, ioredis }: JestCase, context: TestContext) {
-  const packages = join(requirePackages(context, "test-runners"), "node_modules");
-  const jsdom = join(packages, `jest-environment-jsdom${jest === 30 ? 30 : ""}`);
-  const other = join(packages, `ioredis${ioredis === 4 ? 4 : ""}`, "built/index.js");
+  const jsdom = join(
+    packagesOf(context, jest === 29),
+    `jest-environment-jsdom${jest === 30 ? 30 : ""}`,
+  );
+  const other = join(
+    packagesOf(context, ioredis === 4),
+    `ioredis${ioredis === 4 ? 4 : ""}`,
+    "built/index.js",
+  );
   const config = {
     rootDir: FIXTURES,
     testMatch: ["**/*.jest.cjs"],
