@@ -16,9 +16,12 @@ const FORMATS = [
   { format: "cjs", extension: "cjs" },
 ] as const;
 
-it.for(breadth(FORMATS.slice(0, 1), [...FORMATS]))(
-  "esbuild bundles an application as $format",
-  async ({ format, extension }, context) => {
+const MINIFIED = FORMATS.map((format) => ({ ...format, minify: true }));
+
+// guides.test.ts bundles the manual's application as an ES module.
+it.for(breadth(MINIFIED.slice(1), [...MINIFIED, { ...FORMATS[1], minify: false }]))(
+  "esbuild bundles an application as $format, minify: $minify",
+  async ({ format, extension, minify }, context) => {
     const esbuild = createRequire(join(requirePackages(context, "bundlers"), "/"))("esbuild");
     await checkBundler(async (entry, folder) => {
       const outfile = join(folder, `main.${extension}`);
@@ -26,7 +29,7 @@ it.for(breadth(FORMATS.slice(0, 1), [...FORMATS]))(
         entryPoints: [entry],
         bundle: true,
         platform: "node",
-        minify: format === "esm",
+        minify,
         format,
         outfile,
       });
@@ -36,7 +39,7 @@ it.for(breadth(FORMATS.slice(0, 1), [...FORMATS]))(
   },
 );
 
-it.for(breadth(FORMATS.slice(1), [...FORMATS]))(
+it.for(breadth([], [...FORMATS]))(
   "rolldown bundles an application as $format",
   ({ format, extension }) =>
     checkBundler(async (input, dir) => {
@@ -51,7 +54,7 @@ it.for(breadth(FORMATS.slice(1), [...FORMATS]))(
     }),
 );
 
-it("Bun compiles an application into an executable", (context) => {
+it.for(breadth([], ["Bun"]))("%s compiles an application into an executable", (_, context) => {
   const { node: bun, env } = inBun(context);
   return checkBundler(
     async (entry, cwd) => {

@@ -27,7 +27,10 @@ const ADD = ["BF.ADD", "filter", "a"];
 /** The releases to which the objects are rolled back. */
 const ROLLBACKS = breadth<Release[]>([PREVIOUS.release], [PREVIOUS.release, "31ed7bd0"]);
 
-it.for(RELEASES)(
+/** stored-releases.test.ts opens the same formats of every release from a directory. */
+const SAMPLE: readonly Release[] = ["4dfb69c", "b8d9a48f", "31ed7bd0", PREVIOUS.release];
+
+it.for(breadth(SAMPLE, RELEASES))(
   "objects of %s open with all their data, and accept writes",
   async (release, context) => {
     const worker = new ProbedWorker();

@@ -1,8 +1,10 @@
 // Checks that no test falls between the projects of vitest.config.ts and the parts of .ci/run.
+
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
+import { breadth } from "../breadth.ts";
 import { testFiles } from "../test-files.ts";
 
 const LIST = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json"];
@@ -113,12 +115,15 @@ describe(".ci/run", () => {
     expect(projectsMissingFrom(others)).toEqual(["soak", "unit"]);
   });
 
-  it.for([".ci/run", ".ci/run --full"])("runs the same commands in parts as %s", (command) => {
-    const flags = command.split(" ").slice(1);
-    const whole = commandsOf(...flags);
-    const parts = ci("--list", ...flags).flatMap((part) => commandsOf(...flags, part));
-    expect(parts.sort()).toEqual(whole.sort());
-  });
+  it.for([".ci/run", ...breadth([], [".ci/run --full"])])(
+    "runs the same commands in parts as %s",
+    (command) => {
+      const flags = command.split(" ").slice(1);
+      const whole = commandsOf(...flags);
+      const parts = ci("--list", ...flags).flatMap((part) => commandsOf(...flags, part));
+      expect(parts.sort()).toEqual(whole.sort());
+    },
+  );
 
   it("divides the seeds of each simulator among the parts, without gaps or repetitions", () => {
     const simulators = seedsOf(commandsOf("--full"));

@@ -1,6 +1,8 @@
 /** Runs rings whose members are partly an earlier release, and upgrades one under load. */
+
 import { expect, it } from "vitest";
 import { LATEST_RING_FORMAT, RING_FORMAT } from "../../../src/base/ring-format.ts";
+import { breadth } from "../../breadth.ts";
 import { startInProcess } from "../../system/cluster/in-process.ts";
 import { type ClusterMember, places } from "../../system/helpers/cluster-harness.ts";
 import { runInProcess } from "../../system/helpers/run-in-process.ts";
@@ -84,13 +86,14 @@ export function testMixedRing(release: Release): void {
     context.onTestFinished(() => load.stop());
     await load.continues();
 
-    // The second member is rolled back once, so the release opens a directory of this build.
-    const steps = [
-      [first, CURRENT],
-      [second, CURRENT],
+    // The second member is rolled back once, so the release opens a directory of this build. Without
+    // a newer format, the end of this test does that too.
+    const rollsBack = breadth(LATEST_RING_FORMAT > ringFormat, true);
+    const rollback = [
       [second, released],
       [second, CURRENT],
     ] as const;
+    const steps = [[first, CURRENT], [second, CURRENT], ...(rollsBack ? rollback : [])] as const;
     for (const [restarted, main] of steps) {
       await ring.restart(restarted, main);
       await load.continues();

@@ -1,4 +1,5 @@
 /** Tests search indexes in strict databases, through every member and across restarts. */
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { restartHere, startInProcess } from "../cluster/in-process.ts";
@@ -40,6 +41,13 @@ it("every member finds what any member has acknowledged, also after all were kil
   await cluster.ready();
   await expectCount(2997);
   expect(await first!.page("/metrics")).toMatch(/^ringlet_search_documents\S* 2997$/m);
+  // A member that has lost its disk copies the keys and the index from the others.
+  await second!.stop();
+  rmSync(join(folder, "1"), { recursive: true });
+  await second!.start();
+  await cluster.ready();
+  await expectCount(2997);
+
   await second!.send(words("FT.DROPINDEX i DD"));
   for (const member of members) {
     expect(await member.send(["DBSIZE"], ["FT._LIST"])).toEqual([":0\r\n", "*0\r\n"]);

@@ -1,15 +1,15 @@
 /**
  * Tests that strict databases with persistence lose nothing when all members are killed at once.
+ * In the default run, search.test.ts and persistence/kill-and-restart.test.ts take the same steps.
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { breadth } from "../../breadth.ts";
 import { restartHere, startInProcess } from "../cluster/in-process.ts";
 import { places } from "../helpers/cluster-harness.ts";
 
-it.each(breadth(["always"], ["always", "everysec"]))(
+it.each(["always", "everysec"])(
   "strict databases keep their data after all members are killed (--fsync %s)",
   async (fsync) => {
     const folder = mkdtempSync(join(tmpdir(), "ringlet-strict-"));
