@@ -9,6 +9,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { requestWords } from "../codec/resp-lengths.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
+import { parseInteger } from "../commands/parse.ts";
 import { CommandTable, fitsArity, unknownCommand } from "../engine/command-table.ts";
 import { errorText } from "../engine/error-text.ts";
 import {
@@ -396,7 +397,9 @@ export class Dispatcher implements CommandHost {
     const wait = this.strict?.databaseWait;
     if (wait === undefined || args.length !== 2 || args.word(0) !== "select") return undefined;
     if (this.#awaitedDatabase.delete(session)) return undefined;
-    const promise = wait.until(Number(args.text(1)));
+    // SELECT itself refuses an argument that is not an integer.
+    const database = parseInteger(args.word(1));
+    const promise = database === undefined ? undefined : wait.until(Number(database));
     if (promise !== undefined) this.#awaitedDatabase.add(session);
     return promise;
   }

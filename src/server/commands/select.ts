@@ -12,7 +12,7 @@ export const select: SessionCommand = {
     if (host.clustering.ports.hasOneDatabase(session) && readInteger(args, 1) !== 0n) {
       throw new CommandError("ERR SELECT is not allowed in cluster mode");
     }
-    const refusal = host.strict?.databaseWait?.refusalOf(Number(args.text(1)));
+    const refusal = host.strict?.databaseWait?.refusalOf(Number(readInteger(args, 1)));
     if (refusal !== undefined) {
       // Clients such as ioredis ignore the error, and would continue in their previous database.
       if (refusal.startsWith("TRYAGAIN")) session.closing = true;

@@ -57,6 +57,19 @@ it("closes a connection that selects a database too early, and takes any member'
   }
 });
 
+it("refuses an index that is not an integer at once, and keeps the connection", async () => {
+  // Without a leader, a valid index above 15 would wait longer than this test may run.
+  const flags = [...STRICT, ...MORE, "--request-timeout-ms", "600000"];
+  const plans = await planMembers({ places: places(3), flags });
+  const first = await serveInProcess(plans[0]!.node);
+  for (const index of ["abc", "020", "0x14", "2e1", "20.5"]) {
+    expect(await run(first, `select ${index}; echo open`)).toEqual([
+      "-ERR value is not an integer or out of range",
+      "$4 open",
+    ]);
+  }
+});
+
 it("adds the databases in every shard", async () => {
   const flags = [...STRICT, "--strict-shards", "yes"];
   const plans = await planMembers({
