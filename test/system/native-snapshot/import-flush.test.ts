@@ -110,7 +110,9 @@ it.each(Object.entries(TARGETS).slice(breadth(1, 0)))(
     let lines = "";
     for (const node of nodes) lines += await importTo(node, file);
     expect(lines).toContain("; 2 keys of the target were deleted");
-    expect(await ask(target, "DBSIZE")).toBe(2);
+    // As in Redis, DBSIZE counts an expired key until the node has removed it.
+    await expect.poll(() => ask(target, "DBSIZE")).toBe(2);
+    expect((await ask(target, "KEYS", "*")).sort()).toEqual(["{a}kept", "{a}replaced"]);
   },
 );
 
