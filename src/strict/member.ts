@@ -142,6 +142,7 @@ export class StrictMember {
     this.#clock = new LogClock({
       wall: () => runtime.now() + machine.rewoundMs,
       monotonic: () => follow(runtime.monotonic()),
+      isFake: () => runtime.application?.fakeMonotonic() !== undefined,
       latest: () => machine.now + machine.rewoundMs,
     });
     this.#limits = new LogLimits({

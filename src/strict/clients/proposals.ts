@@ -3,6 +3,7 @@
  * and everything else goes through the Raft log.
  */
 
+import { applicationMs } from "../../base/application-time.ts";
 import { Copies } from "../../base/copies.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { inNextTurn, nextTurn } from "../../base/next-turn.ts";
@@ -58,7 +59,7 @@ export interface ProposalsParts {
   readonly containerLimit?: (() => ContainerLimit | undefined) | undefined;
   readonly space?: Pick<MajoritySpace, "growthError" | "writeError"> | undefined;
   /** Used to yield to other clients during a long read. If omitted, a long read blocks them. */
-  readonly runtime?: Pick<Runtime, "after" | "buffers" | "monotonic" | "nextTurn">;
+  readonly runtime?: Pick<Runtime, "after" | "application" | "buffers" | "monotonic" | "nextTurn">;
   /** Undefined without shards. */
   readonly router?:
     | Pick<SlotRouter, "slots" | "owns" | "whenOwned" | "isForwarded" | "divide">
@@ -253,8 +254,14 @@ export class Proposals implements ProposalTaker {
 
   /** Resolves when the local table is recent enough for a read. Rejects with StrictError. */
   #untilRecent(read: Proposal, needsLog: boolean): Promise<unknown> {
-    if (!needsLog) return this.catchUp();
     const { member, machine } = this.#parts;
+    if (!needsLog) {
+      if (machine.hasVolatile(read.database)) return this.catchUp();
+      // The entries that this member has yet to apply may set the first expiry.
+      return this.catchUp().then(
+        (): unknown => this.#needsNoLog(read) || this.#untilRecent(read, true),
+      );
+    }
     const isCovered = () => this.#distantExpiry.covers(read, member.age);
     if (member.isLinearizable || !isCovered()) return this.#advanceTime(read);
     const { index } = machine;
@@ -268,9 +275,10 @@ export class Proposals implements ProposalTaker {
   #advanceTime(read: Proposal): Promise<unknown> {
     const { member, runtime } = this.#parts;
     const { routedBy } = read;
-    const at = runtime?.monotonic() ?? Number.NaN;
+    const at = runtime === undefined ? Number.NaN : applicationMs(runtime);
     const pending = this.#timeRead;
-    const isRecent = pending && pending.routedBy === routedBy && at - pending.at < FRESH_MS;
+    const isRecent =
+      pending && pending.routedBy === routedBy && Math.abs(at - pending.at) < FRESH_MS;
     // A leader with a lease lacks only the time, so its reads can share an earlier entry.
     if (isRecent && member.isLinearizable) return pending.applied;
     // Only a cheap read enters the log and supplies the time, because an entry cannot stop early.

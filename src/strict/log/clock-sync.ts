@@ -46,6 +46,8 @@ export class ClockSync {
   readonly #parts: ClockSyncParts;
   #search: Search | undefined;
   #polledAt = Number.NEGATIVE_INFINITY;
+  /** The time of the application's fake timers at the last poll. */
+  #polledAtFake: number | undefined;
   /** True if the leader's answers do not include its LogClock. */
   #hasOlderLeader = false;
   /** Under such a leader, entries that are applied before this monotonic time are recent. */
@@ -84,6 +86,8 @@ export class ClockSync {
     const now = runtime.monotonic();
     const roundTripMs = now - answers;
     if (roundTripMs < 0 || roundTripMs > Math.max(POLL_MS, settings.get("groupElectionMs"))) return;
+    // An answer from before an advance of fake timers would leave a follower's clock behind.
+    if (!member.leads && runtime.application?.fakeMonotonic() !== this.#polledAtFake) return;
     if (from === member.leader) this.#hasOlderLeader = other === undefined;
     else if (this.#search === undefined) return;
     else {
@@ -142,6 +146,7 @@ export class ClockSync {
     const now = this.#parts.runtime.monotonic();
     if (now - this.#polledAt < intervalMs) return false;
     this.#polledAt = now;
+    this.#polledAtFake = this.#parts.runtime.application?.fakeMonotonic();
     this.#parts.polls.send(members, { poll: now });
     return true;
   }

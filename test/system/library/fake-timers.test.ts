@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { FREE, PACKAGE, SECRET, Site, TEXT } from "../bucket/nodes.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
@@ -108,6 +109,20 @@ it.for(Object.keys(MODES))(
     for (const each of nodes.reverse()) await each.close();
   },
 );
+
+it("no strict member returns a key that the last advance of fake timers has expired", async (context) => {
+  vi.useFakeTimers();
+  const nodes = await MODES["a strict cluster"](new Site(context));
+  await Promise.all(nodes.map((node) => node.ready()));
+  // The advances race with entries and polls that are still on their way to the followers.
+  for (let round = 0; round < breadth(300, 5000); round++) {
+    await nodes[round % 3].set("key", "value", { expiresInMs: 19 });
+    if (round % 2 === 0) expect(await nodes[round % 3].execute(["PTTL", "key"])).toBe(19);
+    vi.advanceTimersByTime(20);
+    for (const each of nodes) expect(await each.get("key")).toBe(undefined);
+  }
+  for (const each of nodes.reverse()) await each.close();
+});
 
 it("CLIENT PAUSE ends when the fake time has passed", async (context) => {
   const node = await new Site(context).node({ bucket: "", listen: FREE });
