@@ -79,6 +79,8 @@ export class SimNode {
   readonly pauses: { readonly fromMs: number; readonly toMs: number }[] = [];
   /** The times at which the node noticed that it heard no other member. */
   readonly isolatedMs: number[] = [];
+  /** The intervals in which the node had just started, and delayed the admission of commands. */
+  readonly startWaits: { readonly fromMs: number; readonly toMs: number }[] = [];
   /** Number of times that the node has started. */
   starts = 0;
   /** True if the node is no longer a member. */
@@ -320,6 +322,7 @@ export class SimNode {
       this.#served = served;
       const outages = served.watch?.clients.outages;
       if (outages !== undefined) outages.onNoticed = () => this.isolatedMs.push(world.nowMs);
+      this.#recordStartWaits(served);
       if (met !== undefined) await usersOf(served.dispatcher).open(persistence);
       await node.start();
       await services?.strict?.group.start();
@@ -334,6 +337,21 @@ export class SimNode {
       if (founding !== undefined && (await founding.complete(node.ring!)) === "join") this.start();
     };
     world.schedule(0, `start ${host}`, () => this.#guard(start()), process);
+  }
+
+  #recordStartWaits({ dispatcher }: ServedNode): void {
+    const { world } = this.#cluster;
+    const commands = dispatcher.ring?.commands;
+    if (commands === undefined) return;
+    const untilStarted = commands.untilStarted.bind(commands);
+    let recorded: Promise<void> | undefined;
+    commands.untilStarted = () => {
+      const [wait, fromMs] = [untilStarted(), world.nowMs];
+      if (wait !== recorded)
+        void wait?.then(() => this.startWaits.push({ fromMs, toMs: world.nowMs }));
+      recorded = wait;
+      return wait;
+    };
   }
 
   /**

@@ -450,6 +450,9 @@ class Run {
     const pauses = this.#cluster.nodes.flatMap((node) =>
       node.pauses.map((pause) => ({ node: node.host, ...pause })),
     );
+    const startWaits = this.#cluster.nodes.flatMap((node) =>
+      node.startWaits.map((wait) => ({ node: node.host, ...wait })),
+    );
     const isolations = [...this.#cluster.nodes, ...this.#cluster.departed.keys()].flatMap((node) =>
       node.isolatedMs.map((atMs) => ({ node: node.host, atMs })),
     );
@@ -470,6 +473,7 @@ class Run {
         requestTimeoutMs: this.#requestTimeoutMs,
         slackMs: SLACK_MS,
         pauses,
+        startWaits,
         isolations,
         slowDisks: injector?.slowDisks,
         endMs: nowMs,

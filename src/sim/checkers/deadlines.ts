@@ -30,6 +30,8 @@ export interface DeadlineFacts {
   /** Extra time allowed for the periodic deadline check and for latency to the client. */
   readonly slackMs: number;
   readonly pauses: readonly Pause[];
+  /** The intervals in which a node that had just started waited for the others. */
+  readonly startWaits?: readonly Pause[] | undefined;
   readonly slowDisks?: readonly SlowDisk[] | undefined;
   readonly isolations?: readonly Isolation[] | undefined;
   /** The time at which the run ended. */
@@ -52,6 +54,10 @@ export function checkDeadlines(operations: readonly Operation[], facts: Deadline
       facts.requestTimeoutMs +
       facts.slackMs +
       pausedMs(facts.pauses, operation, startMs, endMs) +
+      Math.min(
+        facts.requestTimeoutMs,
+        pausedMs(facts.startWaits ?? [], operation, startMs, endMs),
+      ) +
       syncMs(facts.slowDisks ?? [], operation, startMs + facts.requestTimeoutMs);
     const waits =
       closeWaits.get(connection) ?? new CloseWaits(facts.isolations ?? [], facts.slackMs);

@@ -49,6 +49,16 @@ describe("deadlines", () => {
     }
   });
 
+  it("allow one further timeout at most while the request's own node is starting", () => {
+    const startWaits = [{ node: "n1", fromMs: 0, toMs: 500 }];
+    const setIn = (fromMs: number, toMs: number) =>
+      new HistoryBuilder().add("SET r 1", [fromMs, toMs], "OK");
+    expect(late(setIn(450, 610), { startWaits })).toEqual([]);
+    expect(late(setIn(450, 611), { startWaits })).toEqual([0]);
+    expect(late(setIn(0, 211), { startWaits })).toEqual([0]);
+    expect(late(setIn(450, 610), { startWaits: [{ ...startWaits[0], node: "n2" }] })).toEqual([0]);
+  });
+
   const isolated = { isolations: [{ node: "n1", atMs: 1500 }] };
 
   it("allow the first write of a quiet connection to wait once after its node was isolated", () => {
