@@ -707,10 +707,11 @@ export class PersistedTable implements Settling {
     const write = async (pause?: () => Promise<void>) => {
       const { facts } = files;
       const syncChanges = pause && (() => this.#syncForTable());
+      const usedAtStart = store.counter("usedBytes");
       const bytes = await writeWholeTable({ store, disk, facts, pause, syncChanges }, number);
       await files.tableWritten(number, bytes);
       this.#tableBytes = bytes;
-      this.#size.written(bytes, store.counter("usedBytes"));
+      this.#size.written(bytes, usedAtStart, store.counter("usedBytes"));
     };
     if (this.#gap === "open") await this.#closeGap(files, write);
     else await write(() => this.#betweenPages());

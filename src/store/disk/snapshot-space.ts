@@ -69,12 +69,23 @@ export class SnapshotSize {
     return last.bytes + (usedBytes - last.usedBytes) * Math.max(1, Math.min(ratio, MAX_RATIO));
   }
 
-  written(bytes: number, usedBytes: number): void {
-    this.#last = { bytes, usedBytes };
+  /**
+   * Records a snapshot, and the used memory at its start and at its end. The snapshot holds an amount
+   * of data between the two, so the previous ratio is kept as far as that range allows.
+   */
+  written(bytes: number, usedAtStart: number, usedAtEnd: number): void {
+    const last = this.#last;
+    const expected =
+      last === undefined ? bytes : (bytes * last.usedBytes) / Math.max(1, last.bytes);
+    const [least, most] = [Math.min(usedAtStart, usedAtEnd), Math.max(usedAtStart, usedAtEnd)];
+    this.#last = { bytes, usedBytes: Math.min(most, Math.max(least, expected)) };
   }
 
   /** Raises the estimate if the disk became full after more than the estimated `bytes`. */
   didNotFit(bytes: number, usedBytes: number): void {
-    this.written(Math.max(bytes * UNFINISHED_FACTOR, this.estimate(usedBytes)), usedBytes);
+    this.#last = {
+      bytes: Math.max(bytes * UNFINISHED_FACTOR, this.estimate(usedBytes)),
+      usedBytes,
+    };
   }
 }

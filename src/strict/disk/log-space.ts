@@ -47,6 +47,8 @@ export class LogSpace {
   #isListed = false;
   /** The size of the unfinished snapshot, without the changes that were made during it. */
   #draftBytes = 0;
+  /** The size of the data when that snapshot was begun. */
+  #dataBytesAtDraft = 0;
 
   constructor(disk: Disk, runtime: Pick<Runtime, "monotonic">) {
     this.#disk = disk;
@@ -91,6 +93,10 @@ export class LogSpace {
     this.#freeBytes -= bytes;
   }
 
+  draftBegun(): void {
+    this.#dataBytesAtDraft = this.#dataBytes;
+  }
+
   /** Throws RingletError DISK_FULL if a large snapshot would take the last free space from the log. */
   requireForDraft(bytes: number): void {
     const leftBytes = Math.min((this.user?.reserveBytes ?? 0) / 4, LEFT_FOR_LOG_BYTES);
@@ -108,7 +114,7 @@ export class LogSpace {
 
   draftEnded(outcome: "written" | "disk full" | "abandoned"): void {
     if (outcome === "written") {
-      this.#size.written(this.#draftBytes, this.#dataBytes);
+      this.#size.written(this.#draftBytes, this.#dataBytesAtDraft, this.#dataBytes);
       this.failedSnapshots = 0;
     } else if (outcome === "disk full") this.#size.didNotFit(this.#draftBytes, this.#dataBytes);
     this.#draftBytes = 0;

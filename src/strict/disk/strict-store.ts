@@ -529,6 +529,7 @@ export class StrictStore implements MemberStore {
     for (const old of disk.names())
       if (isDraft(old) && old.startsWith("strict-state-")) disk.remove(old);
     const file = disk.create(draft);
+    this.space.draftBegun();
     let snapshot: Snapshot;
     /** The number of the oldest log file that has entries after the snapshot. */
     let since: number;
