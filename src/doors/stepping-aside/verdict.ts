@@ -79,10 +79,18 @@ export class Verdict {
     return this.#probes.filter(({ stalledMs }) => stalledMs >= ms).map(({ path }) => path);
   }
 
-  /** Returns true if there are reports, and none of them serves a path. */
+  /**
+   * Returns true if no report serves a stalled path, and one was made during the stall. A saturated
+   * link can still be delivering the reports about an earlier fault.
+   */
   failsEverywhere({ name }: CommandPath): boolean {
-    const reports = [...this.#witnesses.values()];
-    return reports.length !== 0 && reports.every(({ report }) => report.unserved.includes(name));
+    const reports = [...this.#witnesses.values()].map(({ report }) => report);
+    const stalledMs = this.#probes.find(({ path }) => path.name === name)?.stalledMs ?? 0;
+    const stalledAt = this.#parts.now().real - stalledMs;
+    return (
+      reports.some(({ at }) => at >= stalledAt) &&
+      reports.every(({ unserved }) => unserved.includes(name))
+    );
   }
 
   /** Probes the paths, and updates the verdict. Call it several times a second, or call rest(). */

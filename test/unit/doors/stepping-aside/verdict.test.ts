@@ -117,3 +117,12 @@ it("counts a path that stores nothing as failed only while another member serves
   expect(await member.run(4000)).toBe(false);
   expect(member.verdict.report(true)).toMatchObject({ served: ["b"], unserved: ["a"] });
 });
+
+it("believes that a path fails everywhere only after a report from the time of its own stall", async () => {
+  const member = failing({ served: [], unserved: ["a", "b"], ageMs: 7000 });
+  const failsEverywhere = () => member.verdict.failsEverywhere(member.verdict.stalledFor(5000)[0]!);
+  await member.run(6000);
+  expect(failsEverywhere()).toBe(false);
+  await member.run(1500);
+  expect(failsEverywhere()).toBe(true);
+});
