@@ -7,7 +7,8 @@
  * an accusation. A live member refutes the accusation by raising its incarnation.
  *
  * A member that stays silent for long enough is declared dead. Each node decides this
- * independently, and any traffic from a member counts as proof that it is alive.
+ * independently, and any traffic from a member counts as proof that it is alive. A dead member may
+ * only be behind a broken link, so it is pinged again for a while when a possible helper returns.
  */
 import { PauseDetector, type PauseWatch } from "../base/pause-detector.ts";
 import type { Draw } from "./draw.ts";
@@ -73,6 +74,8 @@ const MAX_HOLD = 0.15;
 const DEAD_AFTER = 2.25;
 const DEAD_AFTER_FOR_ONE = 4.4;
 const ACCUSERS = 2;
+/** For this many periods after a member has returned, one dead member is pinged in each period. */
+const RECHECK_PERIODS = 10;
 /** The sequence number of an unsolicited ACK. Pings never use it. */
 const UNSOLICITED_ACK = 0;
 const MAX_NUMBER = 0xffff_ffff;
@@ -133,6 +136,8 @@ export class FailureDetector {
   #order: Order | undefined;
   #number = UNSOLICITED_ACK;
   #turn = 0;
+  /** The number of pings of dead members that are still due. */
+  #rechecks = 0;
   #probeAt: number;
   #tickedAt: number;
 
@@ -327,6 +332,7 @@ export class FailureDetector {
     const before = watched.health;
     if (health === "alive" || health === "left") this.#answered(watched);
     if (before === health) return;
+    if (health === "alive") this.#rechecks = RECHECK_PERIODS;
     watched.health = health;
     watched.since = now;
     watched.reason = reason;
@@ -355,6 +361,14 @@ export class FailureDetector {
     const watched = members[at]!;
     const mayHold = now - this.#tickedAt <= MAX_HOLD * this.#options.periodMs();
     this.#ping(watched, undefined, now, mayHold && watched.heardAt === now);
+    if (turn === WATCHED && this.#rechecks > 0) this.#recheckDead(now);
+  }
+
+  #recheckDead(now: number): void {
+    this.#rechecks--;
+    const dead = this.which("dead");
+    if (dead.length === 0) return;
+    this.#ping(this.#watched.get(dead[this.#rechecks % dead.length]!)!, undefined, now);
   }
 
   #ping(watched: Watched, asker: Probe["for"], now: number, isHeld = false): void {

@@ -50,6 +50,24 @@ it.each([
   expect(tolerances()).toEqual(ring.nodes.map(() => before));
 });
 
+it("a link that broke while the third member was down is reported and bypassed when it returns", async () => {
+  const ring = await SimulatedRing.start(THREE, QUORUM);
+  const [one, other, third] = ring.nodes as [SimNode, SimNode, SimNode];
+  third.crash("process");
+  ring.network.block(one.host, other.host);
+  ring.network.block(other.host, one.host);
+  // Without a member that relays their pings, the two consider each other dead.
+  await ring.settle(10_000);
+  third.start();
+  await ring.settle(9000);
+  expect(healthAt(third).summary).toMatch(/^Degraded: the link between \S+ and \S+ is broken/);
+  const [subscriber, publisher] = [await ring.connect(one), await ring.connect(other)];
+  await subscriber.run("SUBSCRIBE news");
+  await ring.settle(500);
+  expect(await publisher.run("PUBLISH news hello")).toBe(1);
+  expect(await subscriber.read()).toEqual(["message", "news", "hello"]);
+});
+
 it("a saturated link from the strict leader is named by status, errors and the log", async () => {
   const ring = await strictRing(THREE, {});
   const leader = ring.nodes.find((node) => groupOf(node).leader === groupOf(node).status!.self)!;
