@@ -10,4 +10,6 @@ export interface Origin {
   readonly mayBeRefused?: boolean;
   /** True if a command of the client has failed because this member lacks a majority. */
   isRefused?: boolean;
+  /** True for a member's own probes, which the metrics of client requests leave out. */
+  readonly isProbe?: boolean;
 }

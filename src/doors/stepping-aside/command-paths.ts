@@ -2,6 +2,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { isError } from "../../engine/encoded-replies.ts";
+import type { Origin } from "../../engine/origin.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
 import type { ReplicaSet } from "../../ring/placement/topology.ts";
 import { canStoreAt, isDiskOutdone } from "../../ring/report/tolerance.ts";
@@ -19,6 +20,7 @@ const MAX_RANGES = 16;
 const CANDIDATE_KEYS = 256;
 /** A member that has not found a leader this many ms after its start is judged like any other. */
 const START_MS = 10_000;
+const PROBE: Origin = { isGone: false, isProbe: true, untilChecked: () => undefined };
 const DECLINED = /^-(UNKNOWN )?(BUSY|OOM|MISCONF|LOADING|TRYAGAIN) /;
 
 function resultOf(reply: Uint8Array): ProbeResult {
@@ -96,7 +98,9 @@ export class CommandPaths {
       this.#path(`${ring!.topology.self.datacenter} ${read} ${write} ${key}`, "ring", async () => {
         if (this.#isDiskOutdone) return "failed";
         const args = [name, key].map(fromLatin1);
-        const result = resultOf(await keyspace.commands.probe({ name, args, client }));
+        const result = resultOf(
+          await keyspace.commands.probe({ name, args, client, origin: PROBE }),
+        );
         return result === "completed" && !this.#canStore(key) ? "read-only" : result;
       }),
     );

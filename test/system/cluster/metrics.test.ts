@@ -79,6 +79,11 @@ describe("three members", () => {
   });
   afterAll(() => cluster.stop());
 
+  it("leave the member's own probes out of the latency of clients", async () => {
+    const scraped = await scrape(one);
+    expect(scraped("ring_latency_seconds_count dc_quorum write")).toBe(0);
+  });
+
   it("count writes: commands, requests, frames, acknowledgements, records, bytes, latency", async () => {
     const replica = await scrape(two);
     const grown = await growth(one, () =>

@@ -371,7 +371,10 @@ export class RunBatches implements EntrySender {
 
   async #complete(lane: Lane, batch: Batch): Promise<void> {
     const { runtime, store } = this.#context;
-    const commands = batch.runs.reduce((sum, run) => sum + run.commands, 0);
+    const commands = batch.runs.reduce(
+      (sum, run) => sum + (run.origin?.isProbe ? 0 : run.commands),
+      0,
+    );
     const deadline = this.#deadlineOf(batch);
     for (let left = batch; left.runs.length !== 0; ) {
       try {
