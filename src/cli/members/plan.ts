@@ -95,7 +95,7 @@ export class MachinePlan {
     const deadline = performance.now() + PORT_WAIT_MS;
     for (let attempt = 1; ; attempt++) {
       const plan = new MachinePlan(parts, fixed || randomInt(...ANY_PORTS));
-      const trouble = await plan.#probe();
+      const trouble = plan.#checkAdvertised() ?? (await plan.#probe());
       if (trouble === undefined) return plan;
       if (fixed ? performance.now() > deadline : attempt === ANY_PORT_ATTEMPTS) throw trouble;
       if (fixed) await sleep(PORT_RETRY_MS);
@@ -127,6 +127,7 @@ export class MachinePlan {
   optionsOf(index: number, folder: string, sibling: Position | undefined): NodeServeOptions {
     const options = this.#options;
     const { confFile, settings, memcached, web } = options;
+    const advertised = this.#advertisedBy(index);
     return {
       ...options,
       listeners: this.#listenersOf(index),
@@ -147,7 +148,7 @@ export class MachinePlan {
         memberPort: this.#firstPort,
         ...(this.firstSentinelPort && { sentinelPort: this.firstSentinelPort + index }),
         ...(folder !== "" && { dataFolder: folder }),
-        clientAddress: this.#advertisedBy(index),
+        clientAddress: advertised ? formatHostPort(advertised) : (settings.clientAddress ?? ""),
       },
       confFile: confFile && {
         path: confFile.path,
@@ -188,12 +189,26 @@ export class MachinePlan {
     return { ...cluster, options };
   }
 
-  /** An advertised port is as far from the member's advertised port as the bound ports are. */
-  #advertisedBy(index: number): string {
-    const written = this.#options.settings.clientAddress ?? "";
-    const { host, port } = readAdvertised(written) ?? { host: "", port: 0 };
-    if (port === 0) return written;
-    return formatHostPort({ host, port: port + this.#firstPort + index - this.publicPort });
+  /**
+   * An advertised port is as far from the member's advertised port as the bound ports are. Returns
+   * undefined if the server advertises no port.
+   */
+  #advertisedBy(index: number): HostPort | undefined {
+    const address = readAdvertised(this.#options.settings.clientAddress ?? "");
+    if (!address?.port) return undefined;
+    return { host: address.host, port: address.port + this.#firstPort + index - this.publicPort };
+  }
+
+  /** Returns the error for the first member whose advertised port would be out of range. */
+  #checkAdvertised(): CannotServeError | undefined {
+    for (let index = 0; index < this.machine.members; index++) {
+      const port = this.#advertisedBy(index)?.port;
+      if (port === undefined || (port > 0 && port <= LAST_PORT)) continue;
+      return new CannotServeError(
+        `member ${index} would advertise port ${port}, because its port ${this.#firstPort + index} is mapped with the same offset as the client port ${this.publicPort}: change the port of --advertise, or --member-port`,
+      );
+    }
+    return undefined;
   }
 
   /** Opens all ports of the members at once, and returns the error for the first that fails. */

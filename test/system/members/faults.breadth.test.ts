@@ -35,7 +35,7 @@ describe("a server with --members", () => {
     const client = connect({ port: memberPortsOf(machine)[0]! });
     await client.ping();
     client.eval("while true do end", 0).catch(() => {});
-    await expect.poll(() => readinessOf(machine)).toContain("member 0 does not respond");
+    await expect.poll(() => metricOf(machine, "ringlet_local_member_up")).toEqual([0, 1]);
     // The members share the supervisor's output, so it closes only when all of them have exited.
     expect((await machine.stop("SIGKILL")).signal).toBe("SIGKILL");
   });
@@ -134,10 +134,17 @@ describe("a server with --members", () => {
   });
 
   it("advertises each member at the same distance from the advertised port", async () => {
-    const machine = await startMachine(["--members", "2", "--advertise", "db.example:7000"]);
+    // The members' ports are below the client port, so the advertised port has to be high.
+    const machine = await startMachine(["--members", "2", "--advertise", "db.example:61000"]);
     const slots = await clientOf(machine).cluster("SLOTS");
     expect(slots.map(([, , master]) => master!.slice(0, 2))).toEqual(
-      memberPortsOf(machine).map((port) => ["db.example", 7000 + port - machine.port]),
+      memberPortsOf(machine).map((port) => ["db.example", 61_000 + port - machine.port]),
+    );
+  });
+
+  it("refuses an advertised port that leaves no valid port for a member", async () => {
+    await expect(startMachine(["--members", "2", "--advertise", "db.example:1"])).rejects.toThrow(
+      /member 0 would advertise port -\d+, .* change the port of --advertise, or --member-port/,
     );
   });
 

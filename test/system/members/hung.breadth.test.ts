@@ -12,10 +12,11 @@ it("restarts a suspended member, but not a member that runs a long script", asyn
   clientOf(busy)
     .eval("while true do end", 0)
     .catch(() => {});
-  await expect.poll(() => readinessOf(busy)).toContain("member 0 does not respond");
+  await expect.poll(() => metricOf(busy, "ringlet_local_member_up")).toEqual([0]);
   // The busy member must have been silent for longer than the suspended member.
   await sleep(5000);
   process.kill(membersOf(hung)[0]!, "SIGSTOP");
+  await expect.poll(() => readinessOf(hung)).toContain("member 0 does not respond");
   await expect.poll(() => hung.stderr, { timeout: 120_000 }).toContain("has not responded for");
   await untilReady(hung);
   expect(await metricOf(hung, "ringlet_local_member_restarts_total")).toEqual([1]);
