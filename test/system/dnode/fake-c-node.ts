@@ -24,7 +24,7 @@ const RECORD = "[^$|,]+[$][^$|,]+[$]\\d+,\\d+,\\d+,[^$|,]+";
 const GOSSIP = new RegExp(`^${RECORD}([|]${RECORD})*$`);
 
 export class FakeCNode {
-  /** Requests, without the PINGs. */
+  /** Requests, without the PINGs and the commands with which a member checks that it serves. */
   readonly received: Received[] = [];
   pings = 0;
   /**
@@ -144,8 +144,9 @@ export class FakeCNode {
   ): void {
     const { args, sameDc } = request;
     const [name = ""] = args;
-    if (name.toLowerCase() !== "ping") this.received.push(request);
-    else if (id === "0" && key === undefined) this.probes++;
+    if (name.toLowerCase() !== "ping") {
+      if (!args[1]?.includes(":ringlet-probe:")) this.received.push(request);
+    } else if (id === "0" && key === undefined) this.probes++;
     else this.pings++;
     const run = this.#commands.get(name.toLowerCase());
     if (run === undefined || args.slice(1, 2).includes("")) {
@@ -231,6 +232,13 @@ export class FakeCNode {
       },
     ],
     ["del", ([, ...keys]) => `:${keys.filter((key) => this.strings.delete(key)).length}\r\n`],
+    [
+      "exists",
+      ([, key = ""]) =>
+        `:${Number([this.strings, this.hashes, this.sets].some((table) => table.has(key)))}\r\n`,
+    ],
+    // No key has an expiry time.
+    ["persist", () => ":0\r\n"],
     ["incr", ([, key = ""]) => this.#add(key, 1)],
     ["incrby", ([, key = "", by = ""]) => this.#add(key, Number(by))],
     [
