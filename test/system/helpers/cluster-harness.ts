@@ -137,7 +137,7 @@ export class Cluster {
     for (const member of running) await member.ready();
     for (const member of running) await member.linkedTo(running);
     for (const member of running) await member.switchedFormat();
-    for (const member of running) await member.settled(running.length);
+    for (const member of running) await member.settled(running);
   }
 
   /**
@@ -266,15 +266,18 @@ export class ClusterMember {
     );
   }
 
-  /** Waits until the member reports the best verdict for a ring in which `running` members run. */
-  async settled(running: number): Promise<void> {
+  /** Waits until the member reports the best verdict for a ring in which these members run. */
+  async settled(running: readonly ClusterMember[]): Promise<void> {
     let reason: string | undefined;
     await until(
       async () => {
-        reason = unsettled(JSON.parse(await this.page("/ring")), running);
+        reason = unsettled(JSON.parse(await this.page("/ring")), running.length);
         return reason === undefined;
       },
-      () => `a member still reports ${reason}; its log:\n${this.log}`,
+      () => {
+        const logs = running.map(({ port, log }) => `The log of port ${port}:\n${log}`);
+        return `the member on port ${this.port} still reports ${reason}\n${logs.join("\n")}`;
+      },
     );
   }
 

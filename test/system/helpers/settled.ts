@@ -20,5 +20,6 @@ export function unsettled(ring: RingDescription, running: number): string | unde
   if (spare !== null && spare >= 0 && faults.length === 0 && verdict !== "Catching up") {
     return undefined;
   }
-  return `${verdict}: ${explanation} ${JSON.stringify(faults)}`;
+  const states = members.map(({ address, state, hints }) => ({ address, state, hints }));
+  return `${verdict}: ${explanation} ${JSON.stringify({ faults, states })}`;
 }
