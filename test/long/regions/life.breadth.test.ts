@@ -41,8 +41,12 @@ describe.each(["primary", "nearest"])("with writes: %s", { timeout: 600_000 }, (
     const cold = await rowsOfColdWrite(rig, "INCR", "rows");
     const { log } = await rig.counters();
     expect(log.filter((line) => !/^\w+ info/.test(line))).toEqual([]);
+    // Some rows are written per second, so the rate must not depend on the latency of the writes.
     const write = async (count: number) => {
-      for (let n = 0; n < count; n++) await rig.at("enam", "INCR", "rows").then(() => sleep(50));
+      const sent = Array.from({ length: count }, (_, n) =>
+        sleep(60 * n).then(() => rig.at("enam", "INCR", "rows")),
+      );
+      await Promise.all(sent);
       return (await rig.counters()).rows;
     };
     const before = await write(60);
