@@ -10,6 +10,8 @@ const TOMBSTONE = 0x10;
 const SPREAD = 0x20;
 const OBJECT = 0x40;
 const TAGGED = 0x80;
+/** The first byte of the state of a counter. */
+const COUNTER_KIND = 6;
 
 /** Writes up to 40 frames to `out`, sometimes truncated or mutated. */
 export function generatePeerFrames(random: Random, out: FuzzBuffer): void {
@@ -61,6 +63,7 @@ function write(random: Random, out: FuzzBuffer, type: number): void {
     u16(out, Math.floor(expiry / 2 ** 32));
     key(random, out);
     if (tagged) out.noise(random, 4);
+    if (object && !tombstone && type === 0x1a && random.oneIn(8)) out.byte(COUNTER_KIND);
     if (!tombstone) out.noise(random, random.oneIn(50) ? random.below(5000) : random.below(20));
     else if (type === 0x10 && random.oneIn(2)) seen(random, out);
   });
