@@ -178,7 +178,10 @@ function differsInRing(command: readonly Argument[], isSharded: boolean): boolea
   const keys = ENDS_WITH_KEYS.test(name)
     ? [...new Set(command.slice(name === "bitop" ? 2 : 1))]
     : [...KEYS, "missing"].filter((key) => command.includes(key));
-  return name === "object" || name === "swapdb" || (isSharded && keys.length > 1);
+  // A generated command may have any word after STORE, which is then the name of a key.
+  const destinations = command.filter((_, at) => /^store(dist)?$/i.test(String(command[at - 1])));
+  const count = new Set([...keys, ...destinations]).size;
+  return name === "object" || name === "swapdb" || (isSharded && count > 1);
 }
 
 /** The same commands without some. */
