@@ -190,8 +190,8 @@ export class MachinePlan {
   }
 
   /**
-   * An advertised port is as far from the member's advertised port as the bound ports are. Returns
-   * undefined if the server advertises no port.
+   * Returns the address that a member advertises, or undefined if `--advertise` has no port. If the
+   * member listens 100 above the client port, it advertises 100 above the port of `--advertise`.
    */
   #advertisedBy(index: number): HostPort | undefined {
     const address = readAdvertised(this.#options.settings.clientAddress ?? "");
