@@ -1,7 +1,8 @@
 /**
  * Delivers hints to their members in batches, through each member's window. A batch is deleted when
  * it is acknowledged. Delivery is limited to the configured rate. To a nearby member, it slows down
- * further while client requests are waiting for other members.
+ * further while client requests are waiting for other members. A batch that the member cannot read
+ * is dropped, and the member copies those writes instead.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -28,6 +29,8 @@ export interface HintDeliveryParts {
    * Rejects with a RingletError.
    */
   send(link: number, parts: readonly Uint8Array[]): Promise<unknown>;
+  /** Returns the name of a link's member, for log messages. */
+  nameOf(link: number): string;
   /** Called when all hints for a member have been delivered. */
   delivered(link: number, hints: number): void;
 }
@@ -38,13 +41,16 @@ const BATCH_BYTES = 256 * 1024;
 const BUSY_REST = 3;
 /** The delay before a failed delivery is retried, in ms. */
 const RETRY_MS = 1000;
+/** The number of failed attempts in a row after which a warning gives the reason. */
+const FAILURES_BEFORE_WARNING = 5;
 
 /** The frames of one request. On a narrow link, a batch takes several requests. */
 interface Piece {
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
-  /** The batch of which this is the last piece. */
-  readonly completes?: HintBatch;
+  readonly batch: HintBatch;
+  /** True for the last piece of the batch. */
+  readonly isLast: boolean;
 }
 
 export class HintDelivery {
@@ -52,6 +58,8 @@ export class HintDelivery {
   readonly #running = new Set<number>();
   /** The earliest time of the next attempt for each link, in ms of Runtime.monotonic(). */
   readonly #retryAt = new Map<number, number>();
+  /** The number of attempts for each link that have failed since its member last answered. */
+  readonly #failures = new Map<number, number>();
   #stopped = false;
 
   constructor(parts: HintDeliveryParts) {
@@ -60,18 +68,14 @@ export class HintDelivery {
 
   /** Starts a delivery if a member has queued hints and can accept them. */
   consider(link: number): void {
-    const { runtime, hints, isFree, log } = this.#parts;
+    const { runtime, hints, isFree } = this.#parts;
     if (this.#stopped || this.#running.has(link) || !hints.isWaiting(link) || !isFree(link)) return;
     if (runtime.monotonic() < (this.#retryAt.get(link) ?? 0)) return;
     this.#running.add(link);
     this.#run(link)
       .catch((error: unknown) => {
         if (!(error instanceof RingletError)) throw error;
-        this.#retryAt.set(link, runtime.monotonic() + RETRY_MS);
-        log.debug("Hint delivery failed and will be retried.", {
-          link,
-          reason: error.message,
-        });
+        this.#failed(link, error.message);
       })
       .finally(() => this.#running.delete(link));
   }
@@ -80,8 +84,42 @@ export class HintDelivery {
     this.#stopped = true;
   }
 
+  #failed(link: number, reason: string): void {
+    const { runtime, hints, log, nameOf } = this.#parts;
+    this.#retryAt.set(link, runtime.monotonic() + RETRY_MS);
+    const failures = (this.#failures.get(link) ?? 0) + 1;
+    this.#failures.set(link, failures);
+    if (failures !== FAILURES_BEFORE_WARNING || !hints.isWaiting(link)) {
+      log.debug("Hint delivery failed and will be retried.", { link, reason });
+      return;
+    }
+    log.warn(
+      "The hints for a member cannot be delivered. They are kept and retried, and the member counts as catching up until it has them.",
+      { node: nameOf(link), reason },
+    );
+  }
+
+  /** Sends a piece. Drops its batch if the member cannot read it, which no retry would change. */
+  async #send(link: number, piece: Piece): Promise<Piece> {
+    const { hints, log, nameOf, send } = this.#parts;
+    try {
+      await send(link, piece.parts);
+    } catch (error) {
+      if (!(error instanceof RingletError) || error.code !== "BAD_HINTS") throw error;
+      const dropped = hints.abandon(piece.batch);
+      if (dropped > 0) {
+        log.warn("A member could not read some of its hints. It will copy those writes instead.", {
+          node: nameOf(link),
+          hints: dropped,
+        });
+      }
+    }
+    this.#failures.delete(link);
+    return piece;
+  }
+
   async #run(link: number): Promise<void> {
-    const { runtime, hints, isFree, isBusy, send, bytesPerSecond } = this.#parts;
+    const { runtime, hints, isFree, isBusy, bytesPerSecond } = this.#parts;
     const pageWindow = this.#parts.windowOf(link);
     const inFlight = new Set<Page>();
     let unsent: Piece[] = [];
@@ -100,14 +138,13 @@ export class HintDelivery {
         }
         const piece = unsent.shift()!;
         sentAt = runtime.monotonic();
-        return { bytes: piece.bytes, send: () => send(link, piece.parts).then(() => piece) };
+        return { bytes: piece.bytes, send: () => this.#send(link, piece) };
       },
       sizeOf: ({ bytes }) => bytes,
-      take: ({ completes: batch }) => {
-        if (batch !== undefined) {
-          hints.deliver(batch);
+      take: ({ batch, isLast }) => {
+        if (isLast) {
+          count += hints.deliver(batch);
           for (const page of batch.pages) inFlight.delete(page);
-          count += batch.hints;
         }
         return true;
       },
@@ -121,7 +158,7 @@ export class HintDelivery {
 /** Splits a batch between frames into pieces of about `maxBytes`. */
 function piecesOf(batch: HintBatch, maxBytes: number): Piece[] {
   if (batch.bytes <= maxBytes)
-    return [{ parts: batch.parts, bytes: batch.bytes, completes: batch }];
+    return [{ parts: batch.parts, bytes: batch.bytes, batch, isLast: true }];
   const pieces: Piece[] = [];
   for (const part of batch.parts) {
     for (let start = 0, end = 0; start < part.length; start = end) {
@@ -130,9 +167,9 @@ function piecesOf(batch: HintBatch, maxBytes: number): Piece[] {
         end += frameHead(part, end).length || part.length;
       }
       const frames = part.subarray(start, end);
-      pieces.push({ parts: [frames], bytes: frames.length });
+      pieces.push({ parts: [frames], bytes: frames.length, batch, isLast: false });
     }
   }
   const last = pieces.pop()!;
-  return [...pieces, { ...last, completes: batch }];
+  return [...pieces, { ...last, isLast: true }];
 }

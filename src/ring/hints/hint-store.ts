@@ -267,15 +267,24 @@ export class HintStore {
 
   /**
    * Deletes a batch that its member has acknowledged, without waiting for the disk. If the process
-   * exits before the deletion is persisted, the next process delivers the batch again.
+   * exits before the deletion is persisted, the next process delivers the batch again. Returns the
+   * number of its hints that were still stored.
    */
-  deliver({ link, range, pages }: HintBatch): void {
-    const owner = this.#owners[link]!;
-    const isThere = new Set(range.pages);
-    for (const page of pages) {
-      if (isThere.has(page)) this.delivered += page.hints;
-    }
-    this.#remove(owner, range, pages);
+  deliver({ link, range, pages }: HintBatch): number {
+    const hints = storedHints(range, pages);
+    this.delivered += hints;
+    this.#remove(this.#owners[link]!, range, pages);
+    return hints;
+  }
+
+  /**
+   * Drops a damaged batch, whose writes its member must copy. Returns the number of its hints that
+   * were still stored.
+   */
+  abandon({ link, range, pages }: HintBatch): number {
+    const hints = storedHints(range, pages);
+    this.#lose(link, range, pages);
+    return hints;
   }
 
   /** Drops all hints for a member. If `mustCopy` is true, reports them through lacks(). */
@@ -346,7 +355,7 @@ export class HintStore {
     written.catch(() => this.#lose(link, range, [page]));
   }
 
-  /** Drops pages that the disk has lost or failed to write. Their member must copy those writes. */
+  /** Drops pages that are lost, damaged or were not written. Their member must copy those writes. */
   #lose(link: number, range: Range, pages: readonly Page[]): void {
     const lost = pages.filter((page) => range.pages.includes(page));
     this.#remove(this.#owners[link]!, range, lost);
@@ -393,6 +402,11 @@ function rangeOf(owner: Owner, end: bigint): Range {
     owner.ranges.set(end, range);
   }
   return range;
+}
+
+function storedHints(range: Range, pages: readonly Page[]): number {
+  const stored = new Set(range.pages);
+  return pages.reduce((sum, page) => sum + (stored.has(page) ? page.hints : 0), 0);
 }
 
 function enlarged(page: Uint8Array, used: number, needed: number): Uint8Array {

@@ -8,7 +8,7 @@
  * - "full": a byte limit was reached.
  * - "expired": the member was down for too long.
  * - "forgotten": the member lost its data and will copy everything.
- * - "disk": the hint could not be written to disk.
+ * - "disk": the hint could not be written to disk, or was damaged.
  * - "left": the member has left the cluster.
  */
 export const HINT_DROPS = ["full", "expired", "forgotten", "disk", "left"] as const;

@@ -81,6 +81,7 @@ export class Hints implements HintsView {
       isBusy: () => store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0,
       bytesPerSecond: () => settings.get("hintBytesPerSecond"),
       send: (link, frames) => parts.send(link, concat([...frames])),
+      nameOf: (link) => this.#nameOf(link),
       delivered: (link, hints) =>
         log.info("All hints for a member were delivered.", {
           node: this.#nameOf(link),

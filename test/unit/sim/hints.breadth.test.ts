@@ -1,9 +1,11 @@
 // Tests hinted handoff in a simulated network: what an absent member receives later, from which
 // member, and what it copies instead.
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { FRAME_AT } from "../../../src/base/layouts/frames.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { NodeClient } from "../../../src/client/node-client.ts";
+import { HintStore } from "../../../src/ring/hints/hint-store.ts";
 import { type NodeSabotage, places, SimCluster, type SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { replicaState } from "../../../src/sim/replica-state.ts";
@@ -178,6 +180,30 @@ describe("a member that was cut off", () => {
     cut("unblock", away);
     expect(await world.until(areEqual, LONG_MS)).toBe(true);
     expect(ringOf(away).copiedRecords).toBeGreaterThan(0);
+    cluster.end();
+  });
+
+  it("copies the writes of a hint that it cannot read", async (context) => {
+    const { world, cluster, cut, areEqual } = await start({ dc1: 3 }, {});
+    const [one, , away] = cluster.nodes as [SimNode, SimNode, SimNode];
+    cut("block", away);
+    await world.advance(AWAY_MS);
+    // The damage precedes the checksum, so it goes unnoticed as in a page of an older release.
+    const { add } = HintStore.prototype;
+    const spy = vi.spyOn(HintStore.prototype, "add");
+    context.onTestFinished(() => spy.mockRestore());
+    spy.mockImplementationOnce(function (this: HintStore, link, end, source, at, length, stampMs) {
+      const damaged = source.slice(at, at + length);
+      damaged[FRAME_AT.type] = 0;
+      add.call(this, link, end, damaged, 0, length, stampMs);
+    });
+    const writing = write(one, "one", 10);
+    await world.advance(5000);
+    await writing;
+    await world.advance(AWAY_MS);
+    cut("unblock", away);
+    expect(await world.until(() => areEqual() && waitingAt(one, away) === 0, LONG_MS)).toBe(true);
+    expect(ringOf(one).hints.counts.dropped.disk).toBeGreaterThan(0);
     cluster.end();
   });
 

@@ -28,30 +28,38 @@ class SlowToDelete extends MemoryPersistence {
 
 function open(persistence = new MemoryPersistence()) {
   const runtime = new TestRuntime();
+  /** The members that were told to copy writes. */
+  const copying = new Set<number>();
+  const warnings: [message: string, fields: unknown][] = [];
   const hints = new HintStore({
     persistence,
     owners: ["one", "other"],
-    lacks: () => {},
+    lacks: (link) => copying.add(link),
     now: () => runtime.now(),
     limits: () => ({ memberBytes: ALL, totalBytes: ALL, windowMs: ALL }),
   });
   const sent: { link: number; bytes: number; atMs: number }[] = [];
   const state = { isFree: true, isBusy: false, bytesPerSecond: ALL, answerMs: 1, fails: false };
+  /** The positions in `sent` of the requests that the member cannot read. */
+  const unreadable = new Set<number>();
   const delivered: [link: number, hints: number][] = [];
   const delivery = new HintDelivery({
     runtime,
     hints,
-    log: SILENT,
+    log: { ...SILENT, warn: (message, fields) => void warnings.push([message, fields]) },
+    nameOf: (link) => `member ${link}`,
     windowOf: () => nearWindow(runtime),
     isFree: () => state.isFree,
     isBusy: () => state.isBusy,
     bytesPerSecond: () => state.bytesPerSecond,
     send: (link, parts) => {
       const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+      const isUnreadable = unreadable.has(sent.length);
       sent.push({ link, bytes, atMs: runtime.monotonic() });
       return new Promise((resolve, reject) => {
         runtime.after(state.answerMs, () => {
           if (state.fails) reject(new RingletError("LINK_LOST", "the link is lost"));
+          else if (isUnreadable) reject(new RingletError("BAD_HINTS", "the hints are malformed"));
           else resolve(undefined);
         });
       });
@@ -73,7 +81,14 @@ function open(persistence = new MemoryPersistence()) {
     });
     for (let i = 0; i < pages; i++) hints.add(link, 1n, frame, 0, frame.length, 0);
   };
-  return { runtime, hints, delivery, sent, state, delivered, keep };
+  /** Lets a delivery to the first member start, and waits until it may be retried. */
+  const attempt = async () => {
+    delivery.consider(0);
+    await written();
+    await runtime.advance(1100);
+  };
+  const observed = { sent, delivered, copying, warnings };
+  return { runtime, hints, delivery, state, unreadable, keep, attempt, ...observed };
 }
 
 describe("hints", () => {
@@ -122,6 +137,45 @@ describe("hints", () => {
     await runtime.advance(1);
     expect(sent).toHaveLength(2);
     expect(delivered).toEqual([[0, 1]]);
+  });
+
+  test("are dropped if the member cannot read them, and do not block the later ones", async () => {
+    const { hints, unreadable, delivered, copying, warnings, keep, attempt } = open();
+    keep(0, 9);
+    unreadable.add(0);
+    await attempt();
+    expect(hints.isWaiting(0)).toBe(false);
+    expect([...copying]).toEqual([0]);
+    const { disk: dropped } = hints.dropped;
+    expect(dropped).toBeGreaterThan(0);
+    expect(dropped).toBeLessThan(9);
+    expect(delivered).toEqual([[0, 9 - dropped]]);
+    expect(warnings).toEqual([
+      [expect.stringContaining("could not read"), { node: "member 0", hints: dropped }],
+    ]);
+  });
+
+  test("cause one warning with the reason if five attempts in a row fail", async () => {
+    const { hints, state, copying, warnings, keep, attempt } = open();
+    const fail = async (times: number) => {
+      keep(0, 1);
+      state.fails = true;
+      for (let i = 0; i < times; i++) await attempt();
+      state.fails = false;
+      await attempt();
+      expect(hints.isWaiting(0)).toBe(false);
+    };
+    await fail(4);
+    await fail(4);
+    expect(warnings).toEqual([]);
+    await fail(12);
+    expect(warnings).toEqual([
+      [
+        expect.stringContaining("cannot be delivered"),
+        { node: "member 0", reason: "the link is lost" },
+      ],
+    ]);
+    expect([...copying]).toEqual([]);
   });
 
   test("are not sent while the link accepts no requests", async () => {
