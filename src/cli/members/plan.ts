@@ -95,7 +95,10 @@ export class MachinePlan {
     const deadline = performance.now() + PORT_WAIT_MS;
     for (let attempt = 1; ; attempt++) {
       const plan = new MachinePlan(parts, fixed || randomInt(...ANY_PORTS));
-      const trouble = plan.#checkAdvertised() ?? (await plan.#probe());
+      const outOfRange = plan.#checkAdvertised();
+      // Waiting helps only against a port that is in use.
+      if (fixed && outOfRange !== undefined) throw outOfRange;
+      const trouble = outOfRange ?? (await plan.#probe());
       if (trouble === undefined) return plan;
       if (fixed ? performance.now() > deadline : attempt === ANY_PORT_ATTEMPTS) throw trouble;
       if (fixed) await sleep(PORT_RETRY_MS);

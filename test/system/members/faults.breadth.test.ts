@@ -142,12 +142,6 @@ describe("a server with --members", () => {
     );
   });
 
-  it("refuses an advertised port that leaves no valid port for a member", async () => {
-    await expect(startMachine(["--members", "2", "--advertise", "db.example:1"])).rejects.toThrow(
-      /member 0 would advertise port -\d+, .* change the port of --advertise, or --member-port/,
-    );
-  });
-
   it("imports Redis's dump.rdb at the first start only", async () => {
     const dir = testDirectory();
     const node = await startNode();

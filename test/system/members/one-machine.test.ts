@@ -169,6 +169,14 @@ describe("a server with --members", () => {
     );
   });
 
+  it("refuses an advertised port that leaves no valid port for a member", async () => {
+    const [low, , high] = (await freePorts(3)).toSorted((one, other) => one - other);
+    const ports = ["--port", `${high}`, "--member-port", `${low}`];
+    expect(await refusalOf("--members", "2", ...ports, "--advertise", "db.example:1")).toMatch(
+      /member 0 would advertise port -\d+, .* change the port of --advertise, or --member-port/,
+    );
+  });
+
   it("cannot be started by createNode()", async () => {
     await expect(createNode({ members: "2", listen: false })).rejects.toThrow(/ringlet serve/);
   });
