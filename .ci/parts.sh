@@ -76,12 +76,12 @@ part_long() { suite long "${vitest[@]}" --project long --shard="$index/$count"; 
 # row beside other work. Together, the fixed seeds must take less than three minutes.
 part_whole() {
   if $full; then
-    # Strict: a hung disk, and a broken link between followers.
-    whole_system fixed.rounds --seed 715168179,715168178
+    # Strict: a frozen leader, a hung disk, and a broken link between followers.
+    whole_system fixed.rounds --seed 702317757,715168179,715168178
     whole_system rounds --seed "$seed" --minutes 25
   else
-    # Strict: a frozen leader. Ring: an outage.
-    whole_system rounds --seed 702317757,715168214
+    # Ring: an outage. test/system/one-url/faults.test.ts freezes a strict leader.
+    whole_system rounds --seed 715168214
   fi
 }
 
@@ -105,13 +105,13 @@ part_simulator() {
   if $full; then shrink=0; fi
   #        name      seeds in CI and in --full
   simulate rings     1  16   tools/sim.mjs --shrink $shrink
-  simulate types     3  40   tools/sim.mjs --shrink $shrink --types
-  simulate degraded  6  12   tools/sim.mjs --shrink 0 --degraded
+  simulate types     2  40   tools/sim.mjs --shrink $shrink --types
+  simulate degraded  4  12   tools/sim.mjs --shrink 0 --degraded
   simulate groups    2  24   tools/histories.mjs
   simulate strict    6  120  tools/histories.mjs --strict
   simulate shards    14 120  tools/histories.mjs --shards
   simulate clocks    2  16   tools/histories.mjs --strict --clock-steps
-  simulate operators 5  10   tools/histories.mjs --operators
+  simulate operators 2  10   tools/histories.mjs --operators
   simulate autopilot 1  8    tools/histories.mjs --autopilot
   simulate bootstrap 15 300  tools/histories.mjs --bootstrap
   simulate bucket    12 300  tools/histories.mjs --bucket

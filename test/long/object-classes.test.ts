@@ -158,7 +158,7 @@ describe.each(KINDS)("a %s object", (kind) => {
     },
   );
 
-  it.each(["plain", "wrappedOwnFields"])(
+  it.each(breadth(["wrappedOwnFields"], ["plain", "wrappedOwnFields"]))(
     "is empty and usable after deleteAll() in the variant %s",
     async (variant) => {
       await create(kind, variant);

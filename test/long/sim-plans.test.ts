@@ -21,7 +21,8 @@ const folder = new URL("../sim/plans/", import.meta.url);
 const SLOW = [
   // Unit tests cover this rule.
   "split-write-keeps-its-deadline.json",
-  // refused-write-sent-again-1.json and -2.json replay the same bug on smaller rings.
+  // refused-write-sent-again-1.json replays the same bug on a smaller ring.
+  "refused-write-sent-again-2.json",
   "refused-write-sent-again-3.json",
   // These pass even without their fixes, so they test no more than further seeds do.
   "copied-from-afar-and-not-told.json",

@@ -14,7 +14,7 @@ import { commandsOf, KEYS } from "./typed-commands.ts";
 const START = 1_800_000_000_000;
 
 const statesOf = (replica: Replica) => KEYS.map((key) => replica.state(key));
-const SIZES = [8, 40, 600];
+const SIZES = breadth([8, 600], [8, 40, 600]);
 
 describe("a replica with all types", () => {
   it.each(SIZES)(

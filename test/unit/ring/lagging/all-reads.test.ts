@@ -57,6 +57,15 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
     lags: ({ rack }, executors) => executors.every((executor) => executor.rack !== rack),
     isLate: true,
   },
+  "a whole datacenter lags": {
+    shape: TWO_DATACENTERS,
+    lags: ({ datacenter }) => datacenter === "dc2",
+    readLevels: ["DC_EACH_SAFE_QUORUM"],
+  },
+};
+
+/** The same reads on further shapes, for the full run. */
+const FURTHER_SETTINGS: Readonly<Record<string, Setting>> = {
   "two of five replicas lag": {
     shape: withSharedRack(places({ dc1: 5 })),
     lags: ({ rack }) => rack === "rack2" || rack === "rack3",
@@ -65,11 +74,6 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
     shape: withSharedRack(TWO_DATACENTERS),
     lags: ({ rack }) => rack === "rack2",
     writeLevel: "DC_EACH_SAFE_QUORUM",
-  },
-  "a whole datacenter lags": {
-    shape: TWO_DATACENTERS,
-    lags: ({ datacenter }) => datacenter === "dc2",
-    readLevels: ["DC_EACH_SAFE_QUORUM"],
   },
 };
 
@@ -88,7 +92,7 @@ interface Case {
 /** The reads do not depend on the setting, so only the first test has to find them. */
 let foundReads: Read[] | undefined;
 
-it.each(Object.entries(SETTINGS))(
+it.each(Object.entries({ ...SETTINGS, ...breadth({}, FURTHER_SETTINGS) }))(
   "every read gives the reply of a standalone node if %s",
   async (title, setting) => {
     const random = new Random(`${SEED} ${title}`);
