@@ -41,8 +41,10 @@ const BATCH_BYTES = 256 * 1024;
 const BUSY_REST = 3;
 /** The delay before a failed delivery is retried, in ms. */
 const RETRY_MS = 1000;
-/** The number of failed attempts in a row after which a warning gives the reason. */
+/** A warning is logged when this many deliveries to a member have failed in a row. */
 const FAILURES_BEFORE_WARNING = 5;
+/** The error codes with which a member refuses damaged hints. */
+const UNREADABLE = ["BAD_HINTS", "BAD_FRAME"];
 
 /** The frames of one request. On a narrow link, a batch takes several requests. */
 interface Piece {
@@ -99,13 +101,13 @@ export class HintDelivery {
     );
   }
 
-  /** Sends a piece. Drops its batch if the member cannot read it, which no retry would change. */
+  /** Sends a piece. If the member cannot decode it, a retry would fail too, so its batch is dropped. */
   async #send(link: number, piece: Piece): Promise<Piece> {
     const { hints, log, nameOf, send } = this.#parts;
     try {
       await send(link, piece.parts);
     } catch (error) {
-      if (!(error instanceof RingletError) || error.code !== "BAD_HINTS") throw error;
+      if (!(error instanceof RingletError) || !UNREADABLE.includes(error.code)) throw error;
       const dropped = hints.abandon(piece.batch);
       if (dropped > 0) {
         log.warn("A member could not read some of its hints. It will copy those writes instead.", {

@@ -278,8 +278,8 @@ export class HintStore {
   }
 
   /**
-   * Drops a damaged batch, whose writes its member must copy. Returns the number of its hints that
-   * were still stored.
+   * Drops a damaged batch. Its member must then copy those writes from the replicas. Returns the
+   * number of hints that were dropped.
    */
   abandon({ link, range, pages }: HintBatch): number {
     const hints = storedHints(range, pages);

@@ -52,8 +52,8 @@ export class TakenHints {
    * node holds each record of its own ranges or a newer one, or has reported the record through
    * refused() or skipped().
    *
-   * Throws BAD_HINTS if the frames are malformed, and OutOfMemory if memory is full. The frames
-   * before the error remain applied.
+   * Throws BAD_HINTS or BAD_FRAME if the frames are malformed, and OutOfMemory if memory is full.
+   * The frames before the error remain applied.
    */
   apply(frames: Uint8Array): Uint8Array {
     const { writes, spread } = sortOut(frames);

@@ -40,8 +40,8 @@ function open(persistence = new MemoryPersistence()) {
   });
   const sent: { link: number; bytes: number; atMs: number }[] = [];
   const state = { isFree: true, isBusy: false, bytesPerSecond: ALL, answerMs: 1, fails: false };
-  /** The positions in `sent` of the requests that the member cannot read. */
-  const unreadable = new Set<number>();
+  /** The error codes of the requests that the member cannot read, by their position in `sent`. */
+  const unreadable = new Map<number, string>();
   const delivered: [link: number, hints: number][] = [];
   const delivery = new HintDelivery({
     runtime,
@@ -54,12 +54,12 @@ function open(persistence = new MemoryPersistence()) {
     bytesPerSecond: () => state.bytesPerSecond,
     send: (link, parts) => {
       const bytes = parts.reduce((sum, { length }) => sum + length, 0);
-      const isUnreadable = unreadable.has(sent.length);
+      const code = unreadable.get(sent.length);
       sent.push({ link, bytes, atMs: runtime.monotonic() });
       return new Promise((resolve, reject) => {
         runtime.after(state.answerMs, () => {
           if (state.fails) reject(new RingletError("LINK_LOST", "the link is lost"));
-          else if (isUnreadable) reject(new RingletError("BAD_HINTS", "the hints are malformed"));
+          else if (code !== undefined) reject(new RingletError(code, "the hints are malformed"));
           else resolve(undefined);
         });
       });
@@ -139,21 +139,24 @@ describe("hints", () => {
     expect(delivered).toEqual([[0, 1]]);
   });
 
-  test("are dropped if the member cannot read them, and do not block the later ones", async () => {
-    const { hints, unreadable, delivered, copying, warnings, keep, attempt } = open();
-    keep(0, 9);
-    unreadable.add(0);
-    await attempt();
-    expect(hints.isWaiting(0)).toBe(false);
-    expect([...copying]).toEqual([0]);
-    const { disk: dropped } = hints.dropped;
-    expect(dropped).toBeGreaterThan(0);
-    expect(dropped).toBeLessThan(9);
-    expect(delivered).toEqual([[0, 9 - dropped]]);
-    expect(warnings).toEqual([
-      [expect.stringContaining("could not read"), { node: "member 0", hints: dropped }],
-    ]);
-  });
+  test.each(["BAD_HINTS", "BAD_FRAME"])(
+    "are dropped if the member cannot read them (%s), and do not block the later ones",
+    async (code) => {
+      const { hints, unreadable, delivered, copying, warnings, keep, attempt } = open();
+      keep(0, 9);
+      unreadable.set(0, code);
+      await attempt();
+      expect(hints.isWaiting(0)).toBe(false);
+      expect([...copying]).toEqual([0]);
+      const { disk: dropped } = hints.dropped;
+      expect(dropped).toBeGreaterThan(0);
+      expect(dropped).toBeLessThan(9);
+      expect(delivered).toEqual([[0, 9 - dropped]]);
+      expect(warnings).toEqual([
+        [expect.stringContaining("could not read"), { node: "member 0", hints: dropped }],
+      ]);
+    },
+  );
 
   test("cause one warning with the reason if five attempts in a row fail", async () => {
     const { hints, state, copying, warnings, keep, attempt } = open();

@@ -1,5 +1,6 @@
 /** Tests how a member applies the hints that another member stored for it. */
 import { describe, expect, it } from "vitest";
+import { FRAME_AT } from "../../../../src/base/layouts/frames.ts";
 import { concat } from "../../../../src/codec/concat.ts";
 import { encodeBatch, frameHead } from "../../../../src/link/frame.ts";
 import { TakenHints } from "../../../../src/ring/hints/taken-hints.ts";
@@ -29,6 +30,12 @@ describe("received hints", () => {
     const all = ['"1"', '"2"', '"3"', "f=4"];
     expect(take(concat([...single, batch, ...hash]))).toEqual(all);
     expect(take(concat([batch, ...hash, ...single]))).toEqual(all);
+  });
+
+  it("are refused with BAD_FRAME if a multi-key batch is damaged inside", () => {
+    const damaged = batch.slice();
+    damaged[FRAME_AT.writeCount] = 99;
+    expect(() => take(damaged)).toThrow(expect.objectContaining({ code: "BAD_FRAME" }));
   });
 
   it("are refused if they are malformed", () => {
