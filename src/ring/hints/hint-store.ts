@@ -44,7 +44,6 @@ export interface HintStoreParts {
 /** Hints that are delivered together. They remain stored until deliver() is called. */
 export interface HintBatch {
   readonly link: number;
-  readonly hints: number;
   /** The frames of the batch. Each part consists of whole frames. */
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
@@ -260,7 +259,6 @@ export class HintStore {
       range,
       pages,
       parts,
-      hints: pages.reduce((sum, page) => sum + page.hints, 0),
       bytes: parts.reduce((sum, part) => sum + part.length, 0),
     };
   }
