@@ -61,12 +61,12 @@ export const DATA_SETTINGS = {
   },
   bucketSync: {
     type: "choice",
-    default: "everysec",
-    choices: ["everysec", "always"],
+    default: "always",
+    choices: ["always", "everysec"],
     flag: "bucket-sync",
     atRunTime: false,
     description:
-      "When a home uploads writes. everysec: once a second, so a crash can lose the last writes. always: before the reply.",
+      "When a home uploads writes. always: before the reply. everysec: once a second, which is faster and needs fewer requests, but a crash can lose the last writes. A backup always uploads in the background.",
   },
   bucketRetentionDays: {
     type: "integer",
