@@ -10,7 +10,7 @@ import {
   neverThrowing,
   SILENT,
 } from "../../base/logger.ts";
-import { type OptionTable, readOptions } from "../../base/options/options.ts";
+import { type OptionTable, readOptions, wrongOption } from "../../base/options/options.ts";
 import {
   type AddressOption,
   addressOrFalse,
@@ -75,10 +75,17 @@ const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
  * SettingValues. An address is "host:port" or `{ host, port }`, and port 0 selects any free port.
  */
 export interface CreateNodeOptions
-  extends SettingOptions,
+  extends Omit<SettingOptions, "data" | "dataFolder">,
     ListenerOptions,
     ClusterFlagOptions,
     RedisOptions {
+  /**
+   * The directory in which the node stores its data, or `false` to hold the data only in memory. A
+   * standalone node is in memory by default. A cluster member needs this option or `bucket`.
+   */
+  readonly data?: string | false | undefined;
+  /** Another name for `data`. */
+  readonly dataFolder?: string | false | undefined;
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. Default:
    * 127.0.0.1:8102. With `false`, the node opens no client port, and serves only this process.
@@ -160,6 +167,8 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly snapshotSource: SnapshotSource | undefined;
   readonly snapshotSink: SnapshotSink | undefined;
   readonly settings: Partial<SettingValues>;
+  /** True if the user has declined a data directory, with `data: false` or `save: ""`. */
+  readonly declinesFolder?: boolean;
   readonly signal?: AbortSignal | undefined;
   /** The default format of the application's calls. */
   readonly as?: AnyFormat | undefined;
@@ -210,6 +219,8 @@ export function readNodeOptions(given: unknown): NodeOptions {
   const { log, logLevel, backend, capabilities, shutdown } = options;
   const { memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen } = options;
   const { snapshotSource, snapshotSink } = options;
+  const { dataFolder, ...settings } = settingsAmong(options);
+  const declinesFolder = (options.data ?? options.dataFolder) === false;
   return {
     listeners: clientListenersOf(options),
     memcachedListen,
@@ -229,7 +240,8 @@ export function readNodeOptions(given: unknown): NodeOptions {
     log: neverThrowing(
       logLevel === undefined ? (log ?? SILENT) : atLevel(log ?? console, logLevel),
     ),
-    settings: settingsAmong(options),
+    settings: declinesFolder || dataFolder === undefined ? settings : { ...settings, dataFolder },
+    ...(declinesFolder && { declinesFolder }),
   };
 }
 
@@ -259,6 +271,11 @@ interface FoundOptions extends ListenerChoice, Readonly<Record<string, unknown>>
   readonly snapshotSink?: SnapshotSink;
 }
 
+function pathOrFalse(value: unknown, at: string): string | false {
+  if (value === false || typeof value === "string") return value;
+  throw wrongOption(at, "the path of a directory, or false", value);
+}
+
 const READERS: OptionTable = {
   ...Object.fromEntries(
     LISTEN_FLAGS.map((flag) => [
@@ -283,6 +300,8 @@ const READERS: OptionTable = {
     CLUSTER_FLAGS.map(({ name, option }) => [optionOf(name), CLUSTER_OPTIONS[option]]),
   ),
   ...SETTING_READERS,
+  data: pathOrFalse,
+  dataFolder: pathOrFalse,
   ...REDIS_READERS,
   logfile: (_, at) => {
     throw new SettingError(

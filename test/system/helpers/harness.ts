@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { onTestFailed, onTestFinished } from "vitest";
 import { CHILD_FLAGS } from "../../v8-flags.ts";
 import { claimBlocks } from "./free-ports.ts";
+import { inMemory } from "./in-memory.ts";
 import { HAS_STALLS, stallAtRandom } from "./stalls.ts";
 
 const MAIN = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
@@ -34,6 +35,8 @@ export interface RunOptions {
   readonly cwd?: string;
   /** Exempts a server from the stalls of stalls.ts, if they rightly change what the test checks. */
   readonly withoutStalls?: boolean;
+  /** Lets a server choose its storage as it does for users, instead of in memory. Also set `cwd`. */
+  readonly hasDefaultStorage?: boolean;
 }
 
 /** A started `ringlet` process, with its output and exit status. */
@@ -58,7 +61,8 @@ export function startRinglet(args: readonly string[], options: RunOptions = {}):
   const testFlags =
     options.node === undefined ? [...CHILD_FLAGS, "--require", CHECK_INVARIANTS] : [];
   const program = [...testFlags, ...(options.nodeFlags ?? []), options.main ?? MAIN];
-  const child = spawn(options.node ?? process.execPath, [...program, ...args], {
+  const words = options.hasDefaultStorage ? args : inMemory(args);
+  const child = spawn(options.node ?? process.execPath, [...program, ...words], {
     cwd: options.cwd,
     env: { ...Object.fromEntries(inherited), ...options.env },
     stdio: ["ignore", "pipe", "pipe"],

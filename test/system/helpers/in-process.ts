@@ -11,6 +11,7 @@ import type { ServeOptions } from "../../../src/cli/serve/serve-options.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { type NodeOptions, type RunningNode, startNode } from "./harness.ts";
+import { inMemory } from "./in-memory.ts";
 import { proxyFlags, type startBefore } from "./restartable-server.ts";
 
 export interface ServedNode
@@ -39,7 +40,7 @@ export async function serveHere(options: ServeInProcessOptions = {}): Promise<Se
   const { flags = [], env = {}, keep = false } = options;
   const listens = flags.includes("--listen") || env.RINGLET_LISTEN !== undefined;
   const listen = listens ? [] : ["--listen", "127.0.0.1:0"];
-  const invocation = readInvocation(["serve", ...listen, ...flags], env);
+  const invocation = readInvocation(inMemory(["serve", ...listen, ...flags]), env);
   if (invocation.command !== "serve") throw new Error("the flags do not start a node");
   const lines: string[] = [];
   const log = atLevel(loggerInto(lines), invocation.options.logLevel);

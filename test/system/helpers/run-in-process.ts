@@ -3,6 +3,7 @@ import { SILENT } from "../../../src/base/logger.ts";
 import { type ProcessInvocation, run } from "../../../src/cli/run.ts";
 import { breadth } from "../../breadth.ts";
 import { type Ending, type RunOptions, runRinglet } from "./harness.ts";
+import { inMemory } from "./in-memory.ts";
 import { startWith } from "./in-process.ts";
 
 /**
@@ -14,7 +15,7 @@ export const runInProcess = breadth(runHere, runRinglet);
 /** Runs a command in this process even in breadth runs, for a test that replaces the clock. */
 export async function runHere(
   args: readonly string[],
-  { env = {}, cwd }: Pick<RunOptions, "env" | "cwd"> = {},
+  { env = {}, cwd, hasDefaultStorage }: Pick<RunOptions, "env" | "cwd" | "hasDefaultStorage"> = {},
 ): Promise<Ending> {
   const before = process.cwd();
   const output = { stdout: "", stderr: "" };
@@ -26,7 +27,7 @@ export async function runHere(
   const host = { env, stdout: writerOf("stdout"), stderr: writerOf("stderr"), takeOver };
   if (cwd !== undefined) process.chdir(cwd);
   try {
-    const code = await run(args, host);
+    const code = await run(hasDefaultStorage ? args : inMemory(args), host);
     return { ...output, code, signal: null };
   } finally {
     if (cwd !== undefined) process.chdir(before);
