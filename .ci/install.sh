@@ -1,7 +1,7 @@
 # Installs the programs and packages that tests need. .ci/run reads this file, and sets the
 # variables `full` and `reports`.
 
-PREVIOUS_RELEASE=23ea5052
+PREVIOUS_RELEASE=51df7e8f
 
 # The Debian packages of the programs that system tests and long tests start.
 test_programs=(redis-server redis-tools openssl curl memcached tcl chromium procps bsdutils
@@ -72,10 +72,8 @@ install_packages() {
 
 install_folder() { npm ci --prefix "$1" --no-audit --no-fund --loglevel=error; }
 
-# Builds the earlier releases that tests run. In a shallow clone they are missing (exit code 3), and
-# their tests are skipped. The long tests wait for these builds, so they rank above the simulators.
+# Builds the previous release, which tests run. In a shallow clone it is missing (exit code 3), and
+# those tests are skipped. The long tests wait for this build, so it ranks above the simulators.
 build_releases() {
-  local releases=($PREVIOUS_RELEASE)
-  if $full; then releases+=(31ed7bd0 9d506c69 fb668d00 14b285cd d12fcb36 b8d9a48f 1eb10f76 4dfb69c); fi
-  nice -n 10 node tools/build-release.mjs "${releases[@]}" || [ $? -eq 3 ]
+  nice -n 10 node tools/build-release.mjs "$PREVIOUS_RELEASE" || [ $? -eq 3 ]
 }

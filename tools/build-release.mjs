@@ -1,6 +1,6 @@
-// Builds earlier releases from the git history into build/released-<commit>, for tests of clusters
-// whose members run two versions. Usage: node tools/build-release.mjs <commit>…
-// Exits with code 3 if the history lacks a commit, as in a shallow clone.
+// Builds the previous release from the git history into build/released-<commit>, for tests of
+// clusters whose members run two versions. Usage: node tools/build-release.mjs <commit>
+// Exits with code 3 if the history lacks the commit, as in a shallow clone.
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -18,39 +18,27 @@ import { takeLock } from "./lock.mjs";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 
-/** The build script of each release. */
-const BUILD_SCRIPTS = {
-  "4dfb69c": ".ci/build.mjs",
-  "1eb10f76": "tools/build.mjs",
-  b8d9a48f: "tools/build.mjs",
-  d12fcb36: "tools/build.mjs",
-  "14b285cd": "tools/build.mjs",
-  fb668d00: "tools/build.mjs",
-  "9d506c69": "tools/build.mjs",
-  "31ed7bd0": "tools/build.mjs",
-  "23ea5052": "tools/build.mjs",
-};
+const PREVIOUS_RELEASE = "51df7e8f";
 
-for (const commit of process.argv.slice(2)) {
-  if (!Object.hasOwn(BUILD_SCRIPTS, commit)) {
-    console.error(`unknown release ${commit}; known: ${Object.keys(BUILD_SCRIPTS).join(", ")}`);
-    process.exit(2);
-  }
-  if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0) {
-    console.error(`the git history does not contain release ${commit}: run git fetch --unshallow`);
-    process.exit(3);
-  }
-  const folder = join(root, "build", `released-${commit}`);
-  mkdirSync(join(root, "build"), { recursive: true });
-  const unlock = await takeLock(`${folder}.lock`, () => {});
-  try {
-    if (!existsSync(folder)) build(commit, folder);
-  } finally {
-    unlock();
-  }
+const [commit] = process.argv.slice(2);
+if (commit !== PREVIOUS_RELEASE) {
+  console.error(`cannot build ${commit}: tests run only the previous release, ${PREVIOUS_RELEASE}`);
+  process.exit(2);
+}
+if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status !== 0) {
+  console.error(`the git history does not contain release ${commit}: run git fetch --unshallow`);
+  process.exit(3);
+}
+const folder = join(root, "build", `released-${commit}`);
+mkdirSync(join(root, "build"), { recursive: true });
+const unlock = await takeLock(`${folder}.lock`, () => {});
+try {
+  if (!existsSync(folder)) build();
+} finally {
+  unlock();
 }
 
-function build(commit, folder) {
+function build() {
   const draft = mkdtempSync(join(root, "build", "releasing-"));
   try {
     const sources = execFileSync("git", ["archive", commit], { cwd: root, maxBuffer: 2 ** 30 });
@@ -65,7 +53,7 @@ function build(commit, folder) {
     });
     // The compiler is a Go program, and this run is too short to need frequent garbage collections.
     const env = { ...process.env, GOGC: "400" };
-    execFileSync(process.execPath, [BUILD_SCRIPTS[commit]], { cwd: draft, env, stdio: "inherit" });
+    execFileSync(process.execPath, ["tools/build.mjs"], { cwd: draft, env, stdio: "inherit" });
     renameSync(draft, folder);
   } finally {
     rmSync(draft, { recursive: true, force: true });

@@ -1,5 +1,5 @@
 // Writes TypeScript programs that use everything that a built release declares, for
-// test/long/package/released-types.ts. Usage: node tools/released-programs.mjs <release> <output>
+// test/long/released-types.test.ts. Usage: node tools/released-programs.mjs <release> <output>
 //
 // Each entry point gets <output>/<export condition>/<name>.mts, or .cts for require(). The program
 // imports every export, reads every member, builds every options object and calls every signature.

@@ -38,7 +38,7 @@ it("the previous release opens the files of a long removal", async (context) => 
   const ring = await startUpgradedRing(released, []);
   const [first, second] = ring.members;
   for (const member of ring.members) await member.logs(`uses ring format ${PREVIOUS.ringFormat}`);
-  // The last member prevents the format switch.
+  // The last member keeps the ring in a format that the release can open.
   for (const member of [first, second]) await ring.restart(member, CURRENT);
   await ask(first, "RPUSH", "list", ...ITEMS);
   expect(await ask(first, "LTRIM", "list", "-1", "-1")).toBe("OK");

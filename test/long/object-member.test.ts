@@ -6,7 +6,7 @@ import { createNode } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { freePorts } from "../system/helpers/cluster-harness.ts";
 import { CLUSTER, ProbedWorker } from "./package/probed.ts";
-import { storeAs } from "./package/stored-fixtures.ts";
+import { restoreFixture } from "./package/stored-fixtures.ts";
 
 const { secret } = CLUSTER;
 const worker = new ProbedWorker();
@@ -45,11 +45,7 @@ it("an object of 0.5.0 that has founded its own ring keeps its data, and reports
   const server = await startServer();
   const ways = ["join", "peers"];
   const objects = ways.map((way) => member(way, { ...CLUSTER, [way]: at }));
-  await storeAs("fb668d00", "founders", worker.storage, async () => {
-    await worker.start(context, "fb668d00");
-    for (const { ask } of objects) await expect.poll(() => ask("SET", "key", "old")).toBe("OK");
-    await worker.stop();
-  });
+  restoreFixture("fb668d00", "founders", worker.storage);
 
   await worker.start(context);
   for (const [index, way] of ways.entries()) {

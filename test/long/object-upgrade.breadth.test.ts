@@ -1,16 +1,15 @@
 // Durable Objects of releases before 0.2.0, which this build migrates to its storage format.
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { type ProbedObject, ProbedWorker } from "./package/probed.ts";
 import {
   EXPECTED,
   OPTIONS,
   READS,
   TYPE_READS,
-  TYPE_WRITES,
   TYPES_EXPECTED,
   useCell,
-  WRITES,
 } from "./package/released-data.ts";
+import { restoreFixture } from "./package/stored-fixtures.ts";
 
 async function hasLog(object: ProbedObject): Promise<boolean> {
   const query = "SELECT 1 FROM sqlite_master WHERE name = 'ringlet_log'";
@@ -20,23 +19,19 @@ async function hasLog(object: ProbedObject): Promise<boolean> {
 const RELEASES = ["1eb10f76", "4dfb69c"] as const;
 
 describe.each(RELEASES)("objects of %s", (release) => {
-  it("migrate completely despite interruptions, and are then refused by that release", async (context) => {
+  async function open(context: TestContext): Promise<ProbedWorker> {
     const worker = new ProbedWorker();
     onTestFinished(() => worker.close());
+    restoreFixture(release, "objects", worker.storage);
+    await worker.start(context);
+    return worker;
+  }
+
+  it("migrate completely despite interruptions", async (context) => {
+    const worker = await open(context);
     const standalone = worker.object("standalone", OPTIONS);
     const member = worker.object("member", OPTIONS);
-    const postponed = worker.object("postponed", OPTIONS);
     const hasTypes = release === "1eb10f76";
-    await worker.start(context, release);
-    for (const object of [standalone, member, postponed]) {
-      await object.run({ commands: WRITES });
-      expect(await object.send(READS)).toEqual(EXPECTED);
-    }
-    if (hasTypes) await standalone.send(TYPE_WRITES);
-    await useCell(worker, "standalone", 7);
-    await useCell(worker, "member", 8);
-
-    await worker.start(context);
     // Reads work even while the storage has no space for the migration.
     const full = await standalone.run({ fault: { kind: "full", after: 0 }, commands: READS });
     expect(full).toMatchObject({ hasFailed: true, replies: EXPECTED });
@@ -59,17 +54,15 @@ describe.each(RELEASES)("objects of %s", (release) => {
       expect(replies).toEqual([...EXPECTED, "1"]);
       expect(await hasLog(member)).toBe(true);
     }
-    expect(await useCell(worker, "member")).toBe(8);
+    expect(await useCell(worker, "member")).toBe(7);
+  });
 
-    const postponing = worker.object("postponed", { ...OPTIONS, formatUpgrade: "postpone" });
-    expect(await postponing.send([["SET", "new", "value"]])).toEqual(["OK"]);
-
-    await worker.start(context, release);
-    const refusal = hasTypes ? /later release.*nothing was changed/ : /nothing was changed/;
-    expect((await standalone.send([["GET", "new"]]))[0]).toMatch(refusal);
-    if (hasTypes) {
-      expect((await member.send([["GET", "string"]]))[0]).toMatch(refusal);
-      expect(await postponed.send([...READS, ["GET", "new"]])).toEqual([...EXPECTED, "value"]);
-    }
+  it("do not migrate while the format switch is postponed", async (context) => {
+    const worker = await open(context);
+    const object = worker.object("standalone", { ...OPTIONS, formatUpgrade: "postpone" });
+    expect(await object.send([["SET", "new", "value"]])).toEqual(["OK"]);
+    const { replies } = await object.run({ crash: true, commands: [...READS, ["GET", "new"]] });
+    expect(replies).toEqual([...EXPECTED, "value"]);
+    expect(await hasLog(object)).toBe(false);
   });
 });

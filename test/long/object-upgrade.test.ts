@@ -24,11 +24,15 @@ import {
 import { storeAs } from "./package/stored-fixtures.ts";
 
 const ADD = ["BF.ADD", "filter", "a"];
-/** The releases to which the objects are rolled back. */
-const ROLLBACKS = breadth<Release[]>([PREVIOUS.release], [PREVIOUS.release, "31ed7bd0"]);
 
 /** stored-releases.test.ts opens the same formats of every release from a directory. */
-const SAMPLE: readonly Release[] = ["4dfb69c", "b8d9a48f", "31ed7bd0", PREVIOUS.release];
+const SAMPLE: readonly Release[] = [
+  "4dfb69c",
+  "b8d9a48f",
+  "31ed7bd0",
+  "23ea5052",
+  PREVIOUS.release,
+];
 
 it.for(breadth(SAMPLE, RELEASES))(
   "objects of %s open with all their data, and accept writes",
@@ -64,7 +68,7 @@ it.for(breadth(SAMPLE, RELEASES))(
       expect(await useCell(worker, name)).toBe(7);
     }
 
-    if (ROLLBACKS.includes(release)) {
+    if (release === PREVIOUS.release) {
       const filtered = worker.object("filtered", OPTIONS);
       await filtered.run({ commands: [["JSON.SET", "json", "$", "1"], ADD] });
       await worker.start(context, release);

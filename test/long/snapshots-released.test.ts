@@ -1,33 +1,25 @@
-// A ring of release 0.6.0 writes other keys between the slices of a collection in its snapshots.
+// Native snapshots that an earlier release has written, or that the previous release imports.
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { places, startCluster } from "../system/helpers/cluster-harness.ts";
+import { run, start } from "../system/databases/nodes.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { startNode } from "../system/helpers/harness.ts";
 import { temporaryFolder } from "../system/helpers/restartable-server.ts";
 import { contentsOf } from "../system/migration/contents.ts";
-import { connect, exportFrom, HOST, runSnapshot } from "../system/migration/servers.ts";
-import { STREAM_BYTES, writeSlicedKeys } from "../system/native-snapshot/sliced-keys.ts";
-import { releasedMain } from "./package/released.ts";
-import { storeAs } from "./package/stored-fixtures.ts";
+import { connect, HOST, runSnapshot } from "../system/migration/servers.ts";
+import { writeSlicedKeys } from "../system/native-snapshot/sliced-keys.ts";
+import { PREVIOUS, releasedMain } from "./package/released.ts";
+import { restoreFixture } from "./package/stored-fixtures.ts";
 
 const PLAIN = ["--entropy-allow-plain", "yes"];
 
-it("imports whole collections from the snapshot file of a released ring", async (context) => {
+// A ring of release 0.6.0 writes other keys between the slices of a collection.
+it("imports whole collections from the snapshot file of a released ring", async () => {
   const folder = temporaryFolder();
   const path = join(folder, "ring.snapshot");
-  await storeAs("9d506c69", "snapshot", folder, async () => {
-    const main = releasedMain(context, "9d506c69");
-    const cluster = await startCluster({
-      places: places(2),
-      flags: [...PLAIN, "--entropy-listen", `${HOST}:0`, "--entropy-stream", `${STREAM_BYTES}`],
-      runOf: () => ({ main }),
-    });
-    await cluster.ready();
-    const source = connect(cluster.members[0]!.port);
-    await writeSlicedKeys(source);
-    await cluster.equal();
-    await exportFrom(source, path, ...PLAIN);
-  });
+  restoreFixture("9d506c69", "snapshot", folder);
   const reference = await createNode({ listen: `${HOST}:0` });
   onTestFinished(() => reference.close());
   const expected = connect(reference.address.port);
@@ -45,5 +37,25 @@ it("imports whole collections from the snapshot file of a released ring", async 
       `imported ${Object.keys(contents).length} records`,
     );
     expect(await contentsOf(connect(node.address.port))).toEqual(contents);
+  }
+});
+
+it("the previous release imports snapshots, which have version 6 only with a higher database", async (context) => {
+  const main = releasedMain(context, PREVIOUS.release);
+  const channel = { entropyListen: `${HOST}:0`, entropyAllowPlain: true };
+  const [source] = await start(1, { ...channel, databases: 256 });
+  const to = `${HOST}:${(await freePorts(1))[0]}`;
+  const flags = ["--entropy-listen", to, ...PLAIN, "--databases", "256"];
+  const old = await startNode({ flags, main });
+  for (const [database, version] of [
+    [9, 4],
+    [201, 6],
+  ] as const) {
+    const path = join(temporaryFolder(), "records.snapshot");
+    await run(source!.address, `select 202; get k; select ${database}; set k value`);
+    await runSnapshot("export", path, "--node", `${HOST}:${source!.address.port}`, ...PLAIN);
+    expect(readFileSync(path, "latin1")).toContain(`RINGLET${String.fromCharCode(version)}`);
+    await runSnapshot("import", path, "--to", to, ...PLAIN);
+    expect(await run(old, `select ${database}; get k`)).toEqual(["+OK", "$5 value"]);
   }
 });

@@ -1,4 +1,6 @@
 // Data directories that killed nodes of every earlier release have left, opened by this build.
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
 import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
@@ -9,7 +11,7 @@ import { freePorts } from "../system/helpers/cluster-harness.ts";
 import { senderTo } from "../system/helpers/full-node.ts";
 import { startNode } from "../system/helpers/harness.ts";
 import { newDirectory } from "../system/helpers/killed-under-load.ts";
-import { FORMATS, PREVIOUS, RELEASES, releasedMain } from "./package/released.ts";
+import { FORMATS, hasRecordsFile, PREVIOUS, RELEASES, releasedMain } from "./package/released.ts";
 import {
   EXPECTED,
   READS,
@@ -18,7 +20,7 @@ import {
   TYPES_EXPECTED,
   WRITES,
 } from "./package/released-data.ts";
-import { storeAs } from "./package/stored-fixtures.ts";
+import { recordingFlag, storeAs } from "./package/stored-fixtures.ts";
 
 /** A ring of one. */
 const MEMBER = ["--datacenter", "dc", "--rack", "r1", "--tokens", "0"];
@@ -70,7 +72,8 @@ it.for(CASES)(
     const hasTypes = mode === "ring" ? ringFormat > 1 : release !== "4dfb69c";
     const hasSearch = ringFormat > 2;
     await storeAs(release, mode, data, async () => {
-      const old = await startNode({ flags, main: releasedMain(context, release) });
+      const main = releasedMain(context, release);
+      const old = await startNode({ flags, main, nodeFlags: [recordingFlag()] });
       const send = await senderTo(old);
       for (const command of WRITES) await send([command]);
       if (hasTypes) await send(TYPE_WRITES);
@@ -98,5 +101,13 @@ it.for(CASES)(
       expect(await send([["INCR", "starts"]])).toEqual([start]);
       await node.stop("SIGKILL");
     }
+
+    // A directory keeps its kind of records file, and only its owner can read it.
+    const names = readdirSync(data);
+    expect(names.includes("ringlet.records")).toBe(
+      mode === "standalone" && hasRecordsFile(release),
+    );
+    const paths = [data, ...names.map((name) => join(data, name))];
+    expect(paths.filter((path) => (statSync(path).mode & 0o077) !== 0)).toEqual([]);
   },
 );

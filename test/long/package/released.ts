@@ -1,4 +1,4 @@
-// Earlier releases, built from the git history, for clusters whose members run two versions.
+// The earlier releases. Tests open their stored data, and run the previous one beside this build.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ const EXIT_NO_HISTORY = 3;
 
 /**
  * The releases, oldest first, and the newest formats that they support. Log version 0 means that a
- * release has no strict databases. tools/build-release.mjs can build each release.
+ * release has no strict databases.
  */
 export const FORMATS = {
   "4dfb69c": { ringFormat: 1, logVersion: 0 },
@@ -23,22 +23,19 @@ export const FORMATS = {
   "9d506c69": { ringFormat: 6, logVersion: 7 },
   "31ed7bd0": { ringFormat: 7, logVersion: 8 },
   "23ea5052": { ringFormat: 8, logVersion: 9 },
+  "51df7e8f": { ringFormat: 8, logVersion: 10 },
 } as const;
 
 export type Release = keyof typeof FORMATS;
 
-/** The release before this build (0.8.0). Only breadth tests may run an older release. */
-export const PREVIOUS = { release: "23ea5052", ...FORMATS["23ea5052"] } as const;
+/** The release before this build (0.9.0). It is the only release that tests can run. */
+export const PREVIOUS = { release: "51df7e8f", ...FORMATS["51df7e8f"] } as const;
 
 export const RELEASES = Object.keys(FORMATS) as Release[];
 
 /** Returns true if a release has Bloom filters. */
 export const hasFilters = (release: Release): boolean =>
   FORMATS[release].ringFormat >= RING_FORMAT.bloomFilters;
-
-/** Returns true if a release has MDIGEST, and verifies exports and imports. */
-export const hasDigests = (release: Release): boolean =>
-  FORMATS[release].ringFormat >= RING_FORMAT.keyDigests;
 
 /** Returns true if a release gives a new standalone directory a records file instead of LMDB. */
 export const hasRecordsFile = (release: Release): boolean =>
@@ -48,8 +45,9 @@ export const hasRecordsFile = (release: Release): boolean =>
 export const REFUSES_DIRECTORY = /(later release|has switched to ring format).*nothing was changed/;
 
 /**
- * Returns the program of a release, for `RunOptions.main`. The first call in a checkout builds it,
- * which takes about half a minute. Skips the test if the git history lacks the release.
+ * Returns the program of the previous release, for `RunOptions.main`. The first call in a checkout
+ * builds it, which takes about half a minute. Skips the test if the git history lacks the release.
+ * Throws for an older release.
  */
 export function releasedMain(context: TestContext, release: Release): string {
   const main = join(ROOT, "build", `released-${release}`, "dist/cli/main.js");

@@ -2,29 +2,63 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import { PREVIOUS, type Release } from "./released.ts";
+import type { Release } from "./released.ts";
 
 /**
- * Fills `folder` with the files that `write` stores there by running `release`. The previous release
- * always runs. For an older release the files come from a fixture, which is recorded if it is missing.
+ * The time at which a recording starts, in ms since the Unix epoch. It is long past, so a test that
+ * depends on the age of a fixture fails at once, and not on a later day.
  */
-export async function storeAs(
+export const RECORDED_AT = Date.UTC(2025, 0, 1);
+
+/** Returns the Node.js flag that sets the clock of a process back, and hides the machine's name. */
+export const recordingFlag = (behindMs = Date.now() - RECORDED_AT): string =>
+  `--import=data:text/javascript,${encodeURIComponent(`
+    import { syncBuiltinESMExports } from "node:module";
+    import os from "node:os";
+    const { now } = Date;
+    Date.now = () => now() - ${behindMs};
+    os.hostname = () => "recorder";
+    syncBuiltinESMExports();
+  `)}`;
+
+const pathOf = (release: Release, name: string) =>
+  join(import.meta.dirname, `../../fixtures/released/${release}-${name}.json`);
+
+/**
+ * Fills `folder` with the files that `write` has stored there by running `release`, and returns the
+ * result of `write`, which must be JSON. Both come from a fixture. A missing fixture is recorded,
+ * which is possible only for the previous release.
+ */
+export async function storeAs<Result>(
   release: Release,
   name: string,
   folder: string,
-  write: () => Promise<void>,
-): Promise<void> {
-  if (release === PREVIOUS.release) return await write();
-  const fixture = join(import.meta.dirname, `../../fixtures/released/${release}-${name}.json`);
-  if (existsSync(fixture)) return restore(fixture, folder);
+  write: () => Promise<Result>,
+): Promise<Result> {
+  const fixture = pathOf(release, name);
+  if (existsSync(fixture)) return restoreFixture(release, name, folder) as Result;
   if (process.env.CI !== undefined) {
     throw new Error(`${fixture} is missing: run this test outside CI to record it, and commit it`);
   }
-  await write();
-  record(folder, fixture, `The files that commit ${release} wrote, compressed with Brotli.`);
+  const result = await write();
+  const about = `The files that commit ${release} wrote, compressed with Brotli.`;
+  const files = compressedFiles(folder);
+  writeFileSync(fixture, `${JSON.stringify({ about, result, files }, undefined, 2)}\n`);
+  return result;
 }
 
-function record(folder: string, fixture: string, about: string): void {
+/** Writes the files of an existing fixture to `folder`, and returns its recorded result. */
+export function restoreFixture(release: Release, name: string, folder: string): unknown {
+  const { files, result } = JSON.parse(readFileSync(pathOf(release, name), "utf8"));
+  for (const [file, text] of Object.entries<string>(files)) {
+    const path = join(folder, file);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, brotliDecompressSync(Buffer.from(text, "base64")));
+  }
+  return result;
+}
+
+function compressedFiles(folder: string): Record<string, string> {
   const params = { [constants.BROTLI_PARAM_QUALITY]: 9 };
   const files: Record<string, string> = {};
   for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" }).sort()) {
@@ -33,14 +67,5 @@ function record(folder: string, fixture: string, about: string): void {
     if (!statSync(path).isFile() || /lock|-shm$/.test(name)) continue;
     files[name] = brotliCompressSync(readFileSync(path), { params }).toString("base64");
   }
-  writeFileSync(fixture, `${JSON.stringify({ about, files }, undefined, 2)}\n`);
-}
-
-function restore(fixture: string, folder: string): void {
-  const { files } = JSON.parse(readFileSync(fixture, "utf8")) as { files: Record<string, string> };
-  for (const [name, text] of Object.entries(files)) {
-    const path = join(folder, name);
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, brotliDecompressSync(Buffer.from(text, "base64")));
-  }
+  return files;
 }

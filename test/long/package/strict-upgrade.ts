@@ -1,4 +1,4 @@
-/** A rolling upgrade of strict databases from an earlier release, while clients run scripts. */
+/** A rolling upgrade of strict databases from the previous release, while clients run scripts. */
 import { rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
@@ -9,7 +9,7 @@ import { type ClusterMember, places, startCluster } from "../../system/helpers/c
 import { newDirectory } from "../../system/helpers/killed-under-load.ts";
 import { runInProcess } from "../../system/helpers/run-in-process.ts";
 import { until } from "../../system/helpers/until.ts";
-import { FORMATS, hasFilters, REFUSES_DIRECTORY, type Release, releasedMain } from "./released.ts";
+import { PREVIOUS, REFUSES_DIRECTORY, releasedMain } from "./released.ts";
 import { CURRENT } from "./upgraded-ring.ts";
 
 const NOTE =
@@ -50,12 +50,12 @@ class Load {
 }
 
 /**
- * Declares the test for one release. A cluster that `postpones` starts at log version 1, so it
+ * Declares the test. A cluster that `postpones` starts at log version 1, so it
  * switches even if the release supports the latest log version. It then switches after the first
  * member's upgrade, so that both releases also run the latest log version together.
  */
-export function testStrictUpgrade(release: Release, { postpones = false } = {}): void {
-  const { ringFormat, logVersion } = FORMATS[release];
+export function testStrictUpgrade({ postpones = false } = {}): void {
+  const { release, ringFormat, logVersion } = PREVIOUS;
   it(`an upgrade from ${release}${postpones ? " with a postponed switch" : ""} keeps every acknowledged script with either release as leader`, {
     timeout: 600_000,
   }, async (context) => {
@@ -117,7 +117,7 @@ export function testStrictUpgrade(release: Release, { postpones = false } = {}):
       await member.ready();
       for (const leader of [member, last]) {
         await lead(leader);
-        const command = hasFilters(release) ? ["MDIGEST", "filter"] : ["BF.ADD", "filter", "a"];
+        const command = ["MDIGEST", "filter"];
         const [reply, scripted, exists] = await member.send(
           command,
           ["EVAL", "return redis.call(unpack(ARGV))", "0", ...command],

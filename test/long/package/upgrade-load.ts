@@ -110,3 +110,38 @@ export async function expectSeed(member: ClusterMember): Promise<void> {
   const wanted = [["1", null, "3"], FAR, 2998, [null, "v2999"], 0, "value", FAR, "30"];
   expect(replies.map((reply) => decodeReply(reply))).toEqual(wanted);
 }
+
+const CHINESE = Buffer.from("我喜欢北京").toString("latin1");
+
+/** Writes the data types that seed() omits, a search index and a user. */
+export async function seedTypes(member: ClusterMember): Promise<void> {
+  const replies = await member.send(
+    ["RPUSH", "list", "a", "b"],
+    ["SADD", "set", "a"],
+    ["ZADD", "zset", "1.5", "a"],
+    ["XADD", "stream", "1-1", "field", "value"],
+    ["JSON.SET", "json", "$", '{"a":1}'],
+    ["FT.CREATE", "index", "PREFIX", "1", "doc:", "SCHEMA", "title", "TEXT"],
+    ["HSET", "doc:1", "title", "hello"],
+    ["HSET", "doc:2", "title", CHINESE],
+    ["ACL", "SETUSER", "app", "on", ">password", "~*", "+@read"],
+  );
+  expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
+}
+
+/** Checks the data of seedTypes(). */
+export async function expectTypes(member: ClusterMember): Promise<void> {
+  const replies = await member.send(
+    ["AUTH", "app", "password"],
+    ["LRANGE", "list", "0", "-1"],
+    ["SMEMBERS", "set"],
+    ["ZSCORE", "zset", "a"],
+    ["XLEN", "stream"],
+  );
+  expect(replies.map((reply) => decodeReply(reply))).toEqual(["OK", ["a", "b"], ["a"], "1.5", 1]);
+  expect(await ask(member, "JSON.GET", "json")).toBe('{"a":1}');
+  // A member rebuilds its indexes after a restart.
+  await expect
+    .poll(() => ask(member, "FT.SEARCH", "index", "hello", "NOCONTENT"))
+    .toEqual([1, "doc:1"]);
+}

@@ -1,4 +1,4 @@
-/** A ring of three members with data directories, each of which can be restarted as any release. */
+/** A ring of three members with data directories, each of which can be restarted as either release. */
 import { rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import {
@@ -15,18 +15,14 @@ export const CURRENT = join(import.meta.dirname, "../../../dist/cli/main.js");
 export interface UpgradedRing {
   readonly cluster: Cluster;
   readonly members: readonly [ClusterMember, ClusterMember, ClusterMember];
-  readonly folders: readonly string[];
-  /** Selects the program for the next start of a member. */
-  install(member: ClusterMember, main: string): void;
   /** Stops a member if it runs, starts it as `main`, and waits until the cluster is connected. */
   restart(member: ClusterMember, main: string): Promise<void>;
 }
 
-/** Starts all members as `main`. Older releases ignore the variables of `env` that they do not know. */
+/** Starts all members as `main`. */
 export async function startUpgradedRing(
   main: string,
   flags: readonly string[],
-  envOf: (index: number) => Record<string, string> = () => ({}),
 ): Promise<UpgradedRing> {
   const folders = await Promise.all([1, 2, 3].map(newDirectory));
   const programs = dirname(await newDirectory());
@@ -40,20 +36,16 @@ export async function startUpgradedRing(
     places: places(3),
     flags,
     flagsOf: (index) => ["--data", folders[index]!],
-    runOf: (index) => ({ main: link(index, main), env: envOf(index) }),
+    runOf: (index) => ({ main: link(index, main) }),
   });
   await cluster.ready();
   const members = cluster.members as UpgradedRing["members"];
-  const install = (member: ClusterMember, program: string) =>
-    void link(members.indexOf(member), program);
   return {
     cluster,
     members,
-    folders,
-    install,
     async restart(member, program) {
       if (member.runs) await member.stop();
-      install(member, program);
+      link(members.indexOf(member), program);
       await member.start();
       await cluster.ready();
     },

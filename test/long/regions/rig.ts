@@ -71,16 +71,20 @@ export async function stopRegions(): Promise<void> {
 
 export type Rig = Awaited<ReturnType<typeof startRegions>>;
 
-/** With `release`, the regions run that release until upgrade() is called. */
+/**
+ * With `release`, the regions run that release until upgrade() is called. They store their data in
+ * the subfolder "storage" of `workerFolder`.
+ */
 export async function startRegions(
   context: TestContext,
   initial: Partial<Conditions> = {},
   release?: Release,
+  workerFolder = mkdtempSync(join(folder, "worker-")),
 ) {
   const [port] = (await freePorts(1)) as [number];
   const conditions = { ...initial };
   const env = { STATE: "" };
-  const options = { script: SCRIPT, port, folder: mkdtempSync(join(folder, "worker-")) };
+  const options = { script: SCRIPT, port, folder: workerFolder };
   const script = release
     ? join(projectOf(context, release, dirname(SCRIPT)), "worker.mjs")
     : SCRIPT;

@@ -14,7 +14,6 @@ import {
   type Setup,
 } from "../../../bench/client-failover/one-url/trial.ts";
 import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
-import type { RunOptions } from "../helpers/harness.ts";
 import { requireFound } from "../helpers/programs.ts";
 import { ROOT, startHaproxy } from "./haproxy.ts";
 
@@ -30,7 +29,6 @@ export interface Load extends Pick<Setup, "pauseMs"> {
 export async function startBalancedCluster(
   context: TestContext,
   { libraries, users, pauseMs }: Load,
-  run: RunOptions = {},
 ): Promise<Setup> {
   const hasRedisPy = spawnSync("/usr/bin/python3", ["-c", "import redis"]).status === 0;
   requireFound(context, hasRedisPy || undefined, "redis-py is missing: apt install python3-redis");
@@ -45,7 +43,7 @@ export async function startBalancedCluster(
     flags: ["--strict", "all", "--requirepass", PASSWORD],
     flagsOf: (i) => ["--data", join(folder, `${i}`)],
     // A random stall would be a fault that the checker does not know of.
-    runOf: () => ({ ...run, withoutStalls: true }),
+    runOf: () => ({ withoutStalls: true }),
     proxyOf: (i, port) => relays.listen(i, port),
   });
   await cluster.ready();
@@ -64,7 +62,7 @@ export async function startBalancedCluster(
 }
 
 /** Causes a fault, and returns a line for each rule that a client saw broken. */
-export async function problemsOf(setup: Setup, fault: Fault): Promise<string[]> {
+async function problemsOf(setup: Setup, fault: Fault): Promise<string[]> {
   const results = await runTrial(setup, fault);
   return results.flatMap(({ client: { library, route }, hasRecovered, failures, violations }) => {
     const problems = violations.map(({ kind, text }) => `${kind}: ${text}`);

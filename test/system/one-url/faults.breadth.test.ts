@@ -9,10 +9,9 @@ import { expect, it, onTestFinished } from "vitest";
 import { LIBRARIES } from "../../../bench/client-failover/one-url/connections.ts";
 import { FAULTS } from "../../../bench/client-failover/one-url/trial.ts";
 import { BULLMQ } from "../../../bench/client-failover/settings.ts";
-import { releasedMain } from "../../long/package/released.ts";
 import { requirePackages } from "../helpers/programs.ts";
 import { until } from "../helpers/until.ts";
-import { expectNoProblems, problemsOf, startBalancedCluster } from "./balanced-cluster.ts";
+import { expectNoProblems, startBalancedCluster } from "./balanced-cluster.ts";
 
 const LOAD = { libraries: LIBRARIES, users: 3, pauseMs: 100 };
 
@@ -28,17 +27,6 @@ it.for(FAULTS)(
     );
   },
 );
-
-it("negative control: a member of 0.7.0 that thaws undoes writes and loses jobs", async (context) => {
-  requirePackages(context, "redis-libraries");
-  const setup = await startBalancedCluster(context, LOAD, {
-    main: releasedMain(context, "31ed7bd0"),
-  });
-  const fault = { kind: "freeze", of: "leader", isBetweenCalls: true } as const;
-  const problems = (await problemsOf(setup, fault)).join("\n");
-  expect(problems).toContain("through HAProxy: undone write");
-  expect(problems).toContain("through HAProxy: lost job");
-});
 
 it("a subscriber and a blocked client stay connected through a long silence", async (context) => {
   const { url } = await startBalancedCluster(context, LOAD);
