@@ -59,14 +59,16 @@ export async function bucketBench(
     ],
     goals: rows.map(([goal]) => goal),
     notes: [
-      `The data is keys of ${KEY_BYTES} bytes with JSON values of ${VALUE_BYTES} bytes, half of which are random hexadecimal digits. A start lasts from the launch of the process to its first reply. The home loads the snapshot and the log that the fill has left, and Valkey loads an RDB file. The home then takes a snapshot, while one client writes every ${WRITE_PAUSE_MS} ms. A pause is the round trip of a PING, minus the time in which the server or the probe had no core. The probe misses the snapshot's first second. Extra memory is the growth of the resident size since the first reply.`,
+      `The home has --bucket-sync everysec. The data is keys of ${KEY_BYTES} bytes with JSON values of ${VALUE_BYTES} bytes, half of which are random hexadecimal digits. A start lasts from the launch of the process to its first reply. The home loads the snapshot and the log that the fill has left, and Valkey loads an RDB file. The home then takes a snapshot, while one client writes every ${WRITE_PAUSE_MS} ms. A pause is the round trip of a PING, minus the time in which the server or the probe had no core. The probe misses the snapshot's first second. Extra memory is the growth of the resident size since the first reply.`,
     ],
   };
 }
 
 function startHome(processes: Processes, store: BucketStore, prefix: string, nodeOptions = "") {
   const env = { ...store.variables, NODE_OPTIONS: nodeOptions };
-  return startRinglet(processes, "Ringlet", ["--bucket", store.urlOf(prefix)], undefined, env);
+  // With uploads before each reply, these loads would measure only the store's latency.
+  const flags = ["--bucket", store.urlOf(prefix), "--bucket-sync", "everysec"];
+  return startRinglet(processes, "Ringlet", flags, undefined, env);
 }
 
 async function setRows(processes: Processes, store: BucketStore, repetitions: number) {

@@ -72,7 +72,7 @@ ringlet: # the pool name, which can be any word
   # data: "" # the data directory; without it, data is kept only in memory
   # fsync: everysec # always, everysec, no
   # bucket: "" # s3://name/prefix or file:///path: a backup of data, or without data its home
-  # bucket_sync: everysec # when a home uploads: everysec, always
+  # bucket_sync: always # when a home uploads: always, everysec
   # bucket_retention_days: 7 # without it, the bucket keeps its stored retention
   # bucket_takeover: no # yes: ask a running process to hand its home over
   # rdb_interval: 0 # seconds between saves of the RDB file, or 0 for no schedule

@@ -72,10 +72,14 @@ export function logProperties(
     else log.warn(`${change}, as set by ${RETENTION_OPTION}. Older history is deleted.`);
   }
   if (before?.isSynchronous && properties.isSynchronous === false) log.warn(WEAKER_SYNC);
+  if (before?.isSynchronous === false && properties.isSynchronous) log.info(STRONGER_SYNC);
 }
 
+const STRONGER_SYNC =
+  "The home was last written with bucketSync everysec, but this process uses always. Writes now wait for an upload, and a busy home sends more requests to the store. To keep the earlier behaviour, in which a crash can lose the last writes, set bucketSync (--bucket-sync) to everysec.";
+
 export const WEAKER_SYNC =
-  "The home was last written with bucketSync always, but this process uses everysec. While it is the writer, a crash can lose acknowledged writes. Unless that is intended, set bucketSync (--bucket-sync) to always.";
+  "The home was last written with bucketSync always, but this process uses everysec. While it is the writer, a crash can lose acknowledged writes. Unless that is intended, remove bucketSync (--bucket-sync).";
 
 export const retentionText = ({ retentionMs }: Properties): string =>
   retentionMs === DAY_MS ? "1 day" : `${retentionMs / DAY_MS} days`;

@@ -1,7 +1,7 @@
 // Buckets that earlier releases have written, and a rollback of buckets to the previous release.
 import { existsSync, readdirSync } from "node:fs";
 import { expect, it, type TestContext } from "vitest";
-import { healthOf, KEY, Site, TEXT } from "../system/bucket/nodes.ts";
+import { FREE, healthOf, KEY, SECRET, Site, TEXT } from "../system/bucket/nodes.ts";
 import { runRinglet } from "../system/helpers/harness.ts";
 import { runInProcess } from "../system/helpers/run-in-process.ts";
 import { until } from "../system/helpers/until.ts";
@@ -181,3 +181,24 @@ it.concurrent.for(ROLES)(
     await bucket.expectVerified(released);
   },
 );
+
+it("an owner of the previous release uploads before its replies once a standby has the default", async (context) => {
+  const site = new Site(context);
+  const run = {
+    main: releasedMain(context, PREVIOUS.release),
+    env: { RINGLET_CLUSTER_SECRET: SECRET },
+  };
+  const owner = site.serve(["--dyn-listen", FREE, "--bucket-sync", "everysec"], run);
+  const client = await owner.client();
+  const standby = await site.instance();
+  await standby.ready();
+  for (let count = 1; count <= 5; count++) {
+    expect(await client.incr("count")).toBe(count);
+    expect(await client.info("persistence")).toMatch(
+      /bucket_sync:always\r.*bucket_pending_bytes:0\r/s,
+    );
+  }
+  owner.process.kill("SIGTERM");
+  await owner.ended;
+  expect(await standby.get("count", TEXT)).toBe("5");
+});

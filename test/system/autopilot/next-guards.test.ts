@@ -69,7 +69,7 @@ const withBucket = () =>
   ({ listen: false, logLevel: "error", bucket: pathToFileURL(newFolder()).href }) as const;
 
 it("with NEXT_MANUAL_SIG_HANDLE, a standalone home stores the write of an open request", async () => {
-  const options = withBucket();
+  const options = { ...withBucket(), bucketSync: "everysec" } as const;
   const code = `const node = await createNode(options); ${STOPPED_REQUEST}`;
   expect(await run(code, options, MANUAL)).toMatchObject({ stdout: "1\n", stderr: "" });
   const next = await built.createNode(options);

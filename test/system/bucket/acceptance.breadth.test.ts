@@ -61,13 +61,16 @@ async function startMember(platform: Platform, index: number): Promise<void> {
   client.close();
 }
 
+/** The safe mode is the default. */
+const SYNC_FLAGS = { always: [], everysec: ["--bucket-sync", "everysec"] };
+
 const home = (mode: "everysec" | "always"): Deployment => ({
   name: `a home (${mode})`,
   isSynchronous: mode === "always",
   isBackup: false,
   instances: 1,
   flags: ({ startsFirst }) => [
-    ...["--bucket-sync", mode],
+    ...SYNC_FLAGS[mode],
     ...(startsFirst ? ["--bucket-takeover", "yes"] : []),
   ],
   rollouts: [startFirst, overlap],
@@ -79,7 +82,7 @@ const instances = (mode: "everysec" | "always"): Deployment => ({
   isSynchronous: mode === "always",
   isBackup: false,
   instances: 2,
-  flags: () => ["--bucket-sync", mode, "--dyn-listen", FREE],
+  flags: () => [...SYNC_FLAGS[mode], "--dyn-listen", FREE],
   variables: { RINGLET_CLUSTER_SECRET: SECRET },
   rollouts: [startFirst, stopFirst],
 });

@@ -3,7 +3,7 @@ import process from "node:process";
 import { createNode } from "../../../dist/lib/node.js";
 
 const [bucket, ending] = process.argv.slice(2);
-const node = await createNode({ listen: false, bucket });
+const node = await createNode({ listen: false, bucket, bucketSync: "everysec" });
 // The next upload is then a second away.
 await node.set("first", "write");
 await node.execute(["WAITAOF", 1, 0, 0]);

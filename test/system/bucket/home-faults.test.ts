@@ -13,19 +13,50 @@ import { freePorts } from "../helpers/cluster-harness.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 import { FaultyProxy } from "./faulty-proxy.ts";
-import { FREE, healthOf, Site, statsOf, statusAt, TEXT } from "./nodes.ts";
+import { FREE, healthOf, PACKAGE, SECRET, Site, statsOf, statusAt, TEXT } from "./nodes.ts";
 import { CREDENTIALS, ENVIRONMENT, sharedS3Server } from "./s3-servers.ts";
 
 const serverOf = sharedS3Server("minio");
-const ALWAYS = ["--bucket-sync", "always"];
+const EVERYSEC = ["--bucket-sync", "everysec"];
 const main = fileURLToPath(new URL("application.mjs", import.meta.url));
 
 describe.concurrent("a home", () => {
+  it.for(["ringlet serve", "ringlet serve with a secret", "createNode", "joinCluster"])(
+    "loses no acknowledged write in a crash with the defaults of %s",
+    async (way, context) => {
+      const site = new Site(context);
+      const isShared = /secret|joinCluster/.test(way);
+      const options = {
+        bucket: site.url,
+        listen: FREE,
+        ...(isShared && { secret: SECRET, dynListen: FREE }),
+      };
+      const program = `const node = await (await import("${PACKAGE}")).${way}(${JSON.stringify(options)});
+        await node.ready();
+        console.log("ready on", node.url);`;
+      const env = isShared ? { RINGLET_CLUSTER_SECRET: SECRET } : {};
+      const writer = way.startsWith("ringlet")
+        ? site.serve(isShared ? ["--dyn-listen", FREE] : [], { env })
+        : site.spawn([program], { nodeFlags: ["--input-type=module"], main: "--eval" });
+      const client = site.client(Number((await writer.find(/ready on \S+:(\d+)/))[1]));
+      const jobs = Array.from({ length: 20 }, (_, index) => `job ${index}`);
+      for (const job of jobs) await client.rpush("jobs", job);
+      writer.process.kill("SIGKILL");
+      const successor = await (isShared ? site.instance() : site.node());
+      context.expect(await successor.execute(["LRANGE", "jobs", 0, -1], TEXT)).toEqual(jobs);
+    },
+  );
+
   it("is handed to a new deployment, and taken back when that crashes", async (context) => {
     const { expect } = context;
     const site = new Site(context);
     const address = `127.0.0.1:${await freePorts(1)}`;
-    const old = await site.node({ listen: address, statsListen: FREE, webListen: FREE });
+    const old = await site.node({
+      bucketSync: "everysec",
+      listen: address,
+      statsListen: FREE,
+      webListen: FREE,
+    });
     const adapter = site.keep(new Redis({ ...ioredisOptions(old), maxRetriesPerRequest: null }));
     const news = old.subscribe("news");
     await news.ready;
@@ -37,7 +68,7 @@ describe.concurrent("a home", () => {
 
     // The new process needs the old one's port.
     const listen = ["--listen", address];
-    const next = site.serve([...listen, ...ALWAYS, "--bucket-takeover", "yes"]);
+    const next = site.serve([...listen, "--bucket-takeover", "yes"]);
     const client = await next.client();
     expect(await writing).toMatch(/^(CLOSED|NOT_READY)$/);
     expect(await client.incr("visits")).toBe(acknowledged + 1);
@@ -143,7 +174,7 @@ describe.concurrent("a home", () => {
   it("reports a stop without the last writes", async (context) => {
     const { expect } = context;
     const site = new Site(context);
-    const server = site.serve(["--leave-timeout-ms", "300"]);
+    const server = site.serve([...EVERYSEC, "--leave-timeout-ms", "300"]);
     const client = await server.client();
     site.cutOff();
     await client.set("key", "value");
@@ -154,7 +185,7 @@ describe.concurrent("a home", () => {
     });
 
     const other = new Site(context);
-    const node = await other.node({ leaveTimeoutMs: 300 });
+    const node = await other.node({ bucketSync: "everysec", leaveTimeoutMs: 300 });
     other.cutOff();
     await node.set("key", "value");
     await expect(node.close()).rejects.toMatchObject({ code: "BUCKET_UNSAVED" });
@@ -180,7 +211,8 @@ describe.concurrent("a home", () => {
         /^Ringlet: .* is the home of the data.*\n.* 7 days.*\n.* new home.*\n$/,
       );
       const lines: string[] = [];
-      expect(await (await site.node({}, lines)).get("last", TEXT)).toBe("write");
+      const next = await site.node({ bucketSync: "everysec" }, lines);
+      expect(await next.get("last", TEXT)).toBe("write");
       expect(lines).toEqual([
         expect.stringContaining("is the home"),
         expect.stringMatching(/^Loaded/),
@@ -204,7 +236,7 @@ describe.concurrent("a home", () => {
     };
     const refusing = async () => {
       const proxy = await FaultyProxy.start(context, server);
-      const { first } = await serve([], proxy);
+      const { first } = await serve(EVERYSEC, proxy);
       const client = await first.client();
       proxy.choose = (method) => (method === "PUT" ? "fail" : undefined);
       await client.set("key", "value");
@@ -224,7 +256,7 @@ describe.concurrent("a home", () => {
     };
     const crashing = async () => {
       const proxy = await FaultyProxy.start(context, server);
-      const { bucket, first } = await serve(ALWAYS, proxy);
+      const { bucket, first } = await serve([], proxy);
       const client = await first.client();
       proxy.maxDelayMs = 100;
       proxy.faults = { delay: 0.1, dropRequest: 0.05, dropReply: 0.1, fail: 0.05, failAfter: 0.1 };

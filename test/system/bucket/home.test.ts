@@ -1,5 +1,6 @@
 // A standalone node whose home is a directory. Nothing here waits for a lease to expire.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { readObjectOptions } from "../../../src/runtime/workers/object-options.ts";
 import { runRinglet } from "../helpers/harness.ts";
@@ -10,7 +11,7 @@ const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() retur
 it("continues with all data after close(), and never reveals its key", async (context) => {
   const site = new Site(context);
   const lines: string[] = [];
-  const first = await site.node({ bucketKey: KEY }, lines);
+  const first = await site.node({ bucketKey: KEY, bucketSync: "everysec" }, lines);
   expect(lines).toEqual([
     expect.stringContaining(`${site.url} is the home of the data`),
     expect.stringContaining("default of 7 days"),
@@ -45,6 +46,28 @@ it("continues with all data after close(), and never reveals its key", async (co
   expect(await second.execute(["INFO", "memory"], TEXT)).toContain("policy:allkeys-lru");
 });
 
+it.for<[string, object, string]>([
+  ["a home", {}, "always"],
+  ["a strict home", { strict: "all" }, "always"],
+  ["a backup", { data: "data" }, "everysec"],
+])("reports the default mode of %s, and follows it", async ([, options, mode], context) => {
+  const site = new Site(context);
+  const node = await site.node({
+    ...options,
+    ...("data" in options && { data: site.path("data") }),
+  });
+  await expect.poll(() => healthOf(node)).toMatch(/^Healthy/);
+  const config = await node.execute<Map<string, string>>(["CONFIG", "GET", "bucket-sync"], TEXT);
+  expect(config.get("bucket-sync")).toBe(mode);
+  expect(await node.execute(["INFO", "persistence"], TEXT)).toContain(`bucket_sync:${mode}\r`);
+  const reconnect = site.cutOff();
+  const written = node.set("key", "value");
+  if (mode === "everysec") await written;
+  else expect(await Promise.race([written, sleep(100, "held")])).toBe("held");
+  reconnect();
+  await written;
+});
+
 it("waits for a live writer, names it, and can be cancelled", async (context) => {
   const site = new Site(context);
   const production = await site.node();
@@ -62,7 +85,7 @@ it("waits for a live writer, names it, and can be cancelled", async (context) =>
 
 it("is stopped by SHUTDOWN without losing a write", async (context) => {
   const site = new Site(context);
-  const server = site.serve();
+  const server = site.serve(["--bucket-sync", "everysec"]);
   const client = await server.client();
   await client.set("key", "value");
   await client.shutdown("SAVE").catch(() => {});
@@ -103,7 +126,7 @@ it.for<[object, string | RegExp]>([
   [{ bucket: "s3://id:hidden@name/prefix" }, /^(?!.*hidden).*must not contain credentials/],
   [{ data: "data", bucketSync: "always" }, /^bucketSync: .* only its backup/],
   [{ dir: ".", bucketTakeover: true }, /^bucketTakeover: .* only its backup/],
-  [{ strict: "all" }, /^strict: .*bucketSync/],
+  [{ strict: "all", bucketSync: "everysec" }, /^strict: .*bucketSync/],
   [{ strict: "1", data: "data" }, /^bucket: a node with some strict databases/],
   [{ tokens: "0" }, /^bucket: a ring cannot/],
   [{ tokens: "0", strict: "all", strictShards: true }, /^bucket: with strict shards/],
@@ -119,7 +142,7 @@ it.for<[object, RegExp]>([
   [{ secret: undefined }, /^secret: instances that share a bucket need a secret/],
   [{ bootstrap: false }, /^bootstrap: .* exactly one owner/],
   [{ replicas: 1 }, /^replicas: .* exactly one owner/],
-  [{ strict: "all" }, /^strict: .*bucketSync/],
+  [{ strict: "all", bucketSync: "everysec" }, /^strict: .*bucketSync/],
   [{ data: "data" }, /^data: .* only in the bucket/],
   [{ dir: "." }, /^dir: .* only in the bucket/],
   [{ bucket: undefined, bucketSync: "always" }, /^bucket: another bucket option is set/],

@@ -6,7 +6,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { joinCluster } from "../../../dist/lib/node.js";
 
 const [bucket, secret, shutdown] = process.argv.slice(2);
-const node = await joinCluster({ bucket, secret });
+// In this mode, only an orderly stop stores the last writes.
+const node = await joinCluster({ bucket, secret, bucketSync: "everysec" });
 let isStopping = false;
 let counting;
 if (shutdown !== "none") {

@@ -13,6 +13,7 @@ import { FREE, healthOf, SECRET, Site, statsOf, statusAt, TEXT } from "./nodes.t
 
 const main = fileURLToPath(new URL("instance-application.mjs", import.meta.url));
 const env = { RINGLET_CLUSTER_SECRET: SECRET };
+const EVERYSEC = { bucketSync: "everysec" } as const;
 const OTHER_SECRET = "the secret of somebody else";
 
 const serve = (site: Site, flags: string[] = []) =>
@@ -111,9 +112,9 @@ describe.concurrent("instances with a home", () => {
   it("replace a killed owner, which a synchronous standby had made synchronous", async (context) => {
     const { expect } = context;
     const site = new Site(context);
-    const owner = serve(site);
+    const owner = serve(site, ["--bucket-sync", "everysec"]);
     await owner.port();
-    const standby = await ready(site, { bucketSync: "always", strict: "all", statsListen: FREE });
+    const standby = await ready(site, { strict: "all", statsListen: FREE });
     expect(await standby.execute(["INFO", "persistence"], TEXT)).toContain("bucket_sync:always");
     for (let i = 0; i < 10; i++) await standby.execute(["INCR", "count"]);
     owner.process.kill("SIGKILL");
@@ -255,7 +256,7 @@ describe.concurrent("instances with a home", () => {
 
   it("take over from a standalone node with bucketTakeover", async (context) => {
     const site = new Site(context);
-    await (await site.node()).set("key", "value");
+    await (await site.node(EVERYSEC)).set("key", "value");
     const instance = await site.instance({ bucketTakeover: true });
     context.expect(await instance.get("key", TEXT)).toBe("value");
   });
@@ -263,7 +264,7 @@ describe.concurrent("instances with a home", () => {
   it("report a failing bucket, recover, and report a stop without it", async (context) => {
     const { expect } = context;
     const site = new Site(context);
-    const ports = { listen: FREE, statsListen: FREE, requirepass: "password" };
+    const ports = { ...EVERYSEC, listen: FREE, statsListen: FREE, requirepass: "password" };
     const owner = await ready(site, ports);
     const standby = await ready(site, ports);
     // With a change from the start still pending, the owner would be ready before it accepts writes.

@@ -35,7 +35,7 @@ const sendTo = ({ entropyAddress }) => [
 
 it("acknowledges a snapshot only when the home has stored it", async (context) => {
   const site = new Site(context);
-  const home = await site.node({ ...CHANNEL, leaveTimeoutMs: 100 });
+  const home = await site.node({ ...CHANNEL, bucketSync: "everysec", leaveTimeoutMs: 100 });
   const sender = await site.node({ ...CHANNEL, bucket: "" });
   // The next upload is then a second away.
   await home.set("first", "write");
@@ -72,7 +72,7 @@ it("refuses REPLICAOF in a home, which follows Redis with ringlet migrate", asyn
   const redis = await startSource(context, "redis-server");
   const source = site.client(redis.port);
   await source.set("early", "value");
-  const home = await site.node({ listen: FREE });
+  const home = await site.node({ listen: FREE, bucketSync: "everysec" });
   await expect(home.execute(["REPLICAOF", "127.0.0.1", redis.port])).rejects.toThrow(
     /home is a bucket cannot be a replica.*ringlet migrate/,
   );

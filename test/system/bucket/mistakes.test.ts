@@ -10,7 +10,7 @@ const untilHealth = (node: Node, pattern: RegExp) =>
   until(async () => pattern.test(await healthOf(node)));
 
 describe.concurrent("a start", () => {
-  it("logs the loaded keys, a changed retention and a weaker bucketSync", async (context) => {
+  it("logs the loaded keys, a changed retention and a changed bucketSync", async (context) => {
     const { expect } = context;
     const site = new Site(context);
     const logOf = async (options: CreateNodeOptions) => {
@@ -20,20 +20,21 @@ describe.concurrent("a start", () => {
       await node.close();
       return lines.join("\n");
     };
-    const first = await logOf({ bucketRetentionDays: 90, bucketSync: "always" });
+    const first = await logOf({ bucketRetentionDays: 90 });
     expect(first).toContain("Created a new home");
-    const forgetful = await logOf({});
+    const forgetful = await logOf({ bucketSync: "everysec" });
     expect(forgetful).toMatch(/last written with bucketSync always.*Loaded 2 keys/s);
     expect(forgetful).not.toMatch(/retention|Created/);
     const shorter = await logOf({ bucketRetentionDays: 7 });
     expect(shorter).toContain("retention changes from 90 days to 7 days");
-    expect(shorter).not.toContain("bucketSync");
+    expect(shorter).toMatch(/last written with bucketSync everysec.*more requests/);
+    expect(first + (await logOf({}))).not.toContain("bucketSync");
   });
 
   it("as a standby warns of a weaker bucketSync than the owner's", async (context) => {
     const [site, lines] = [new Site(context), [] as string[]];
-    await (await site.instance({ bucketSync: "always" })).ready();
-    await (await site.instance({}, lines)).ready();
+    await (await site.instance()).ready();
+    await (await site.instance({ bucketSync: "everysec" }, lines)).ready();
     await until(() => lines.join().includes("last written with bucketSync always"));
   });
 

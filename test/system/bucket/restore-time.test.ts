@@ -31,11 +31,11 @@ it("refuses a time that is dated late, unless older data is allowed", async () =
 it("notices a write before synchronous work", async (context) => {
   const site = new Site(context);
   const modes = {
-    home: {},
+    home: { bucketSync: "everysec" },
     backup: { data: site.path("data") },
     strict: { data: site.path("strict data"), strict: "all" },
-    idle: {},
-  };
+    idle: { bucketSync: "everysec" },
+  } as const;
   const nodes = await Promise.all(
     Object.entries(modes).map(([name, more]) => site.node({ ...more, bucket: site.urlOf(name) })),
   );

@@ -51,6 +51,7 @@ const RUNTIMES: Record<string, (context: TestContext, site: Site) => RunOptions>
 const STORES: Record<string, (site: Site) => object> = {
   "a directory": (site) => ({ data: site.path("data"), fsync: "no" }),
   "a home": (site) => ({ bucket: site.url }),
+  "a home with everysec": (site) => ({ bucket: site.url, bucketSync: "everysec" }),
   ...breadth(
     {},
     {
@@ -155,7 +156,7 @@ const LAST_WRITES = `
 describe.concurrent("a failed last write", () => {
   it.for([
     ["a directory", "data", "may lack the last writes"],
-    ["a home", "my bucket", "may lack its last writes"],
+    ["a home with everysec", "my bucket", "may lack its last writes"],
   ])("to %s gives the exit code 1", async ([store, folder, message], context) => {
     const site = new Site(context);
     const program = `import { renameSync } from "node:fs";
@@ -177,7 +178,9 @@ describe.concurrent("a failed last write", () => {
       await sleep(500);
       await node.set("key", "value");
       await sleep(1500);`;
-    const app = start(site, { bucket, leaveTimeoutMs: 300 }, program, { env: ENVIRONMENT });
+    const app = start(site, { bucket, bucketSync: "everysec", leaveTimeoutMs: 300 }, program, {
+      env: ENVIRONMENT,
+    });
     await app.find(/started/);
     proxy.faults = { blackhole: 1 };
     const { code, stderr } = await outcomeOf(app);

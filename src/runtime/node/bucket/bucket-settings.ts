@@ -1,6 +1,6 @@
 // Checks the bucket settings against each other and against the node's mode, without I/O.
 import { SettingError } from "../../../base/settings/setting-error.ts";
-import type { SettingValues } from "../../../base/settings/setting-table.ts";
+import { SETTINGS, type SettingValues } from "../../../base/settings/setting-table.ts";
 import type { BucketUse } from "../../../bucket/status.ts";
 import { DATABASES } from "../../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../../store/strict-setting.ts";
@@ -49,7 +49,10 @@ export function readBucketSettings(
   const strictCount = strictDatabasesIn(strictDatabases).size;
   const isStrict = role === "backup" && strictCount === DATABASES;
   if (isMember && !isStrict) throw refuse(NOT_FOR_RINGS);
-  const isSynchronous = given.bucketSync === "always";
+  // The default applies only to homes, because a backup never delays a reply.
+  const bucketSync =
+    given.bucketSync ?? (role === "home" ? SETTINGS.bucketSync.default : "everysec");
+  const isSynchronous = bucketSync === "always";
   const wantsHandover = given.bucketTakeover === true;
   if (role === "backup" && strictCount > 0 && !isStrict) {
     throw refuse(
@@ -68,7 +71,7 @@ export function readBucketSettings(
   if (role === "home" && strictCount > 0 && !isSynchronous) {
     throw new SettingError(
       "strict",
-      "a home can lose the last writes in a crash, which strict databases must not: also set bucketSync (--bucket-sync) to always, or remove strict",
+      "with bucketSync (--bucket-sync) set to everysec, a home can lose the last writes in a crash, which strict databases must not: remove one of the two options",
     );
   }
   const { url } = parseBucketUrl(given.bucket);
@@ -91,6 +94,7 @@ export function readBucketSettings(
       ...(isStrict && { strictDatabases }),
       ...(isMember && leaveTimeoutMs !== undefined && { leaveTimeoutMs }),
       bucket: url,
+      bucketSync,
     },
   };
 }
