@@ -43,7 +43,7 @@ it("leaves out a frozen member, which catches up when it thaws", async () => {
   expect(countNamed(await here!("CLIENT LIST"), "worker")).toBe(3);
 });
 
-it("reaches the clients and settings of a member of the previous release", async (context) => {
+it("reaches the clients of a member of the previous release, and names it for a setting", async (context) => {
   const main = releasedMain(context, PREVIOUS.release);
   const cluster = await startInProcess({
     places: places(3),
@@ -54,14 +54,19 @@ it("reaches the clients and settings of a member of the previous release", async
   });
   await cluster.ready();
   const all = cluster.members as Three;
-  const [older, newer] = all;
+  const [older, newer, other] = all;
   const [old, here] = await onAll(all, (member) => open(member, "worker"));
   await expect.poll(async () => countNamed(await here!("CLIENT LIST"), "worker")).toBe(3);
   expect(await infoField(newer, "members_not_listed")).toBeUndefined();
   expect(await here!(`CLIENT TRACKING ON REDIRECT ${old!.id}`)).toBe("OK");
   expect(await here!(`CLIENT KILL ID ${old!.id}`)).toBe(1);
-  expect(await here!("CONFIG SET maxmemory 50000000")).toBe("OK");
-  expect(await onAll(all, (one) => settingOf(one, "maxmemory"))).toEqual(all.map(() => "50000000"));
+  expect(await here!("CONFIG SET maxmemory 50000000")).toEqual(errorWith(addressOf(older)));
+  expect(await onAll(all, (one) => settingOf(one, "maxmemory"))).toEqual([
+    "0",
+    "50000000",
+    "50000000",
+  ]);
+  expect(await statusOf(other)).toContain(`one-server: no on ${addressOf(older)};`);
   await expect.poll(() => statusOf(older)).toContain("Healthy");
 });
 
