@@ -17,6 +17,7 @@ export interface CallsResult {
 const { joinCluster } = await load<typeof import("../dist/runtime/node/exports.js")>("lib/node.js");
 const [dynListen, ...discover] = process.argv.slice(2);
 const node = await joinCluster({
+  data: false,
   discover,
   dynListen: dynListen!,
   secret: "the secret of the benchmark",

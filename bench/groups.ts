@@ -280,7 +280,7 @@ class Voters {
     const ports = [await freePort(), await freePort(), await freePort()];
     const seeds = ports.map((port, rack) => `127.0.0.1:${port}:r${rack}:dc1:0`);
     const own = await createNode({
-      ...(folder === undefined ? {} : { dataFolder: join(folder, "0") }),
+      data: folder !== undefined && join(folder, "0"),
       listen: { host: "127.0.0.1", port: 0 },
       cluster: {
         name: "bench",

@@ -39,6 +39,7 @@ async function startNode(): Promise<(keys: number) => Promise<void>> {
   const node =
     mode === "owner"
       ? await joinCluster({
+          data: false,
           ...common,
           discover: peers,
           secret: "only for this benchmark",
@@ -46,6 +47,7 @@ async function startNode(): Promise<(keys: number) => Promise<void>> {
           strict: "all",
         })
       : await createNode({
+          data: false,
           ...common,
           listen: `${HOST}:0`,
           peers,

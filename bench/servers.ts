@@ -149,6 +149,8 @@ function spawnRinglet(
       ...["--listen", `127.0.0.1:${port}`],
       ...["--stats-listen", `127.0.0.1:${statsPort}`],
       ...["--log-level", "warn"],
+      // The default data directory would be in the checkout.
+      ...(flags.some((flag) => /^--(dir|save)$/.test(flag)) ? [] : ["--save", ""]),
       ...flags,
     ],
     { env, stdio: ["ignore", "ignore", "inherit"] },

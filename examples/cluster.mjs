@@ -12,6 +12,7 @@ try {
   for (const [i, rack] of racks.entries()) {
     nodes.push(
       await createNode({
+        data: false,
         listen: { host, port: 0 }, // for Redis clients; node.address has the chosen port
         cluster: { rack, tokens: "0", listen: { host, port: port + i }, seeds },
         readConsistency: "dc_quorum",

@@ -7,6 +7,7 @@ const host = "127.0.0.1";
 const [port, rack, seeds, visitors] = Deno.args;
 
 const node = await createNode({
+  data: false,
   listen: { host, port: 0 }, // for Redis clients; node.address has the chosen port
   cluster: { rack, tokens: "0", listen: { host, port: Number(port) }, seeds: seeds.split(",") },
   readConsistency: "dc_quorum",

@@ -96,7 +96,9 @@ const schedulers = [];
 try {
   for (const [i, rack] of racks.entries()) {
     const cluster = { rack, tokens: "0", listen: { host, port: port + i }, seeds };
-    schedulers.push(new Scheduler(await createNode({ listen: { host, port: 0 }, cluster }), rack));
+    schedulers.push(
+      new Scheduler(await createNode({ data: false, listen: { host, port: 0 }, cluster }), rack),
+    );
   }
   // Jobs go only to members that are up, so wait until all three can take their share.
   const seesAll = ({ node }) => node.members().every(({ state }) => state === "up");

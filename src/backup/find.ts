@@ -15,6 +15,8 @@ interface DataSet {
   readonly modifiedAt: number;
   /** The total size of the files. */
   readonly bytes: number;
+  /** The paths of all files. */
+  readonly parts: readonly string[];
 }
 
 export interface FoundFiles extends DataSet {
@@ -120,13 +122,14 @@ export function findAppendOnly(dir: string, files: RedisFiles): DataSet | undefi
     path: parts.includes(manifest) ? manifest : parts[0]!,
     modifiedAt: Math.max(...parts.map((part) => statSync(part).mtimeMs)),
     bytes: parts.reduce((sum, part) => sum + statSync(part).size, 0),
+    parts,
   };
 }
 
 function fileAt(path: string): DataSet | undefined {
   if (!exists(path)) return undefined;
   const { mtimeMs, size } = statSync(path);
-  return { path, modifiedAt: mtimeMs, bytes: size };
+  return { path, modifiedAt: mtimeMs, bytes: size, parts: [path] };
 }
 
 /** Unlike existsSync(), this counts a dangling link, and throws if access is denied. */

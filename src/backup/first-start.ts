@@ -12,6 +12,7 @@ import { isPresent } from "../runtime/node/files/file-errors.ts";
 import { localWord } from "../runtime/node/local-shell.ts";
 import type { RedisFiles } from "../runtime/node/redis-files-option.ts";
 import { type FoundFiles, findRedisFiles, findSimilarNames, namesOf } from "./find.ts";
+import { KnownFiles, lastUseOf, type Survey } from "./known-files.ts";
 import { isNewerThan, SaveRecord } from "./save/file-identity.ts";
 import { serveSaves } from "./save/saves.ts";
 
@@ -31,6 +32,8 @@ export class FirstStart {
   readonly #record: ImportRecord | undefined;
   /** True if no node has used the data directory yet, or if there is no persistence. */
   readonly #isNew: boolean;
+  /** When the data directory was last changed before this start. */
+  readonly #usedAt: number;
   /** Set once the import is complete. Returns true if a client has connected since then. */
   #hasServed: (() => boolean) | undefined;
 
@@ -44,6 +47,7 @@ export class FirstStart {
     const { folder, isMember, hasBackend } = node;
     this.#record = folder === "" ? undefined : new ImportRecord(folder);
     this.#isNew = node.isNew ?? (folder === "" || !isPresent(join(folder, LMDB_FILE)));
+    this.#usedAt = lastUseOf(folder);
     this.#refuseOtherServer();
     if (!isMember || hasBackend || !this.#isNew) return;
     const found = findRedisFiles(files);
@@ -61,14 +65,17 @@ export class FirstStart {
   async load(served: ServedNode): Promise<void> {
     const { folder, isMember, hasBackend, log } = this.#node;
     const record = this.#record;
+    const survey = this.#survey();
     if (isMember || hasBackend || record?.isDone) {
-      this.#reportSkipped();
+      this.#refuseChanged(survey);
+      this.#reportSkipped(survey?.isKnown === true);
       return;
     }
     if (record === undefined) this.#warnOfUnusedFolder();
     const found = findRedisFiles(this.#files);
     if (found === undefined) {
       if (this.#isNew) this.#warnOfOtherNames();
+      survey?.accept();
       if (!record?.isUnfinished) return;
       throw new RingletError(
         "REDIS_IMPORT_UNFINISHED",
@@ -76,7 +83,8 @@ export class FirstStart {
       );
     }
     const { loadFiles } = await import("./load-files.ts");
-    if (!(await loadFiles(served, found, record))) {
+    if (!(await loadFiles(served, found, record, survey?.accept))) {
+      this.#refuseChanged(survey);
       log.warn(
         `Redis's files were not imported, because the node already has data. To replace its data with them, stop the node, move ${folder} away, and start it again. To add their keys, run: ${importCommand(found)}. Otherwise move them away to silence this warning.`,
         { data: folder },
@@ -100,6 +108,32 @@ export class FirstStart {
    */
   async abandon(): Promise<void> {
     if (this.#hasServed?.() === false) await this.#record?.reopen().catch(() => {});
+  }
+
+  /** Returns undefined if the node never imports files into a data directory, or cannot read them. */
+  #survey(): Survey | undefined {
+    const { folder, isMember, hasBackend } = this.#node;
+    if (folder === "" || isMember || hasBackend) return undefined;
+    try {
+      return new KnownFiles(this.#files, folder).survey(this.#usedAt);
+    } catch {
+      // The import or #reportSkipped() gives the reason.
+      return undefined;
+    }
+  }
+
+  /** Throws RingletError REDIS_FILES_CHANGED, or else accepts the files as they are. */
+  #refuseChanged(survey: Survey | undefined): void {
+    if (survey?.changed === undefined) {
+      survey?.accept();
+      return;
+    }
+    const { changed: path } = survey;
+    const { folder } = this.#node;
+    throw new RingletError(
+      "REDIS_FILES_CHANGED",
+      `another program has changed or replaced ${path}, and the node's own data in ${folder} does not have those changes; nothing was changed. To use Redis's files, move ${folder} away, together with the RDB file or the append-only files if they are outdated. To keep the node's data, move the changed files away. You can then add their keys with ringlet snapshot import`,
+    );
   }
 
   /**
@@ -133,7 +167,8 @@ export class FirstStart {
     );
   }
 
-  #reportSkipped(): void {
+  /** `isKnown` is true if the contents of the files are known to be unchanged. */
+  #reportSkipped(isKnown: boolean): void {
     const { folder, isMember, hasBackend, log } = this.#node;
     let found: FoundFiles | undefined;
     try {
@@ -167,9 +202,9 @@ export class FirstStart {
       log.warn(
         `The RDB file was not loaded, because the node has its own data in ${folder}. To restore the file as a backup, stop the node, move that directory and any append-only files away, and start it again. To add its keys, run: ${importCommand({ path: rdb })}`,
       );
-    } else if (found.modifiedAt !== importedAt) {
+    } else if (!isKnown && found.modifiedAt !== importedAt) {
       log.warn(
-        `Redis's files have changed since they were imported, and the node does not have those changes. To replace the node's data with them, stop the node, delete ${folder}, and start it again. If the changes are in append-only files, move the RDB file away before that start. To add their keys, run: ${importCommand(found)}`,
+        `Redis's files may have changed since they were imported, and the node does not have such changes. To replace the node's data with them, stop the node, delete ${folder}, and start it again. If the changes are in append-only files, move the RDB file away before that start. To add their keys, run: ${importCommand(found)}`,
       );
     }
   }

@@ -16,12 +16,14 @@ import { clear, hasData } from "./rdb/node-data.ts";
 
 /**
  * Imports the files and syncs the result. Resolves to false, with nothing changed, if the node has
- * data of its own. `record` is undefined without persistence. Rejects with RingletError.
+ * data of its own. `record` is undefined without persistence. `begin` is called before the first
+ * key is imported. Rejects with RingletError.
  */
 export async function loadFiles(
   served: ServedNode,
   found: FoundFiles,
   record: ImportRecord | undefined,
+  begin?: () => void,
 ): Promise<boolean> {
   const { path, warning } = found;
   const { log } = served.node;
@@ -36,6 +38,7 @@ export async function loadFiles(
     } else if (await hasData(node)) return false;
     if (warning !== undefined) log.warn(warning);
     log.info("Importing Redis's data. The node accepts clients when it has finished.", { path });
+    begin?.();
     await record?.start(found);
     let summary: string;
     let hasSkipped = false;

@@ -14,6 +14,8 @@ export interface SaveStatus {
   readonly hasFailed: boolean;
   /** The number of successful saves since the start of the server. */
   readonly saves: number;
+  /** The `save` rules, as pairs of seconds and changes. Empty if there are none. */
+  readonly rules: string;
 }
 
 /**
@@ -33,6 +35,13 @@ export interface RdbFile {
   isSaveDeclined?: boolean;
   /** Resolves to the error reply, if there is one. Never rejects. */
   request(kind: SaveRequest): Promise<string | undefined>;
+  /** Replaces the `save` rules. */
+  setRules(rules: string): void;
+  /**
+   * Disconnects the clients and writes the file once, if there are `save` rules or `isForced` is true.
+   * Resolves to false if that failed. Undefined if a supervisor decides about saves.
+   */
+  saveAtStop?(isForced?: boolean): Promise<boolean>;
   /** Logs a warning if `dir` has append-only files, which the node never updates. */
   warnOfAppendOnly(): void;
 }

@@ -29,6 +29,7 @@ async function nodeOf(peerTransport: "tcp" | "websocket", secret?: string) {
   const seeds = `127.0.0.1:${own}:rack1:localdc:0,127.0.0.1:${other}:rack2:localdc:0`;
   const cluster = { rack: "rack1", tokens: "0", listen: { port: own }, seeds };
   const node = await createNode({
+    data: false,
     listen: "127.0.0.1:0",
     peerTransport,
     cluster: secret === undefined ? cluster : { ...cluster, secret },

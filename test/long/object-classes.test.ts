@@ -375,6 +375,7 @@ describe("a member beside a server", () => {
     const at = `127.0.0.1:${await freePorts(1)}`;
     const secret = "s".repeat(32);
     const server = await createNode({
+      data: false,
       listen: false,
       log: { ...SILENT },
       password: "secret",

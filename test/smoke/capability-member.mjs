@@ -3,6 +3,7 @@ import { createNode } from "ringlet";
 
 const [port, seeds, peerTransport] = process.argv.slice(2);
 await createNode({
+  data: false,
   listen: "127.0.0.1:0",
   peerTransport,
   cluster: { rack: "rack2", tokens: "0", listen: { port: Number(port) }, seeds },

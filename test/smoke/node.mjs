@@ -19,6 +19,7 @@ export async function smoke(entry, ports) {
     const seeds = ports.map((port, i) => `${host}:${port}:rack${i}:localdc:0`);
     const start = (port, i) =>
       createNode({
+        data: false,
         listen: { host, port: 0 },
         cluster: { rack: `rack${i}`, tokens: "0", listen: { host, port }, seeds, secret: SECRET },
         peerTransport,

@@ -23,6 +23,8 @@ export interface SaveMark {
 /** The mark is within this many bytes from the start of the file. */
 const HEAD_BYTES = 160;
 const CHECKSUM_BYTES = 8;
+/** The auxiliary field `ctime`, up to its value, which is a 32-bit number of seconds. */
+const CREATION_FIELD = "\xfa\x05ctime\xc2";
 
 /** Returns the auxiliary fields of a mark. They are too short to be compressed. */
 export const fieldsOf = ({ savedAt, appendOnlyBytes }: SaveMark) => ({
@@ -35,6 +37,14 @@ export function readSaveMark(path: string): SaveMark | undefined {
   const head = readEnds(path)?.head.toString("latin1") ?? "";
   const found = /ringlet-saved.(\d+) ms..ringlet-aof.(\d+) B/s.exec(head);
   return found ? { savedAt: Number(found[1]), appendOnlyBytes: Number(found[2]) } : undefined;
+}
+
+/** Returns the time that an RDB file gives for its creation, in ms since the epoch. */
+export function readCreationTime(path: string): number | undefined {
+  const head = readEnds(path)?.head;
+  const at = head?.indexOf(CREATION_FIELD, 0, "latin1") ?? -1;
+  const value = at + CREATION_FIELD.length;
+  return at < 0 || value + 4 > HEAD_BYTES ? undefined : head!.readUInt32LE(value) * 1000;
 }
 
 /** Returns the size and the checksum of an RDB file, or undefined if it cannot be read. */

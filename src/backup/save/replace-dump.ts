@@ -12,6 +12,7 @@ import { ImportRecord } from "../../runtime/node/disk/import-record.ts";
 import { remove, rename } from "../../runtime/node/files/busy-files.ts";
 import { isPresent } from "../../runtime/node/files/file-errors.ts";
 import { findAppendOnly } from "../find.ts";
+import { KnownFiles } from "../known-files.ts";
 import { isNewerThan, readSaveMark, SaveRecord } from "./file-identity.ts";
 import { FreeSpace } from "./free-space.ts";
 import { findRedisIn, writtenBy } from "./other-writers.ts";
@@ -79,6 +80,7 @@ export async function replaceDump(
     // After a crash at any point, the record covers the file that is in place.
     await writeRecord(record, path, part);
     await moveDurably(part, path);
+    if (folder !== "" && !isMember) new KnownFiles(files, folder).noteSaved(path);
     await writeRecord(record, path).catch(() => {});
     if (replacesStale) await remove(stale).catch(() => {});
     return undefined;

@@ -11,6 +11,7 @@ import type { Settings } from "../../base/settings/settings.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { RdbFile, SaveRequest, SaveStatus } from "../../server/rdb-file.ts";
 import { readSaveMark } from "./file-identity.ts";
+import { changesForSave, parseSaveRules } from "./save-rules.ts";
 import { warnOfAppendOnly } from "./stale-files.ts";
 import { type RdbPlace, type SaveTarget, targetOf } from "./target.ts";
 
@@ -21,12 +22,16 @@ interface SavesParts {
   readonly log: Logger;
   /** See replaceDump(). */
   write(isLast: boolean): Promise<string | undefined>;
+  /** Returns the number of changes that the file lacks. Never rejects. */
+  unsavedChanges(): Promise<number> | number;
   /** Makes a new status visible to all clients. */
   publish(status: SaveStatus): Promise<void> | void;
 }
 
 /** A failed save is repeated after this time, unless the interval is shorter. */
 const RETRY_MS = 60_000;
+/** How often the `save` rules are evaluated. */
+const RULES_MS = 250;
 
 /** Returns the error reply for a failure. Replies have one line, and one character per byte. */
 export const notWritten = (reason: string): string =>
@@ -57,6 +62,11 @@ export class Saves {
   #claim: Server | undefined;
   #published: Promise<void> | void = undefined;
   #timer: NodeJS.Timeout | undefined;
+  #rulesTimer: NodeJS.Timeout | undefined;
+  /** When the last save ended, or else when the server started, on the monotonic clock. */
+  #attemptedAt = 0;
+  /** Like `#attemptedAt`, but only for successful saves. */
+  #succeededAt = 0;
   #isOpen = false;
 
   constructor(place: RdbPlace, parts: SavesParts) {
@@ -68,6 +78,7 @@ export class Saves {
       lastDurationMs: undefined,
       hasFailed: false,
       saves: 0,
+      rules: typeof place.files.save === "string" ? place.files.save : "",
     };
   }
 
@@ -78,9 +89,9 @@ export class Saves {
     this.#isOpen = true;
     // Without a `save` directive, Redis has written its file by its default rules.
     const hasRules = files.save ?? (existsSync(path) && readSaveMark(path) === undefined);
-    if (hasRules && settings.get("rdbIntervalSeconds") === 0) {
+    if (hasRules === true && settings.get("rdbIntervalSeconds") === 0) {
       log.warn(
-        "The save rules do not refresh the RDB file, because Ringlet logs every write in its data directory instead. If your backups copy the file, set rdb-interval to a number of seconds, or send BGSAVE first.",
+        "The default save rules of Redis do not refresh the RDB file, because Ringlet logs every write in its data directory instead. If your backups copy the file, add a rule such as save 3600 1, or send BGSAVE first.",
         { path },
       );
     }
@@ -88,18 +99,35 @@ export class Saves {
     settings.onChange("rdbIntervalSeconds", () => this.#schedule());
     // A member waits for a whole interval, because its cluster may be down or not yet restored.
     this.#schedule(isMember ? Date.now() : undefined);
+    this.#attemptedAt = this.#succeededAt = performance.now();
+    this.#followRules();
+  }
+
+  setRules(rules: string): void {
+    void this.#update({ rules });
+    this.#followRules();
+  }
+
+  /** Writes the file for a server that is stopping. Resolves to false if that failed. */
+  async saveLast(): Promise<boolean> {
+    if (this.#hasSavedLast && (await this.#parts.unsavedChanges()) === 0) return true;
+    const error = await this.request("last");
+    // The last members of a cluster to stop cannot read all keys, which is not a failure.
+    return this.target.isMember ? error === undefined : !this.status.hasFailed;
   }
 
   close(): void {
     const { files, path } = this.target;
-    if (this.#isOpen && !this.#hasSavedLast && files.save !== false && existsSync(path)) {
+    const mayBeExpected = files.save !== false && this.status.rules === "";
+    if (this.#isOpen && !this.#hasSavedLast && mayBeExpected && existsSync(path)) {
       this.#parts.log.warn(
-        "Only SHUTDOWN SAVE refreshes the RDB file when the server stops, so the file lacks the writes since the last save. Send SAVE or SHUTDOWN SAVE before you copy it as a backup.",
+        "Without save rules, only SHUTDOWN SAVE refreshes the RDB file when the server stops, so the file lacks the writes since the last save. Send SAVE or SHUTDOWN SAVE before you copy it as a backup.",
         { path },
       );
     }
     this.#isOpen = false;
     clearTimeout(this.#timer);
+    clearInterval(this.#rulesTimer);
     this.#claim?.close();
   }
 
@@ -153,6 +181,8 @@ export class Saves {
     if (reason === undefined) log.info("The RDB file was saved.", { path, ms: now - startedAt });
     else log.error("The RDB file was not saved. The previous file is unchanged.", { path, reason });
     this.#hasSavedLast = isLast && isSaved;
+    this.#attemptedAt = performance.now();
+    if (isSaved) this.#succeededAt = this.#attemptedAt;
     if (this.#next === undefined) {
       this.#running = undefined;
       this.#requesters.clear();
@@ -175,6 +205,25 @@ export class Saves {
     return this.#published;
   }
 
+  #followRules(): void {
+    clearInterval(this.#rulesTimer);
+    if (!this.#isOpen || this.status.rules === "") return;
+    this.#rulesTimer = setInterval(() => void this.#saveIfDue(), RULES_MS);
+    this.#rulesTimer.unref?.();
+  }
+
+  async #saveIfDue(): Promise<void> {
+    const { status } = this;
+    const now = performance.now();
+    if (this.#running !== undefined) return;
+    if (status.hasFailed && now - this.#attemptedAt < RETRY_MS) return;
+    const rules = parseSaveRules(status.rules);
+    const needed = changesForSave(rules, now - this.#succeededAt, this.target.isMember);
+    if (needed === Number.POSITIVE_INFINITY) return;
+    const isDue = (await this.#parts.unsavedChanges()) >= needed;
+    if (isDue && this.status === status) await this.request("start");
+  }
+
   #schedule(from = this.status.savedAt): void {
     clearTimeout(this.#timer);
     const intervalMs = this.#parts.settings.get("rdbIntervalSeconds") * 1000;
@@ -191,6 +240,9 @@ export class NodeRdbFile implements RdbFile {
   readonly dir: string;
   readonly dbfilename: string;
   savedChanges: number;
+  isSaveDeclined = false;
+  saveAtStop?: NonNullable<RdbFile["saveAtStop"]>;
+  readonly setRules: RdbFile["setRules"];
   readonly #served: ServedNode;
   readonly #target: SaveTarget;
   readonly #request: RdbFile["request"];
@@ -203,7 +255,7 @@ export class NodeRdbFile implements RdbFile {
     served: ServedNode,
     target: SaveTarget,
     status: SaveStatus,
-    request: RdbFile["request"],
+    { request, setRules }: Pick<RdbFile, "request" | "setRules">,
   ) {
     this.#served = served;
     this.#target = target;
@@ -211,6 +263,10 @@ export class NodeRdbFile implements RdbFile {
     this.dbfilename = basename(target.path);
     this.#status = status;
     this.#request = request;
+    this.setRules = (rules) => {
+      this.#status = { ...this.#status, rules };
+      setRules(rules);
+    };
     // The data directory may hold writes that the file lacks, so a job must not skip its save.
     this.savedChanges = target.folder !== "" && existsSync(target.path) ? -1 : 0;
   }
@@ -219,6 +275,11 @@ export class NodeRdbFile implements RdbFile {
   get status(): SaveStatus {
     const status = this.#status;
     return this.#requests === 0 ? status : { ...status, startedAt: status.startedAt ?? Date.now() };
+  }
+
+  /** The number of changes on this node since the last successful save started. */
+  get unsavedChanges(): number {
+    return this.#served.dispatcher.statistics.counter("changes") - this.savedChanges;
   }
 
   request(kind: SaveRequest): Promise<string | undefined> {
@@ -230,10 +291,12 @@ export class NodeRdbFile implements RdbFile {
     warnOfAppendOnly(this.#target, this.#served.node.log);
   }
 
-  /** Call this when a save starts and when it ends. */
+  /** Call this whenever the status has changed. */
   update(status: SaveStatus): void {
     if (status.saves > this.#status.saves) this.savedChanges = this.#changesAtStart;
-    this.#changesAtStart = this.#served.dispatcher.statistics.counter("changes");
+    if (status.startedAt !== this.#status.startedAt) {
+      this.#changesAtStart = this.#served.dispatcher.statistics.counter("changes");
+    }
     this.#status = status;
   }
 }
@@ -249,9 +312,27 @@ export function serveSaves(served: ServedNode, place: RdbPlace, closed: Promise<
     settings,
     log,
     write: (isLast) => writeRdbFile(served, saves.target, isLast),
+    unsavedChanges: () => file.unsavedChanges,
     publish: (status) => file.update(status),
   });
-  const file = new NodeRdbFile(served, saves.target, saves.status, (kind) => saves.request(kind));
+  const file = new NodeRdbFile(served, saves.target, saves.status, {
+    request: (kind) => saves.request(kind),
+    setRules: (rules) => saves.setRules(rules),
+  });
+  const { ring } = served.node;
+  // A member that has left can no longer read the keys.
+  ring?.keeper.onLeave(() => {
+    file.isSaveDeclined = true;
+  });
+  let lastSave: Promise<boolean> | undefined;
+  file.saveAtStop = async (isForced = false) => {
+    if (file.isSaveDeclined || ring?.isFounding) return true;
+    if (!isForced && saves.status.rules === "") return true;
+    // No client may write after the save has begun.
+    const drained = served.isDraining ? Promise.resolve() : served.drain();
+    lastSave ??= drained.then(() => saves.saveLast());
+    return await lastSave;
+  };
   state.rdbFile = file;
   saves.open();
   void closed.then(() => saves.close());

@@ -10,7 +10,7 @@ export const DATA_SETTINGS = {
     redisNames: ["dir"],
     atRunTime: false,
     description:
-      "Directory in which the node persists its data across restarts and crashes. It is created if necessary, and cannot be shared with another node. If not set, the data is held in memory only.",
+      'Directory in which the node persists its data across restarts and crashes. It is created if necessary, and cannot be shared with another node. `ringlet serve` uses ./ringlet by default, except with --save "", port 0, a bucket, --discover or a backend. In an application, a standalone node is in memory by default, and a cluster member needs a path, a bucket or false.',
   },
   databases: {
     type: "integer",
@@ -147,7 +147,7 @@ export const DATA_SETTINGS = {
     flag: "rdb-interval",
     atRunTime: true,
     description:
-      "Write the RDB file in --dir whenever it is this many seconds old, as BGSAVE does. With 0, only SAVE, BGSAVE and SHUTDOWN SAVE write it.",
+      "Write the RDB file in --dir whenever it is this many seconds old, as BGSAVE does. With 0, only the --save rules, SAVE, BGSAVE and SHUTDOWN SAVE write it.",
   },
   skipUnsupported: {
     type: "boolean",

@@ -4,7 +4,7 @@ import { nearest } from "../../base/nearest.ts";
 import { type Flag, variableOf } from "../../base/settings/flag.ts";
 import { PREVIOUS_SECRET_VARIABLE, SECRET_VARIABLE } from "../serve/cluster-flags.ts";
 import { COMMAND_NAMES, COMMANDS, type CommandName } from "./commands.ts";
-import type { Environment } from "./given.ts";
+import type { Environment, Given } from "./given.ts";
 
 /**
  * The environment variable for the password of the node that a command connects to. There is no
@@ -42,15 +42,14 @@ const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
 /** Commands that run nodes. They set a password for clients and do not send one. */
 const RUN_NODES: ReadonlySet<CommandName> = new Set(["serve", "dev"]);
 
-/**
- * Returns a warning for each unknown RINGLET_ variable, suggesting the variable that was most
- * likely meant for `command`.
- */
-export function unknownVariables(environment: Environment, command: CommandName): string[] {
-  const flags: readonly Flag[] = COMMAND_NAMES.flatMap((name) => [...COMMANDS[name].flags]);
-  const withVariable = flags.filter(({ flagOnly }) => flagOnly !== true);
-  const known = new Set([
-    ...withVariable.map(({ name }) => variableOf(name)),
+const flagsWithVariable = (): Flag[] =>
+  COMMAND_NAMES.flatMap((name): Flag[] => [...COMMANDS[name].flags]).filter(
+    ({ flagOnly }) => flagOnly !== true,
+  );
+
+const knownVariables = (): Set<string> =>
+  new Set([
+    ...flagsWithVariable().map(({ name }) => variableOf(name)),
     SECRET_VARIABLE,
     PREVIOUS_SECRET_VARIABLE,
     PASSWORD_VARIABLE,
@@ -59,23 +58,36 @@ export function unknownVariables(environment: Environment, command: CommandName)
     KEY_VARIABLE,
     TARGET_KEY_VARIABLE,
   ]);
+
+/** Returns the RINGLET_ variables that a user has set, but that no command reads. */
+export function unknownAmong(environment: Environment): Given[] {
+  const known = knownVariables();
+  return Object.entries(environment).flatMap(([from, value]) => {
+    if (!from.startsWith(PREFIX) || known.has(from) || !value) return [];
+    return KUBERNETES_VARIABLE.test(from) || SERVICE_URL.test(value) ? [] : [{ from, value }];
+  });
+}
+
+/**
+ * Returns a warning for each unknown RINGLET_ variable, suggesting the variable that was most
+ * likely meant for `command`.
+ */
+export function unknownVariables(environment: Environment, command: CommandName): string[] {
   const passwords: readonly string[] = PASSWORD_VARIABLES;
   const fitting = passwords[RUN_NODES.has(command) ? 1 : 0];
   // If two flags have the same alias, the first flag wins.
   const alsoCalled = new Map(
-    withVariable
+    flagsWithVariable()
       .toReversed()
       .flatMap(({ name, alsoCalled = [] }) =>
         alsoCalled.map((other) => [variableOf(other), variableOf(name)] as const),
       ),
   );
-  return Object.entries(environment).flatMap(([name, value]) => {
-    if (!name.startsWith(PREFIX) || known.has(name) || !value) return [];
-    if (KUBERNETES_VARIABLE.test(name) || SERVICE_URL.test(value)) return [];
-    const near = alsoCalled.get(name) ?? nearestVariable(name, known);
+  return unknownAmong(environment).map(({ from: name }) => {
+    const near = alsoCalled.get(name) ?? nearestVariable(name, knownVariables());
     const meant = near !== undefined && passwords.includes(near) ? fitting : near;
     const remedy = meant === undefined ? "" : ` Did you mean ${meant}?`;
-    return [`The variable ${name} is unknown and has no effect.${remedy}`];
+    return `The variable ${name} is unknown and has no effect.${remedy}`;
   });
 }
 

@@ -25,11 +25,11 @@ export type Environment = Readonly<Record<string, string | undefined>>;
  */
 export class GivenFlags {
   readonly #flags: ReadonlyMap<string, readonly string[]>;
-  readonly #environment: Environment;
+  readonly environment: Environment;
 
   constructor(flags: ReadonlyMap<string, readonly string[]>, environment: Environment) {
     this.#flags = flags;
-    this.#environment = environment;
+    this.environment = environment;
   }
 
   /** Returns all values of a flag, or an empty array if it was not given. */
@@ -52,12 +52,12 @@ export class GivenFlags {
 
   /** Returns true if the variable of a flag exists, but is empty. */
   hasEmptyVariable(flag: string): boolean {
-    return this.#environment[variableOf(flag)] === "";
+    return this.environment[variableOf(flag)] === "";
   }
 
   /** Returns the value of an environment variable, or undefined if it is unset or empty. */
   variable(name: string): Given | undefined {
-    const value = this.#environment[name];
+    const value = this.environment[name];
     return value === undefined || value === "" ? undefined : { from: name, value };
   }
 }

@@ -7,6 +7,7 @@ import { join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { removeSync } from "../../runtime/node/files/busy-files.ts";
+import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { commandLines, killCommand } from "../../runtime/node/local-shell.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import type { DevOptions } from "../arguments/options.ts";
@@ -22,7 +23,7 @@ import { summaryText } from "../status/summary.ts";
 import { DatacenterLink } from "./datacenter-link.ts";
 import { DevNode } from "./dev-node.ts";
 import { COMMANDS_TEXT, parseDevCommand } from "./orders.ts";
-import { DEV_HOST, datacenterOf, planNodes, wantedPorts } from "./plan.ts";
+import { DEV_HOST, datacenterOf, folderOf, planNodes, wantedPorts } from "./plan.ts";
 import { findFreePorts } from "./ports.ts";
 import { repairDemo } from "./repair-demo.ts";
 
@@ -56,9 +57,7 @@ export async function dev(options: DevOptions): Promise<number> {
   );
   // Hide the logs during startup, when the nodes report that they cannot reach each other.
   let isQuiet = true;
-  // The repair demonstration restarts a node from its disk, so it needs a data directory.
-  const folder =
-    options.demo === "repair" ? mkdtempSync(join(tmpdir(), "ringlet-demo-")) : undefined;
+  const folder = temporaryFolder();
   const nodes = planNodes(ports, options.logLevel, { folder, isStrict, datacenters }).map(
     (plan) =>
       new DevNode(plan, (line) => {
@@ -70,12 +69,13 @@ export async function dev(options: DevOptions): Promise<number> {
   // Kill the nodes however this process exits.
   process.on("exit", () => {
     for (const node of nodes) node.kill();
-    if (folder !== undefined) removeSync(folder, { recursive: true, force: true });
+    removeSync(folder, { recursive: true, force: true });
   });
   await startAll(nodes, stop);
   await Promise.race([waitForRing(nodes), stop.requested]);
-  if (folder !== undefined && !stop.isRequested) {
-    const isShown = await Promise.race([repairDemo({ nodes, folder, print }), stop.requested]);
+  if (options.demo === "repair" && !stop.isRequested) {
+    const demo = repairDemo({ nodes, folder: folderOf(folder, nodes.length), print });
+    const isShown = await Promise.race([demo, stop.requested]);
     await Promise.all(nodes.map((node) => node.stop()));
     return isShown === false ? 1 : 0;
   }
@@ -90,6 +90,17 @@ export async function dev(options: DevOptions): Promise<number> {
   await stop.requested;
   await Promise.all(nodes.map((node) => node.stop()));
   return 0;
+}
+
+/** Creates the directory for the data of all nodes. Throws CannotStartError. */
+function temporaryFolder(): string {
+  try {
+    return mkdtempSync(join(tmpdir(), "ringlet-dev-"));
+  } catch (error) {
+    throw new CannotStartError(
+      `the nodes cannot store their data in ${tmpdir()}: ${whyNot(tmpdir(), error)}. Set TMPDIR (TEMP on Windows) to a directory that this user can write to`,
+    );
+  }
 }
 
 async function startAll(nodes: readonly DevNode[], stop: StopRequest): Promise<void> {
@@ -137,7 +148,7 @@ function introduction(nodes: readonly DevNode[], datacenters: number): string {
       ? "One node is running."
       : `${nodes.length} nodes are running${where}, one per rack. Each holds a full copy of the data.`;
   return [
-    `\n${wrap(`${runs} The data is discarded on exit.`)}\n`,
+    `\n${wrap(`${runs} The data is in temporary directories, which are deleted on exit.`)}\n`,
     table,
     `Connect:         npx ringlet cli -p ${first!.plan.ports.clients}`,
     `Open console:    http://${DEV_HOST}:${first!.plan.ports.stats}/`,

@@ -1,6 +1,7 @@
 // Plans the nodes of `ringlet dev`: datacenters on this machine with one node per rack, so that
 // every node holds all data.
 
+import { join } from "node:path";
 import { formatHostPort } from "../../base/host-port.ts";
 import type { LogLevel } from "../../base/logger.ts";
 
@@ -46,6 +47,9 @@ export function wantedPorts(nodes: number, firstPort: number): NodePorts[] {
 export const datacenterOf = (i: number, nodes: number, datacenters: number): string =>
   datacenters === 1 ? "localdc" : `dc${Math.floor((i * datacenters) / nodes) + 1}`;
 
+/** Returns the data directory of the node with this number. */
+export const folderOf = (folder: string, number: number): string => join(folder, `node-${number}`);
+
 interface PlanOptions {
   readonly folder?: string | undefined;
   readonly isStrict?: boolean;
@@ -53,8 +57,8 @@ interface PlanOptions {
 }
 
 /**
- * Returns the command line of each node. `isStrict` makes all databases strict. `folder` is the
- * data directory of the last node; without it, all nodes keep their data in memory.
+ * Returns the command line of each node. `isStrict` makes all databases strict. Each node gets a
+ * data directory in `folder`; without it, all nodes hold their data in memory.
  */
 export function planNodes(
   allPorts: readonly NodePorts[],
@@ -104,7 +108,7 @@ export function planNodes(
       "--log-level",
       logLevel,
       ...(isStrict ? ["--strict", "all"] : []),
-      ...(folder !== undefined && i === allPorts.length - 1 ? ["--data", folder] : []),
+      ...(folder === undefined ? ["--save", ""] : ["--data", folderOf(folder, i + 1)]),
     ],
   }));
 }

@@ -75,6 +75,15 @@ export interface Position {
   readonly rackMates: readonly HostPort[];
 }
 
+export interface MemberData {
+  /** See loadedKeys(). */
+  readonly keys: number | undefined;
+  /** The number of changes that the RDB file lacks. */
+  readonly unsavedChanges: number;
+  /** True after SHUTDOWN NOSAVE. */
+  readonly isSaveDeclined: boolean;
+}
+
 export interface MemberCalls {
   /** Resolves when the member listens, or to the reason why it cannot start. */
   start(start: MemberStart): Promise<string | undefined>;
@@ -83,6 +92,7 @@ export interface MemberCalls {
   /** Writes the machine's RDB file. See replaceDump(). */
   writeRdb(isLast: boolean): Promise<string | undefined>;
   setSaveStatus(status: SaveStatus): void;
+  describeData(): MemberData;
   /** Serves the connection whose handle comes with the call. */
   adopt(entrance: Entrance, handle?: object): void;
   /** Does nothing. Its reply shows that all earlier calls have been handled or lost. */
@@ -107,6 +117,7 @@ export interface MemberCalls {
 export interface SupervisorCalls
   extends Pick<Machine, "share" | "shareLogLevel" | "sharePlan" | "repairOthers"> {
   requestSave: RdbFile["request"];
+  setSaveRules: RdbFile["setRules"];
   askOthers(question: Question): Promise<Answers>;
   placed(position: Position): void;
   ready(): void;

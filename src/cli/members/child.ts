@@ -48,6 +48,7 @@ export interface ChildParts {
     | "repairOthers"
     | "askOthers"
     | "requestSave"
+    | "setSaveRules"
     | "shutdown"
   >;
   /** Called after each change of the member's state. */

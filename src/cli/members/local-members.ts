@@ -14,7 +14,7 @@ import type { Answers, MemberMessage, Question } from "../../server/whole-server
 import { Relay } from "../../server/whole-server/relay.ts";
 import { CannotServeError } from "../refusals.ts";
 import type { LevelledLog } from "../serve/log.ts";
-import type { MemberStart, Position } from "./calls.ts";
+import type { MemberData, MemberStart, Position } from "./calls.ts";
 import { within } from "./channel.ts";
 import { MAX_MEMBERS_PER_MACHINE } from "./check.ts";
 import { Child } from "./child.ts";
@@ -49,6 +49,8 @@ export class LocalMembers {
   readonly #reported = new Map<Child, string | undefined>();
   readonly #saves: Saves | undefined;
   readonly #relay = new Relay(nodeRuntime);
+  /** The member that writes the RDB file while the server stops. */
+  #lastSaver: Child | undefined;
   #changes: Partial<SettingValues> = {};
   #phase: "starting" | "running" | "stopping" = "starting";
   #resolve!: () => void;
@@ -63,6 +65,8 @@ export class LocalMembers {
         settings,
         log,
         write: (isLast) => this.#writeRdb(isLast),
+        unsavedChanges: async () =>
+          (await this.#describeData()).reduce((sum, one) => sum + (one?.unsavedChanges ?? 0), 0),
         publish: (status) => this.#shareSaveStatus(status),
       });
     this.started = new Promise((resolve, reject) => {
@@ -84,6 +88,7 @@ export class LocalMembers {
             askOthers: (question) => this.#askOthers(from, question),
             repairOthers: () => this.#repairOthers(from),
             requestSave: (kind) => this.#saves!.request(kind, from.index),
+            setSaveRules: (rules) => this.#saves!.setRules(rules),
             shutdown: () => parts.stop("SHUTDOWN"),
           }),
           changed: (child) => this.#changed(child),
@@ -151,11 +156,37 @@ export class LocalMembers {
 
   /** Resolves to true if all members have stopped cleanly. */
   async stop(): Promise<boolean> {
+    const wasRunning = this.#phase === "running";
+    this.#lastSaver = this.takers[0];
     this.#phase = "stopping";
-    this.#saves?.close();
     // No member closes before all have drained, because each serves the clients of the others.
     await Promise.all(this.#all.map((child) => child.drain()));
-    return (await Promise.all(this.#all.map((child) => child.close()))).every(Boolean);
+    const isSaved = !wasRunning || (await this.#saveAtStop());
+    this.#saves?.close();
+    return (await Promise.all(this.#all.map((child) => child.close()))).every(Boolean) && isSaved;
+  }
+
+  /** Resolves to the number of keys on this machine, or to undefined if it is not known yet. */
+  async loadedKeys(): Promise<number | undefined> {
+    const counts = (await this.#describeData()).map((one) => one?.keys ?? Number.NaN);
+    const keys = counts.reduce((sum, count) => sum + count, 0);
+    return Number.isNaN(keys) ? undefined : keys;
+  }
+
+  /** Writes the RDB file if there are `save` rules. Resolves to false if that failed. */
+  async #saveAtStop(): Promise<boolean> {
+    if (!this.#saves?.status.rules || this.#lastSaver === undefined) return true;
+    const isDeclined = (await this.#describeData()).some((one) => one?.isSaveDeclined);
+    return isDeclined || (await this.#saves.saveLast());
+  }
+
+  /** Asks the members that have started. The result of a member that does not reply is undefined. */
+  #describeData(): Promise<(MemberData | undefined)[]> {
+    const timeoutMs = this.#parts.settings.get("requestTimeoutMs");
+    const started = this.members.filter(({ hasStarted }) => hasStarted);
+    const describe = async ({ channel }: Child) =>
+      channel?.call("describeData").catch(() => undefined);
+    return Promise.all(started.map((child) => within(timeoutMs, describe(child))));
   }
 
   #setLogLevel(level: LogLevel): void {
@@ -213,7 +244,7 @@ export class LocalMembers {
   }
 
   async #writeRdb(isLast: boolean): Promise<string | undefined> {
-    const channel = this.takers[0]?.channel;
+    const channel = (this.takers[0] ?? this.#lastSaver)?.channel;
     if (channel === undefined) throw new Error("no member is running");
     return channel.call("writeRdb", isLast);
   }

@@ -20,6 +20,7 @@ import type { ServedNode } from "../../doors/served-node.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
 import type { Node } from "../../runtime/node/create-node.ts";
 import { admit } from "../../runtime/node/descriptors/admission.ts";
+import { loadedKeys } from "../../runtime/node/loaded-keys.ts";
 import { SharedBuffers, TcpStream } from "../../runtime/node/net/tcp-stream.ts";
 import type { SharedListeners } from "../../runtime/node/node-options.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
@@ -124,6 +125,11 @@ class Member implements Machine {
         this.#saveStatus = status;
         this.#rdbFile?.update(status);
       },
+      describeData: () => ({
+        keys: loadedKeys(this.#node!.served),
+        unsavedChanges: this.#rdbFile?.unsavedChanges ?? 0,
+        isSaveDeclined: this.#rdbFile?.isSaveDeclined === true,
+      }),
       adopt: (entrance, handle) => this.#adopt(entrance, handle!),
       ping: () => {},
       configure: (changes) => this.apply(changes),
@@ -242,9 +248,13 @@ class Member implements Machine {
     const { rdb } = this.#start;
     this.#rdbFile =
       rdb &&
-      new NodeRdbFile(served, rdb.target, this.#saveStatus ?? rdb.status, (kind) =>
-        this.#supervisor.call("requestSave", kind).catch(({ message }: Error) => `ERR ${message}`),
-      );
+      new NodeRdbFile(served, rdb.target, this.#saveStatus ?? rdb.status, {
+        request: (kind) =>
+          this.#supervisor
+            .call("requestSave", kind)
+            .catch(({ message }: Error) => `ERR ${message}`),
+        setRules: (rules) => this.#supervisor.notify("setSaveRules", rules),
+      });
     served.dispatcher.state.rdbFile = this.#rdbFile;
     followMemoryDivisor(served, this.#start.machine.members, (divisor) =>
       this.#divideMemory(divisor),

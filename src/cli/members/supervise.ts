@@ -42,7 +42,7 @@ export async function supervise(options: ServeOptions): Promise<number> {
     await supervisor.run();
   } catch (error) {
     await supervisor.close();
-    throw cannotServe(error);
+    throw cannotServe(error, options);
   }
   if (!(await supervisor.close())) return 1;
   log.info("Stopped.");
@@ -112,6 +112,7 @@ class Supervisor {
     members.start();
     const loaded = members.started.then(() => files && members.importRedisFiles(files));
     if ((await Promise.race([loaded, stop.requested])) !== undefined) return;
+    const keys = folder === "" ? undefined : await members.loadedKeys();
     members.open();
 
     const addresses = {
@@ -127,7 +128,7 @@ class Supervisor {
       peerAddress: peer && plan.peerAddressOf(0),
       entropyAddress: plan.entropyAddressOf(0),
     };
-    print(readyLine(addresses, options, plan.describe()));
+    print(readyLine(addresses, options, { store: plan.describe(), keys }));
     warnOfOpenListeners({ ...options, cluster }, log);
     this.#reloadOnHangUp(members, settings, () => tls?.identity.reload()());
     log.info(DRAINING, { reason: await stop.requested });

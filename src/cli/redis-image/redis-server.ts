@@ -129,12 +129,14 @@ function withUsableFolder(
       : "";
     const problem = `cannot be written: ${whyNot(dataFolder, error)}. Give ${dir} to the user ${process.getuid!()} with chown -R${otherwise}`;
     if (save || appendonly || exists || dataFolder !== `${dir}/ringlet`) {
-      throw new CannotServeError(`the data directory ${problem}`, { cause: error });
+      const instead = `To hold the data only in memory instead, pass --save "" --appendonly no`;
+      const advice = options.memoryFlags === undefined ? "" : `. ${instead}`;
+      throw new CannotServeError(`the data directory ${problem}${advice}`, { cause: error });
     }
     notes.push(
       `Nothing is persisted, and all writes are lost when the server stops, because the data directory ${problem}.`,
     );
-    return { ...options, settings };
+    return { ...options, settings, memoryFlags: undefined };
   }
 }
 

@@ -42,6 +42,6 @@ export async function checkFiles(options: ServeOptions): Promise<void> {
     await loadMemberTickets(all, [], SILENT);
     if (folder !== "") checkDataFolder(folder);
   } catch (error) {
-    throw cannotServe(error);
+    throw cannotServe(error, options);
   }
 }

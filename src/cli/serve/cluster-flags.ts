@@ -85,8 +85,9 @@ export function readCluster(
   if (tokens === undefined) {
     const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).at(0) ?? secret ?? previous;
     if (first === undefined) return undefined;
+    const standalone = first.from.startsWith("--") ? "" : ". For a standalone node, unset it";
     throw new UsageError(
-      `${first.from} is for members of a cluster: give --tokens too, as in --tokens 0, or list the members in --peers`,
+      `${first.from} is for members of a cluster: give --tokens too, as in --tokens 0, or list the members in --peers${standalone}`,
     );
   }
   const secretFile = fileOf(secret, last("cluster-secret-file"), member.secretFile);

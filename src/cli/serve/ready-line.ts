@@ -12,10 +12,17 @@ import type { ServeOptions } from "./serve-options.ts";
 /** The addresses of the listeners. `address` is read only if there is a client port. */
 export type Addresses = Pick<Node, Extract<keyof Node, "address" | `${string}Address`>>;
 
+interface Contents {
+  /** Describes what holds the data. */
+  readonly store?: string;
+  /** The number of loaded keys, if it is known yet. */
+  readonly keys?: number | undefined;
+}
+
 export function readyLine(
   node: Pick<Addresses, "address"> & Partial<Addresses>,
   options: ServeOptions,
-  store = storeOf(options),
+  { store = storeOf(options), keys }: Contents = {},
 ): string {
   const { memcachedAddress, gossipJsonAddress, statsAddress } = node;
   const { peerAddress, entropyAddress, webAddress } = node;
@@ -43,8 +50,11 @@ export function readyLine(
       ? ""
       : `, Sentinel on ${formatHostPort(node.sentinelAddress)}`;
   const socket = unixSocket && ports.length > 0 ? `, Unix socket ${unixSocket.path}` : "";
+  const isStored = Boolean(options.settings.dataFolder || options.settings.bucket);
+  const loaded =
+    isStored && keys !== undefined ? `, ${keys} ${keys === 1 ? "key" : "keys"} loaded` : "";
   const logFile = options.logFile === undefined ? "" : `, log in ${options.logFile}`;
-  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${store}${placeOfData(options)}${tlsPort}${sentinel}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n${REDIS_READY}\n`;
+  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${store}${placeOfData(options)}${loaded}${tlsPort}${sentinel}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n${REDIS_READY}\n`;
 }
 
 /** Test launchers, such as Testcontainers, wait for these words of redis-server. */

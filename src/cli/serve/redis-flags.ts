@@ -26,7 +26,7 @@ export const REDIS_FLAGS = [
     name: "save",
     value: "seconds changes",
     description:
-      'As in redis-server. Any interval enables persistence, which logs every write. To write the RDB file on a schedule, use --rdb-interval. "" together with --appendonly no disables it.',
+      'As in redis-server. The node writes the RDB file by these rules, and when it stops. It logs every write in its data directory either way. With "", the data is only in memory, unless --data, --bucket or --appendonly yes is set, or --dir without --appendonly no.',
     default: "none",
     flagOnly: true,
   },

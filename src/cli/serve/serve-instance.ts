@@ -31,13 +31,13 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
   for (const warning of unknownVariables(process.env, "serve")) log.warn(warning);
   for (const warning of options.warnings) logDiagnostic(log, options.confFile?.path ?? "", warning);
   const instance = await start(options, log).catch((error) => {
-    throw cannotServe(error);
+    throw cannotServe(error, options);
   });
   allowHeapGrowth();
   warnOfOpenListeners(options, log);
   const mode = options.autopilot?.discover === undefined ? "home in a bucket" : "autopilot";
   instance.ready().then(
-    () => print(readyLine(instance, options, `${mode} (${instance.status().role})`)),
+    () => print(readyLine(instance, options, { store: `${mode} (${instance.status().role})` })),
     () => {},
   );
   const reason = await Promise.race([stop.requested, instance.closed]);
@@ -61,6 +61,7 @@ function start(options: ServeOptions, log: Logger): Promise<ClusterInstance> {
   return startInstance(
     {
       ...options.settings,
+      dataFolder: options.settings.dataFolder || false,
       ...options.autopilot,
       ...listeners,
       port: listeners.port ?? (listeners.tlsPort ? 0 : DEFAULT_PORT),

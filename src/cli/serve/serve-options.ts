@@ -37,6 +37,7 @@ import { readCluster } from "./cluster-flags.ts";
 import { ConfFileError, loadConfiguration, type ReadFile } from "./conf-file.ts";
 import { readListeners } from "./listener-flags.ts";
 import { DIRECTIVES } from "./redis-flags.ts";
+import { chooseStorage } from "./storage.ts";
 
 export interface ServeOptions {
   /** The listeners for Redis clients. */
@@ -56,7 +57,9 @@ export interface ServeOptions {
   readonly logFile: string | undefined;
   /** The files of Redis to import at the first start, if there is a redis.conf or `--dir`. */
   readonly redisFiles: RedisFileNames | undefined;
-  /** True if a standalone node writes the RDB file when it stops, as redis-server does. */
+  /** The flags that would turn the data directory off, if the node has that directory by default. */
+  readonly memoryFlags?: string | undefined;
+  /** True if the node writes the RDB file when it stops even without `save` rules, as redis-server does. */
   readonly savesAtStop?: boolean;
   /** The warnings about the configuration file, the flags of redis-server and the password. */
   readonly warnings: readonly Diagnostic[];
@@ -123,7 +126,7 @@ export function readServe(
   const bucketKey = given.variable(KEY_VARIABLE)?.value;
   const settings = {
     ...imageDefaults,
-    // The node warns of an empty path or URL.
+    // An empty path or URL usually comes from an unset variable, which chooseStorage() refuses.
     ...(given.hasEmptyVariable("data") && { dataFolder: "" }),
     ...(given.hasEmptyVariable("bucket") && { bucket: "" }),
     ...loaded.settings,
@@ -148,6 +151,8 @@ export function readServe(
   const web = read("web-listen", conf?.webListen, readHostPortOrOff);
   const stats = read("stats-listen", conf?.statsListen, readHostPortOrOff);
   const entropy = read("entropy-listen", conf?.entropyListen, readHostPortOrOff);
+  const discovers = autopilot?.discover !== undefined;
+  const { dataFolder, memoryFlags } = chooseStorage(given, loaded, settings, discovers);
   return {
     listeners,
     memcached: memcached === "off" ? undefined : memcached,
@@ -162,7 +167,8 @@ export function readServe(
     cluster,
     autopilot,
     backend: conf?.backend,
-    settings,
+    settings: dataFolder === undefined ? settings : { ...settings, dataFolder },
+    memoryFlags,
     confFile:
       path === undefined
         ? undefined

@@ -9,6 +9,7 @@ import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
 import type { ClusterOptions } from "../../ring/placement/cluster-options.ts";
 import type { IncompleteCluster } from "../../runtime/node/cluster/complete-cluster.ts";
 import { createNode, type Node } from "../../runtime/node/create-node.ts";
+import { loadedKeys } from "../../runtime/node/loaded-keys.ts";
 import type { Supervised } from "../../runtime/node/node-options.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { unknownVariables } from "../arguments/environment.ts";
@@ -56,7 +57,7 @@ export async function serve(options: ServeOptions): Promise<number> {
     ? starting
     : Promise.race([starting, stop.requested.then((): typeof STOPPED => STOPPED)]));
   if (node === STOPPED) return 0;
-  print(readyLine(node, options));
+  print(readyLine(node, options, { keys: loadedKeys(node.served) }));
   warnOfOpenListeners(options, log);
   hangUp.begin(filesOf(node, reload, log));
 
@@ -72,7 +73,8 @@ export async function serve(options: ServeOptions): Promise<number> {
   if (hasLeft) log.warn(`The node has left the cluster: ${HOW_TO_JOIN}.`);
   log.info(DRAINING, { reason, clients: node.served.clientCount });
   await drain(node, log);
-  const hasSaveFailed = options.savesAtStop === true && !(await saveLast(node));
+  const { rdbFile } = node.served.dispatcher.state;
+  const hasSaveFailed = (await rdbFile?.saveAtStop?.(options.savesAtStop)) === false;
   if (hasLeft) await keeper?.letGo();
   await node.close().catch((error) => {
     if (error?.code !== "BUCKET_UNSAVED") throw error;
@@ -81,14 +83,6 @@ export async function serve(options: ServeOptions): Promise<number> {
   if ((await node.closed) !== undefined || hasSaveFailed) return FAILED;
   log.info("Stopped.");
   return 0;
-}
-
-/** Writes the RDB file after the last client's write. Returns false if that failed, which is logged. */
-async function saveLast(node: Node): Promise<boolean> {
-  const file = node.served.dispatcher.state.rdbFile!;
-  if (file.isSaveDeclined) return true;
-  await file.request("last");
-  return !file.status.hasFailed;
 }
 
 /** Disconnects the clients after their replies. */
@@ -201,6 +195,7 @@ export async function start(
     const node = await createNode(
       {
         ...options.settings,
+        dataFolder: options.settings.dataFolder || false,
         ...options.listeners,
         memcachedListen: options.memcached,
         gossipJsonListen: options.gossipJson,
@@ -221,6 +216,6 @@ export async function start(
     if (node.served.node.ring !== undefined) allowHeapGrowth();
     return node;
   } catch (error) {
-    throw cannotServe(error);
+    throw cannotServe(error, supervised ? undefined : options);
   }
 }

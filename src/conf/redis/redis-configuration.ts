@@ -42,6 +42,8 @@ export interface RedisConfiguration {
   readonly settings: Partial<SettingValues>;
   /** The data directory, unless `data` names another. Undefined if persistence is off. */
   readonly dataFolder: string | undefined;
+  /** True if `save ""` has turned persistence off. */
+  readonly declinesFolder: boolean;
   /** Where Redis has stored its data. Undefined if nothing refers to Redis's files. */
   readonly redisFiles: RedisFileNames | undefined;
   readonly logLevel: LogLevel | undefined;
@@ -57,6 +59,9 @@ export type RedisFileNames = { readonly dir: string } & Pick<
   DirectiveValues,
   "dbfilename" | "appendonly" | "appenddirname" | "appendfilename" | "save"
 >;
+
+/** The name of the data directory in `dir`, unless `data` names another. */
+export const DEFAULT_FOLDER = "ringlet";
 
 /** What Redis does if its file has no `bind` or no `port`. */
 const REDIS_DEFAULTS: ListenerChoice = { bind: ["*", "-::*"], port: 6379 };
@@ -110,14 +115,15 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
   const { dbfilename, appendonly, appenddirname, appendfilename, save } = values;
   const usesFiles =
     hasRedisDefaults(sources) || Boolean(values.dir || dbfilename || appendonly || save);
+  const persists = isPersistent(values, isRedisServer);
   const names = Object.entries({ dbfilename, appendonly, appenddirname, appendfilename, save });
   return {
     listeners,
     settings: Object.fromEntries(
       settingNames.filter((name) => name in values).map((name) => [name, values[name]]),
     ),
-    dataFolder:
-      usesFiles && isPersistent(values, isRedisServer) ? files.resolve(dir, "ringlet") : undefined,
+    dataFolder: usesFiles && persists ? files.resolve(dir, DEFAULT_FOLDER) : undefined,
+    declinesFolder: !persists,
     redisFiles: usesFiles
       ? { dir, ...Object.fromEntries(names.filter(([, value]) => value !== undefined)) }
       : undefined,
@@ -261,8 +267,10 @@ class Directives {
         warn: (message) => this.#findings.warn(at, name, `${spelled(name, at)} ${message}`),
         ignore: (part) => this.#ignore(`${name} (${part})`, at),
       });
-      const { aclUsers = "" } = this.values;
+      const { aclUsers = "", save } = this.values;
       Object.assign(this.values, read, disabledByAny(this.values, read));
+      // Save rules add up.
+      if (save && read.save) this.values.save = `${save} ${read.save}`;
       if (read.aclUsers !== undefined) {
         // Users add up. Blank lines give each user the line number that it has in the file.
         const blank = Math.max(aclUsers === "" ? 0 : 1, at.line - aclUsers.split("\n").length);

@@ -40,8 +40,8 @@ export interface OtherValues {
   readonly appendonly: boolean;
   readonly appenddirname: string;
   readonly appendfilename: string;
-  /** False after `save ""`. */
-  readonly save: boolean;
+  /** The pairs of seconds and changes. False after `save ""`. */
+  readonly save: string | false;
 }
 
 export type DirectiveValues = Partial<OtherValues & SettingValues>;
@@ -113,7 +113,7 @@ function settingRule(name: SettingName): DirectiveRule {
 const save: DirectiveRule = (values) => {
   const numbers = splitAll(values);
   if (numbers.length % 2 === 0 && numbers.every((number) => /^\d+$/.test(number))) {
-    return { save: numbers.length > 0 };
+    return { save: numbers.length > 0 && numbers.join(" ") };
   }
   return refuse(values.join(" "), 'pairs of seconds and changes, as in 3600 1, or ""');
 };

@@ -32,6 +32,7 @@ import { hasFreeDescriptors } from "./descriptors/probe.ts";
 import { warnOfEmptyStorage } from "./empty-storage.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
+import { logLoadedKeys } from "./loaded-keys.ts";
 import { withClientAddress } from "./net/client-address.ts";
 import { checkTlsPort, listenAt, listenOnPorts } from "./net/client-ports.ts";
 import { endOfTurn } from "./net/end-of-turn.ts";
@@ -49,6 +50,7 @@ import {
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
 import { hasRedisOptions } from "./redis-options.ts";
+import { requireStorageChoice } from "./storage-choice.ts";
 import type { NodeTls } from "./tls/node-tls.ts";
 import type { TlsOptions } from "./tls/tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
@@ -84,6 +86,7 @@ export async function readCreateOptions(
     options?.confFile === undefined && !hasRedisOptions(options)
       ? { ...readNodeOptions(options), confFile, isCommand }
       : (await import("./files/conf-file-options.ts")).readWithConfFile(options);
+  requireStorageChoice(options, given);
   warnOfEmptyStorage(options, given);
   return given;
 }
@@ -361,6 +364,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     if (oldData?.code === "DATA_OLD")
       log.error(`DATA_OLD: ${oldData.message}.`, { code: oldData.code });
   };
+  let isOrderly = false;
   const close = () => {
     if (closing !== undefined) return closing;
     const hold = node.runtime.holdProcess?.();
@@ -368,6 +372,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       .despiteTraps([
         () => replicas?.close(),
         () => client?.close(),
+        () => isOrderly && served.dispatcher.state.rdbFile?.saveAtStop?.(),
         // A write that is acknowledged during the last upload would be missing from the backup.
         () => bucket?.close && served.closeDoors(),
         () => bucket?.close?.(),
@@ -387,6 +392,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   };
   let leaving: Promise<void> | undefined;
   const stop = () => {
+    isOrderly = closing === undefined;
     // `ringlet serve` leaves by itself, before it drains its clients.
     const mayLeave = !given.isCommand && closing === undefined && node.ring?.isFounding === false;
     if (!mayLeave || !node.settings.get("leaveOnStop")) return close();
@@ -428,6 +434,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     // A home imports Redis's files only into an empty bucket, before it loads that.
     if (served.dispatcher.state.bucket?.home === undefined) await firstStart?.load(served);
     firstStart?.serveSaves(served, closed);
+    logLoadedKeys(served);
     const { ports, unixSocket } = listeners;
     const onPorts = ports.length === 0 ? undefined : listenOnPorts(ports, portParts);
     const forMemcached = isMemcached

@@ -20,6 +20,10 @@ export function isNextHelper(): boolean {
   );
 }
 
+/** Returns true in the processes of `next dev` and `next build`. */
+export const isNextDevOrBuild = (): boolean =>
+  isNextHelper() || (isNext() && process.env.NODE_ENV === "development");
+
 /** Returns the options of an empty node that leaves the data directory and the ports free. */
 export function standInOptions(
   options: CreateNodeOptions & Pick<NodeOptions, "as">,

@@ -11,9 +11,14 @@ export interface RedisFiles {
   readonly appendonly?: boolean | undefined;
   readonly appenddirname?: string | undefined;
   readonly appendfilename?: string | undefined;
-  /** Whether the configuration has `save` rules. */
-  readonly save?: boolean | undefined;
+  /**
+   * The `save` rules by which the node writes the RDB file, as in "3600 1 300 100". A boolean only
+   * says whether Redis has had such rules.
+   */
+  readonly save?: string | boolean | undefined;
 }
+
+const RULES = /^\d+ \d+( \d+ \d+)*$/;
 
 export const redisFilesOption = group({
   dir: text,
@@ -21,5 +26,5 @@ export const redisFilesOption = group({
   appendonly: truth,
   appenddirname: text,
   appendfilename: text,
-  save: truth,
+  save: (value, at) => (typeof value === "string" && RULES.test(value) ? value : truth(value, at)),
 });

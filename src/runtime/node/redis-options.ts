@@ -9,7 +9,10 @@ export interface RedisOptions {
   readonly dir?: string | undefined;
   /** True enables persistence. False together with `save: ""` disables it. */
   readonly appendonly?: boolean | undefined;
-  /** Any interval, such as "3600 1", enables persistence, which logs every write. */
+  /**
+   * Rules such as "3600 1" enable persistence, which logs every write. The node also writes the RDB
+   * file by them, and when it closes. Without `dir` and `data`, "" holds the data only in memory.
+   */
   readonly save?: string | undefined;
   /** The name of `fsync` in redis-server. */
   readonly appendfsync?: "always" | "everysec" | "no" | undefined;

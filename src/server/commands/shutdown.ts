@@ -14,7 +14,8 @@ export const shutdown: SessionCommand = {
   group: "server",
   since: "1.0.0",
   complexity: "O(1)",
-  summary: "Stops the node after answering pending commands. Without --data, its data is lost.",
+  summary:
+    "Stops the node after answering pending commands. Without a data directory or a bucket, its data is lost.",
   redisServer: { way: "local" },
   run({ host, session, args }) {
     const options = new Set<string>();

@@ -4,12 +4,13 @@ import { onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 
 const HOST = "127.0.0.1";
 
 export async function startOne(options: CreateNodeOptions = {}): Promise<Node> {
-  const node = await createNode({ listen: `${HOST}:0`, ...options });
+  const node = await createNode(orInMemory({ listen: `${HOST}:0`, ...options }));
   onTestFinished(() => node.close());
   return node;
 }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { onTestFinished, type TestContext } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { requirePackages } from "../helpers/programs.ts";
 
 const LIBRARY = new URL("../../../dist/lib/node.js", import.meta.url).href;
@@ -14,7 +15,9 @@ export const PASSWORD = "open sésame/%";
 
 export async function startEmbedded(options: CreateNodeOptions = {}): Promise<Node> {
   const { createNode } = await import(/* @vite-ignore */ LIBRARY);
-  const node: Node = await createNode({ listen: false, requirepass: PASSWORD, ...options });
+  const node: Node = await createNode(
+    orInMemory({ listen: false, requirepass: PASSWORD, ...options }),
+  );
   onTestFinished(() => node.close());
   await node.ready();
   return node;

@@ -15,6 +15,7 @@ import { expectRedisFields } from "../../redis-info.ts";
 import { unfriendlyText } from "../../unfriendly-data.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = await import(
@@ -23,7 +24,7 @@ const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = a
 const secret = "a secret of the test cluster";
 
 async function start(options: JoinClusterOptions) {
-  const instance = await joinCluster(options);
+  const instance = await joinCluster(orInMemory(options));
   onTestFinished(() => instance.close({ timeoutMs: 0 }).catch(() => {}));
   return instance;
 }
@@ -166,10 +167,12 @@ describe("the processes of a standby", () => {
       strict: "all",
       bootstrap: i === 0 && { claim: () => true },
     });
-    owners.push(...(await Promise.all([0, 1, 2].map((i) => joinCluster(optionsOf(i))))));
+    owners.push(
+      ...(await Promise.all([0, 1, 2].map((i) => joinCluster(orInMemory(optionsOf(i)))))),
+    );
     await until(async () => (await voters()).length === 3);
     const shared = { ...optionsOf(3), data, listen: "127.0.0.1:0" };
-    standbys.push(await joinCluster(shared), await joinCluster(shared));
+    standbys.push(await joinCluster(orInMemory(shared)), await joinCluster(orInMemory(shared)));
     for (const standby of standbys) await standby.ready();
   });
 
@@ -242,7 +245,7 @@ it("refuses to use the directory of a standalone node in a cluster", async () =>
   await standalone.set("key", "value");
   await standalone.close();
   const [options] = await inCluster({ data });
-  await expect(joinCluster(options!)).rejects.toMatchObject({ code: "DATA_FOREIGN" });
+  await expect(joinCluster(orInMemory(options!))).rejects.toMatchObject({ code: "DATA_FOREIGN" });
   expect(await (await start({ data })).get("key", { as: "text" })).toBe("value");
 });
 

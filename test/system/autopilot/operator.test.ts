@@ -10,6 +10,7 @@ import { built, TEXT } from "../bucket/nodes.ts";
 import { Authority } from "../helpers/certificates.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { type RingletProcess, runRinglet, startRinglet } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { loggerInto } from "../helpers/in-process.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
@@ -60,13 +61,15 @@ const optionsOf = (host: string) => ({
 
 async function startHere(host: string): Promise<Instance> {
   const lines: string[] = [];
-  const node = await built.joinCluster({
-    ...optionsOf(host),
-    discover: () => discovered.join(),
-    bootstrap: host === OWNER_HOSTS[0] && { claim: () => true },
-    statsListen: `${host}:${statsPort}`,
-    log: atLevel(loggerInto(lines), "info"),
-  });
+  const node = await built.joinCluster(
+    orInMemory({
+      ...optionsOf(host),
+      discover: () => discovered.join(),
+      bootstrap: host === OWNER_HOSTS[0] && { claim: () => true },
+      statsListen: `${host}:${statsPort}`,
+      log: atLevel(loggerInto(lines), "info"),
+    }),
+  );
   return { host, node, log: () => lines.join("") };
 }
 
@@ -228,6 +231,7 @@ it.each(["TLS", "WebSockets"])("reaches an instance whose links use %s", async (
   const { cert, key } = authority.issue("instance");
   const address = `127.0.1.6:${port}`;
   const node = await built.joinCluster({
+    data: false,
     discover: address,
     dynListen: address,
     secret: SECRET,

@@ -27,7 +27,8 @@ export interface AppSpec {
 /** Returns the options of an instance that creates a cluster, and of one that joins it. */
 export async function pairOptions(): Promise<[JoinClusterOptions, JoinClusterOptions]> {
   const [first, second] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const common = { discover: first, secret: "a secret of the test cluster", replicas: 1 };
+  const secret = "a secret of the test cluster";
+  const common = { discover: first, secret, replicas: 1, data: false } as const;
   return [
     { ...common, dynListen: first, bootstrap: { claim: () => true } },
     { ...common, dynListen: second, bootstrap: false },

@@ -5,6 +5,7 @@ import { joinCluster } from "ringlet/node";
 
 const { name, addresses, pauseMs, ...options } = JSON.parse(process.argv[2]);
 const node = await joinCluster({
+  data: false,
   ...options,
   ...(addresses && { discover: () => readFileSync(addresses, "utf8") }),
   ...(options.bootstrap && { bootstrap: { claim: () => true } }),

@@ -2,6 +2,8 @@
 
 import { createHash } from "node:crypto";
 import {
+  appendFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -231,7 +233,7 @@ describe("a directory with the files of several servers", () => {
 });
 
 describe("a later start", () => {
-  it("does not import again, even if the node is empty, and warns of newer files", async () => {
+  it("does not import again, even if the node is empty or the file was touched", async () => {
     const dir = await withDump(["SET a 1"]);
     touch(join(dir, "dump.rdb"), 1000);
     const node = await start(dir);
@@ -239,18 +241,64 @@ describe("a later start", () => {
     await node.stop();
     expect(await startOnce(dir)).toEqual({ keys: [], warnings: [] });
     touch(join(dir, "dump.rdb"), 2000);
-    expect(await startOnce(dir)).toEqual({ keys: [], warnings: warned("have changed") });
+    expect(await startOnce(dir)).toEqual({ keys: [], warnings: [] });
   });
 
-  it("warns of a backup that is older than the imported file, or equal to the saved one", async () => {
+  const changed = (name: string) => ({
+    code: "REDIS_FILES_CHANGED",
+    message: expect.stringContaining(name),
+  });
+
+  it("is refused beside changed files, and leaves both copies of the data as they are", async () => {
+    const dir = await withDump(["SET a 1"]);
+    addAppendOnly(dir, logOf("SET a 1"));
+    await startOnce(dir);
+    const log = join(dir, "appendonlydir", "appendonly.aof.1.incr.aof");
+    appendFileSync(log, logOf("SET newer 1"));
+    await expect(start(dir)).rejects.toMatchObject(changed("appendonlydir"));
+    expect(readFileSync(log, "latin1")).toContain("newer");
+    rmSync(join(dir, "appendonlydir"), { recursive: true });
+    expect((await startOnce(dir)).keys).toEqual(["a"]);
+
+    await withDump(["SET restored 1"], dir);
+    touch(join(dir, "dump.rdb"), 1000);
+    await expect(start(dir)).rejects.toMatchObject(changed("dump.rdb"));
+    rmSync(join(dir, "ringlet"), { recursive: true });
+    expect((await startOnce(dir)).keys).toEqual(["restored"]);
+  });
+
+  it("accepts its own save after a crash during the save, and in a copy without hidden files", async () => {
+    const [dir, copy] = [await withDump(["SET a 1"]), temporaryFolder()];
+    const node = await start(dir);
+    const record = join(dir, "ringlet", "redis-import.files");
+    const beforeSave = readFileSync(record);
+    await runLines(node, "SET b 1", "SAVE");
+    await node.stop();
+    for (const name of ["dump.rdb", "ringlet"]) {
+      cpSync(join(dir, name), join(copy, name), { recursive: true });
+    }
+    writeFileSync(record, beforeSave);
+    for (const one of [dir, copy]) expect((await startOnce(one)).keys).toEqual(["a", "b"]);
+  });
+
+  it("judges a directory without fingerprints by the time inside the RDB file", async () => {
+    const dir = await withDump(["SET a 1"]);
+    const forget = () => rmSync(join(dir, "ringlet", "redis-import.files"));
+    touch(join(dir, "dump.rdb"), 1000);
+    await startOnce(dir);
+    forget();
+    touch(join(dir, "dump.rdb"), 2000);
+    expect((await startOnce(dir)).keys).toEqual(["a"]);
+    forget();
+    touch(join(dir, "ringlet", "redis-import.done"), 1000);
+    await withDump(["SET newer 1"], dir);
+    await expect(start(dir)).rejects.toMatchObject(changed("dump.rdb"));
+  });
+
+  it("warns of a backup that is equal to the saved file", async () => {
     const dir = await withDump(["SET a 1"]);
     const dump = join(dir, "dump.rdb");
     const skipped = { keys: ["a"], warnings: warned("To restore the file as a backup") };
-    await startOnce(dir);
-    await withDump(["SET older 1"], dir);
-    touch(dump, 1000);
-    expect(await startOnce(dir)).toEqual(skipped);
-
     const node = await start(dir);
     await runLines(node, "SAVE");
     await node.stop();
@@ -278,13 +326,19 @@ describe("a later start", () => {
     await node.stop();
     for (const dir of [empty, used]) await withDump(["SET a 1"], dir);
     expect(await startOnce(empty)).toEqual({ keys: ["a"], warnings: [] });
+    await expect(start(used)).rejects.toMatchObject(changed("dump.rdb"));
+    // Without fingerprints, a file that is older than the node's data only causes a warning.
+    rmSync(join(used, "ringlet", "redis-import.files"));
     expect(await startOnce(used)).toEqual({ keys: [], warnings: warned("already has data") });
   });
 
   it("imports every time without persistence, as Redis does", async () => {
     const dir = await withDump(["SET a 1"]);
     for (const _ of ["first", "second"]) {
-      expect(await startOnce(dir, {}, { dataFolder: "" })).toEqual({ keys: ["a"], warnings: [] });
+      expect(await startOnce(dir, {}, { dataFolder: false })).toEqual({
+        keys: ["a"],
+        warnings: [],
+      });
     }
     expect(readdirSync(dir)).toEqual(["dump.rdb"]);
   });

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { breadth } from "../../breadth.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { connect, exportFrom, HOST, importInto, runSnapshot } from "../migration/servers.ts";
 
@@ -13,13 +14,15 @@ const CEILING_BYTES = 40 * MIB;
 const PLAIN = ["--entropy-allow-plain", "yes"];
 
 async function start(options: CreateNodeOptions) {
-  const node = await createNode({
-    listen: `${HOST}:0`,
-    entropyListen: `${HOST}:0`,
-    entropyAllowPlain: true,
-    ceilingBytes: CEILING_BYTES,
-    ...options,
-  });
+  const node = await createNode(
+    orInMemory({
+      listen: `${HOST}:0`,
+      entropyListen: `${HOST}:0`,
+      entropyAllowPlain: true,
+      ceilingBytes: CEILING_BYTES,
+      ...options,
+    }),
+  );
   onTestFinished(() => node.close());
   await node.ready();
   const endpoint = connect(node.address.port);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
@@ -33,12 +34,14 @@ const startRedis = (context: TestContext, ...flags: string[]) =>
 
 /** Starts a node with an entropy channel. `to` has the flags that import through the channel. */
 async function startReceiver(options: CreateNodeOptions = {}) {
-  const node = await createNode({
-    listen: `${HOST}:0`,
-    entropyListen: `${HOST}:0`,
-    entropyAllowPlain: true,
-    ...options,
-  });
+  const node = await createNode(
+    orInMemory({
+      listen: `${HOST}:0`,
+      entropyListen: `${HOST}:0`,
+      entropyAllowPlain: true,
+      ...options,
+    }),
+  );
   onTestFinished(() => node.close());
   await node.ready();
   const channel = `${HOST}:${node.entropyAddress!.port}`;

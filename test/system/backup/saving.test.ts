@@ -53,6 +53,7 @@ async function start(dir: string, options: CreateNodeOptions = {}) {
 }
 
 const NEVER_UPDATED = expect.stringContaining("never updates Redis's append-only files");
+const NO_RULES = expect.stringContaining("add a rule such as save 3600 1");
 const dumpIn = (dir: string) => join(dir, "dump.rdb");
 const wipe = (dir: string) => rmSync(join(dir, "ringlet"), { recursive: true });
 const field = async ({ client }: Endpoint, name: string) =>
@@ -86,8 +87,8 @@ describe("the RDB file", () => {
     const original = readFileSync(dumpIn(dir));
     const writeLog = () => writeFileSync(join(dir, "appendonly.aof"), logOf("SET state old"));
     writeLog();
-    const first = await start(dir, { appendonly: true, save: "60 1" });
-    expect(first.problems).toEqual([expect.stringContaining("rdb-interval"), NEVER_UPDATED]);
+    const first = await start(dir, { appendonly: true });
+    expect(first.problems).toEqual([NO_RULES, NEVER_UPDATED]);
     expect(await first.client.config("GET", "dir")).toEqual(["dir", dir]);
     await expect(first.client.config("SET", "dbfilename", "x")).rejects.toThrow("node starts");
     await runLines(first, "SET state new", "BGSAVE", "SAVE");
@@ -104,7 +105,7 @@ describe("the RDB file", () => {
     await second.client.bgrewriteaof();
     expect(second.problems).toEqual([NEVER_UPDATED, NEVER_UPDATED]);
     await second.stop();
-    expect(second.problems.at(-1)).toContain("Only SHUTDOWN SAVE refreshes");
+    expect(second.problems.at(-1)).toContain("only SHUTDOWN SAVE refreshes");
 
     wipe(dir);
     writeLog();
@@ -131,7 +132,7 @@ describe("the RDB file", () => {
   it("gets a warning if Redis has refreshed it by its default rules", async () => {
     const dir = temporaryFolder();
     await exportFrom(await startStandalone(), dumpIn(dir));
-    expect((await start(dir)).problems).toEqual([expect.stringContaining("rdb-interval")]);
+    expect((await start(dir)).problems).toEqual([NO_RULES]);
   });
 
   it("keeps every unknown file under a name of its own", async () => {

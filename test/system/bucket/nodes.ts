@@ -13,6 +13,7 @@ import type {
   Node,
 } from "../../../src/runtime/node/exports.ts";
 import { type RunOptions, startRinglet } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 
@@ -54,7 +55,9 @@ export class Site {
   /** Starts a node in this process. Its log messages are appended to `lines`. */
   async node(options: CreateNodeOptions = {}, lines: string[] = []): Promise<Node> {
     const log = loggerInto(lines);
-    const node = await built.createNode({ listen: false, bucket: this.url, log, ...options });
+    const node = await built.createNode(
+      orInMemory({ listen: false, bucket: this.url, log, ...options }),
+    );
     this.#cleanups.push(() => node.close().catch(() => {}));
     return node;
   }
@@ -62,7 +65,7 @@ export class Site {
   /** Like node(), for an instance. */
   async instance(options: JoinClusterOptions = {}, lines: string[] = []) {
     const common = { bucket: this.url, secret: SECRET, dynListen: FREE, log: loggerInto(lines) };
-    const instance = await built.joinCluster({ ...common, ...options });
+    const instance = await built.joinCluster(orInMemory({ ...common, ...options }));
     this.#cleanups.push(() => instance.close({ timeoutMs: 300 }).catch(() => {}));
     return instance;
   }

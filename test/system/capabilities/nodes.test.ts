@@ -5,6 +5,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 
 /** Nodes of one cluster, each with capabilities of its own; what starts one again. */
@@ -17,7 +18,7 @@ async function nodesWith(
   const start = async (index: number, capabilities: readonly GivenCapability[]): Promise<Node> => {
     const cluster = { rack: `r${index}`, tokens: "0", listen: { port: ports[index]! }, seeds };
     const listen = "127.0.0.1:0";
-    const node = await createNode({ listen, cluster, capabilities, ...options });
+    const node = await createNode(orInMemory({ listen, cluster, capabilities, ...options }));
     onTestFinished(() => node.close());
     return node;
   };

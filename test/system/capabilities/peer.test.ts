@@ -35,6 +35,7 @@ beforeEach(async () => {
   warnings.length = 0;
   const warn = (message: string) => void warnings.push(message);
   node = await createNode({
+    data: false,
     listen: "127.0.0.1:0",
     cluster: { rack: "r1", tokens: "0", listen: { port }, seeds: [`${there}:r2:localdc:0`] },
     capabilities: [number("aae", 1), number("framing", 1, 2, 3)],

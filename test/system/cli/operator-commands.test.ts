@@ -24,6 +24,7 @@ it("operates a strict cluster that has a password and no HTTP endpoints", async 
   const nodes = await Promise.all(
     ports.map((port, i) =>
       createNode({
+        data: false,
         ...ELECTION,
         listen: { host: HOST, port: 0 },
         password: PASSWORD,

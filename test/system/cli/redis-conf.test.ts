@@ -139,7 +139,13 @@ describe("createNode", () => {
       expect([node.statsAddress, existsSync(`${dir}/data`)]).toEqual([undefined, true]);
     }
     writeFileSync(confFile, "tokens: 5\nrack: a\ndatacenter: d\ndyn_listen: 127.0.0.1:1\n");
-    await using member = await createNode({ confFile, port: 0, rack: "b", dynListen: ":0" });
+    await using member = await createNode({
+      data: false,
+      confFile,
+      port: 0,
+      rack: "b",
+      dynListen: ":0",
+    });
     expect(member.members()).toMatchObject([
       { member: { rack: "b", datacenter: "d", firstToken: 5 } },
     ]);

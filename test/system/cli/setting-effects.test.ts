@@ -15,6 +15,7 @@ import { RawClient } from "../differential/raw-client.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";
 import { testDirectory } from "../helpers/certificates.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { requireProgram } from "../helpers/programs.ts";
 
 const HOST = "127.0.0.1";
@@ -22,7 +23,9 @@ const DAY_MS = 86_400_000;
 
 async function start(options: CreateNodeOptions) {
   // With SILENT itself, a bucket would log to standard error.
-  const node = await createNode({ log: { ...SILENT }, listen: `${HOST}:0`, ...options });
+  const node = await createNode(
+    orInMemory({ log: { ...SILENT }, listen: `${HOST}:0`, ...options }),
+  );
   onTestFinished(() => node.close());
   await node.ready();
   return node;

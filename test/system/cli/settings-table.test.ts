@@ -22,6 +22,7 @@ import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../../src/runtime/node/exports.ts";
 import { type CreateNodeOptions, readNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { startNode } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 
 /** Samples for the settings that do not accept every value of their type. */
 const SAMPLES: Partial<Record<SettingName, string | number>> = {
@@ -73,7 +74,7 @@ function serve(args: readonly string[], environment = {}) {
 async function open(options: CreateNodeOptions = {}) {
   const warnings: string[] = [];
   const log = { ...SILENT, warn: (message: string) => void warnings.push(message) };
-  const node = await createNode({ listen: false, log, ...options });
+  const node = await createNode(orInMemory({ listen: false, log, ...options }));
   onTestFinished(() => node.close());
   /** Resolves to the reply or to the error message. */
   const config = (...words: string[]) =>
@@ -129,7 +130,7 @@ describe("createNode()", () => {
       secret: "a secret of the test",
       bootstrap: false,
     } as const;
-    const joinWith = (options: object) => joinCluster({ ...required, ...options });
+    const joinWith = (options: object) => joinCluster(orInMemory({ ...required, ...options }));
     for (const [, name] of rows) {
       const isOfAutopilot = AUTOPILOT_FLAGS.some((flag) => optionOf(flag.name) === name);
       const create = isOfAutopilot ? joinWith : createNode;

@@ -14,6 +14,7 @@ import { joinCluster } from "../../../src/runtime/node/instance/join-cluster.ts"
 import { unfriendlyBytes, unfriendlyText } from "../../unfriendly-data.ts";
 import { startInProcess } from "../cluster/in-process.ts";
 import { freePorts, places } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { serveInProcess } from "../helpers/in-process.ts";
 import { useMode } from "../helpers/modes.ts";
 import { proxyFlags, RestartableServer } from "../helpers/restartable-server.ts";
@@ -155,7 +156,7 @@ it("a standby and its owner relay long replies in turns", async () => {
   const shared = { secret: "a secret of the test cluster", replicas: 1, bootstrap: false };
   const discover = [`${HOST}:${ownerPort}`];
   const start = async (options: object) => {
-    const instance = await joinCluster({ ...shared, discover, ...options });
+    const instance = await joinCluster(orInMemory({ ...shared, discover, ...options }));
     onTestFinished(() => instance.close({ timeoutMs: 0 }).catch(() => {}));
     await instance.ready();
     return instance;

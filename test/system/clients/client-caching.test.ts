@@ -4,6 +4,7 @@ import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 import { startNodes } from "../strict/targets.ts";
 
@@ -16,7 +17,9 @@ async function startSharded(): Promise<Node[]> {
   const dynSeeds = peers.map((peer, at) => `${peer}:r0:localdc:${tokens[at]}`);
   const options = { ...ELECTION, listen: "127.0.0.1:0", rack: "r0", dynSeeds };
   const nodes = await Promise.all(
-    peers.map((dynListen, at) => createNode({ ...options, dynListen, tokens: tokens[at] })),
+    peers.map((dynListen, at) =>
+      createNode(orInMemory({ ...options, dynListen, tokens: tokens[at] })),
+    ),
   );
   await Promise.all(nodes.map((node) => node.ready()));
   await linked(nodes);

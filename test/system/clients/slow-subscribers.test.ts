@@ -12,6 +12,7 @@ import { createNode } from "../../../src/runtime/node/create-any-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { unfriendlyBytes } from "../../unfriendly-data.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
@@ -19,7 +20,9 @@ const MESSAGE = unfriendlyBytes("message", 100_000);
 
 async function start(options: CreateNodeOptions) {
   const listen = { listen: `${HOST}:0`, webListen: `${HOST}:0` };
-  const node = await createNode({ ...listen, subscriberLimit: 1024 * 1024, ...options });
+  const node = await createNode(
+    orInMemory({ ...listen, subscriberLimit: 1024 * 1024, ...options }),
+  );
   onTestFinished(() => node.close());
   await node.ready();
   return node;

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { serveInProcess, startInProcess } from "../cluster/in-process.ts";
 import { ELECTION, freePorts, places } from "../helpers/cluster-harness.ts";
 import { runRinglet, startNode } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { started } from "../helpers/other-servers.ts";
 import { requireProgram } from "../helpers/programs.ts";
 import { until } from "../helpers/until.ts";
@@ -61,7 +62,7 @@ async function probe(port: number): Promise<Record<string, string | undefined>> 
 }
 
 async function newNode(options: Parameters<typeof createNode>[0]) {
-  const node = await createNode({ port: 0, ...options });
+  const node = await createNode(orInMemory({ port: 0, ...options }));
   onTestFinished(() => node.close());
   return node;
 }
@@ -318,7 +319,9 @@ describe("an instance", () => {
     const discover = (await freePorts(4)).map((port) => `${host}:${port}`);
     const common = { discover, secret, strict: "all", listen: `${host}:0`, ...ELECTION };
     const instances = await Promise.all(
-      discover.map((dynListen) => joinCluster({ ...common, dynListen, bootstrap: { expect: 4 } })),
+      discover.map((dynListen) =>
+        joinCluster(orInMemory({ ...common, dynListen, bootstrap: { expect: 4 } })),
+      ),
     );
     onTestFinished(async () => {
       await Promise.allSettled(instances.map((instance) => instance.close({ timeoutMs: 0 })));
@@ -343,12 +346,14 @@ describe("an instance", () => {
   it("refuses another kind, and warns about the options for Cluster clients", async () => {
     const options = { data: newFolder(), listen: `${host}:0` };
     for (const other of [{ answerAs: "cluster" }, { sentinelPort: 26379 }] as const) {
-      await expect(joinCluster({ ...options, ...other })).rejects.toThrow("as a plain master");
+      await expect(joinCluster(orInMemory({ ...options, ...other }))).rejects.toThrow(
+        "as a plain master",
+      );
     }
     const warnings: string[] = [];
     const warn = (message: string) => void warnings.push(message);
     const log = { debug() {}, info() {}, warn, error: warn };
-    const instance = await joinCluster({ ...options, clusterRedirects: true, log });
+    const instance = await joinCluster(orInMemory({ ...options, clusterRedirects: true, log }));
     onTestFinished(() => instance.close());
     await instance.ready();
     expect(warnings).toEqual([expect.stringContaining("clusterRedirects has no effect")]);

@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { testDirectory } from "../helpers/certificates.ts";
 import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { fillAndDelete } from "./cannot-store.ts";
 import { startInProcess } from "./in-process.ts";
@@ -44,7 +45,9 @@ it("exports all keys at a full member or fails, for a user who may only read", a
 it.each([{}, { strict: "all" }])(
   "reports a standalone node at its ceiling: %j",
   async (options) => {
-    await using node = await createNode({ ...options, listen: false, memoryCeiling: "16mb" });
+    await using node = await createNode(
+      orInMemory({ ...options, listen: false, memoryCeiling: "16mb" }),
+    );
     const fill = async () => {
       for (let key = 0; key < 200; key++) await node.set(`${key}`, "x".repeat(100_000));
     };

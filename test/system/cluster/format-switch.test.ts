@@ -7,6 +7,7 @@ import { breadth } from "../../breadth.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";
 import { FakeCNode } from "../dnode/fake-c-node.ts";
 import { type ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { newDirectory } from "../helpers/killed-under-load.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
@@ -20,11 +21,13 @@ async function ringOf(count: number) {
   const ports = await freePorts(count);
   const seeds = ports.map((port, i) => `127.0.0.1:${port}:r${i}:localdc:0`).join();
   const start = async (index: number, options: Options = {}): Promise<Node> => {
-    const node = await createNode({
-      listen: "127.0.0.1:0",
-      ...options,
-      cluster: { tokens: "0", rack: `r${index}`, listen: { port: ports[index]! }, seeds },
-    });
+    const node = await createNode(
+      orInMemory({
+        listen: "127.0.0.1:0",
+        ...options,
+        cluster: { tokens: "0", rack: `r${index}`, listen: { port: ports[index]! }, seeds },
+      }),
+    );
     onTestFinished(() => node.close());
     return node;
   };

@@ -13,6 +13,7 @@ import {
 } from "../../../src/runtime/node/exports.ts";
 import { type EngineConfig, TcpClusterNode } from "../../reference/tcp-cluster-node.ts";
 import { startNode } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 const free = { host: "127.0.0.1", port: 0 };
@@ -24,7 +25,9 @@ async function engine(nodeId: string, config: Partial<EngineConfig> = {}): Promi
 }
 
 async function ringlet(options: CreateNodeOptions = {}): Promise<Node> {
-  const node = (await createNode({ listen: free, gossipJsonListen: free, ...options })) as Node;
+  const node = (await createNode(
+    orInMemory({ listen: free, gossipJsonListen: free, ...options }),
+  )) as Node;
   onTestFinished(() => node.close());
   return node;
 }

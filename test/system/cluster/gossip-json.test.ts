@@ -320,7 +320,7 @@ it("the map is shared by applications that embed nodes and by JSON gossip client
       listen: { host, port },
     };
     const free = { host, port: 0 };
-    nodes.push(await createNode({ listen: free, gossipJsonListen: free, cluster }));
+    nodes.push(await createNode({ data: false, listen: free, gossipJsonListen: free, cluster }));
   }
   const [one, other] = nodes.map(({ map }) => map);
   const heard: unknown[] = [];

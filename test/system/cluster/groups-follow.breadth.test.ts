@@ -7,6 +7,7 @@ import { defineCell, defineMap } from "../../../src/collections/collections.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 const host = "127.0.0.1";
@@ -16,17 +17,19 @@ function cluster() {
   const nodes = new Set<Node>();
   onTestFinished(() => Promise.all([...nodes].map((node) => node.close())).then(() => {}));
   return async (port: number, rack: string, others: { seeds: string[] } | { join: string[] }) => {
-    const node = await createNode({
-      listen: { host, port: 0 },
-      cluster: {
-        name: "follow",
-        datacenter: "dc",
-        rack,
-        listen: { host, port },
-        ...("seeds" in others ? { tokens: "0" } : {}),
-        ...others,
-      },
-    });
+    const node = await createNode(
+      orInMemory({
+        listen: { host, port: 0 },
+        cluster: {
+          name: "follow",
+          datacenter: "dc",
+          rack,
+          listen: { host, port },
+          ...("seeds" in others ? { tokens: "0" } : {}),
+          ...others,
+        },
+      }),
+    );
     nodes.add(node);
     node.served.node.ring!.keeper.onLeave(() => void node.close());
     return node;

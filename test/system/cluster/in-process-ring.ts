@@ -3,6 +3,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { freePorts, type Place } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 import { until } from "../helpers/until.ts";
 
@@ -53,7 +54,7 @@ export class InProcessRing {
   }
 
   async startMember(index: number): Promise<void> {
-    this.#nodes[index] = await createNode(this.#options[index]!);
+    this.#nodes[index] = await createNode(orInMemory(this.#options[index]!));
   }
 
   async stopMember(index: number): Promise<void> {

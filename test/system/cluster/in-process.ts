@@ -13,6 +13,7 @@ import {
   startCluster,
 } from "../helpers/cluster-harness.ts";
 import type { Ending, NodeOptions } from "../helpers/harness.ts";
+import { inMemory, orInMemory } from "../helpers/in-memory.ts";
 import { loggerInto } from "../helpers/in-process.ts";
 
 const HOST = "127.0.0.1";
@@ -128,7 +129,10 @@ type InProcessNode = Awaited<ReturnType<typeof serveInProcess>>;
 /** Like startNode(), for flags that need neither a configuration file nor signals. */
 export async function serveInProcess({ flags = [], env = {}, keep }: NodeOptions = {}) {
   const listen = flags.includes("--listen") ? [] : ["--listen", `${HOST}:0`];
-  const invocation = readInvocation(["serve", ...listen, ...flags], { ...ELECTION, ...env });
+  const invocation = readInvocation(inMemory(["serve", ...listen, ...flags]), {
+    ...ELECTION,
+    ...env,
+  });
   if (invocation.command !== "serve") throw new Error("these flags start no node");
   const { options } = invocation;
   const lines: string[] = [];
@@ -136,15 +140,17 @@ export async function serveInProcess({ flags = [], env = {}, keep }: NodeOptions
   const log = atLevel(loggerInto(lines), options.logLevel);
   // A unit test imports this module through a helper, and must not need the build.
   const { built } = await import("../bucket/nodes.ts");
-  const node = await built.createNode({
-    ...options.settings,
-    ...options.listeners,
-    memcachedListen: options.memcached,
-    webListen: options.web,
-    statsListen: options.stats,
-    cluster: await completed(options.cluster, log),
-    log,
-  });
+  const node = await built.createNode(
+    orInMemory({
+      ...options.settings,
+      ...options.listeners,
+      memcachedListen: options.memcached,
+      webListen: options.web,
+      statsListen: options.stats,
+      cluster: await completed(options.cluster, log),
+      log,
+    }),
+  );
   if (keep !== true) {
     onTestFinished(() => node.close());
     onTestFailed(() => console.error(`ringlet serve ${flags.join(" ")}\n${stderr()}`));

@@ -7,13 +7,16 @@ import type { SettingName } from "../../../src/base/settings/setting-table.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
 const secret = "a secret of the cluster";
 
 async function start(options: CreateNodeOptions): Promise<Node> {
-  const node = await createNode({ listen: `${HOST}:0`, cluster: { secret }, ...options });
+  const node = await createNode(
+    orInMemory({ listen: `${HOST}:0`, cluster: { secret }, ...options }),
+  );
   onTestFinished(() => node.close());
   return node;
 }

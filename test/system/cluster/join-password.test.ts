@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { type Cluster, ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
@@ -87,11 +88,11 @@ it("refuses createNode() and an announced member in a strict cluster with ticket
   const removed = await contacted.send(["AUTH", "operator"], ["CONFIG", "SET", "requirepass", ""]);
   expect(removed).toEqual(["+OK\r\n", "+OK\r\n"]);
 
-  await expect(createNode(options)).rejects.toMatchObject({
+  await expect(createNode(orInMemory(options))).rejects.toMatchObject({
     code: "CANNOT_JOIN",
     message: expect.stringMatching(MISSING),
   });
-  const joined = await createNode({ ...options, ticketKeys });
+  const joined = await createNode(orInMemory({ ...options, ticketKeys }));
   onTestFinished(() => joined.close());
   await joined.ready();
   expect(joined.members()).toHaveLength(2);

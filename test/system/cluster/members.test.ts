@@ -225,6 +225,7 @@ it("a member with a disk knows the membership after a restart, although no peer 
 it("onMember() reports a paused member as dead, and as alive when it resumes", async () => {
   const { served, foreign, seeds } = await memberBesideAnother();
   const node = await createNode({
+    data: false,
     listen: { host: HOST, port: 0 },
     linkTimeoutMs: 60_000,
     cluster: {

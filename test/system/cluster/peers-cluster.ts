@@ -7,6 +7,7 @@ import { SILENT } from "../../../src/base/logger.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 /** Reserves addresses for `count` nodes. With `isDurable`, each node has a data directory. */
@@ -23,15 +24,17 @@ export async function peersCluster(count: number, isDurable: boolean, all: Creat
   const start = async (n: number, listed: readonly number[], own: CreateNodeOptions = {}) => {
     const record = (text: string, fields?: object) =>
       void logs[n]!.push(`${text} ${JSON.stringify(fields ?? {})}`);
-    const node = await createNode({
-      listen: "127.0.0.1:0",
-      dynListen: addresses[n],
-      peers: listed.map((i) => addresses[i]!),
-      ...(isDurable && { data: folderOf(n) }),
-      log: { ...SILENT, warn: record, error: record },
-      ...all,
-      ...own,
-    });
+    const node = await createNode(
+      orInMemory({
+        listen: "127.0.0.1:0",
+        dynListen: addresses[n],
+        peers: listed.map((i) => addresses[i]!),
+        ...(isDurable && { data: folderOf(n) }),
+        log: { ...SILENT, warn: record, error: record },
+        ...all,
+        ...own,
+      }),
+    );
     started.push(node);
     return node;
   };

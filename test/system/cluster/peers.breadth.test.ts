@@ -121,6 +121,7 @@ it("serves no strict data before the cluster has formed, even with one voter", a
 it("names a peer that does not resolve, and keeps waiting", async () => {
   const { addresses } = await peersCluster(1, false);
   const node = await createNode({
+    data: false,
     listen: false,
     peers: `${addresses[0]},missing.invalid`,
     bind: "127.0.0.1",

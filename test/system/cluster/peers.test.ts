@@ -132,7 +132,7 @@ it("reads peers and replicas from a YAML file, in the CLI and in createNode()", 
   const asText = fileWith(0, `replicas: 1\npeers: ${addresses.join(", ")}`);
   await serveInProcess({ flags: ["--conf-file", asText] });
   const asList = fileWith(1, `replicas: 1\npeers:\n  - ${addresses.join("\n  - ")}`);
-  const node = await createNode({ confFile: asList });
+  const node = await createNode({ confFile: asList, data: false });
   onTestFinished(() => node.close());
   await node.ready();
   expect(rackSizes(node)).toEqual([2]);

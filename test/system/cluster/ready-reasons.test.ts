@@ -3,6 +3,7 @@ import { it, type TestContext } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
@@ -11,15 +12,17 @@ const HOST = "127.0.0.1";
 async function threeMembers({ onTestFinished }: TestContext, common: CreateNodeOptions = {}) {
   const addresses = (await freePorts(3)).map((port) => `${HOST}:${port}`);
   const start = async (index: number, more: CreateNodeOptions = {}): Promise<Node> => {
-    const node = await createNode({
-      listen: `${HOST}:0`,
-      tokens: "0",
-      rack: `r${index}`,
-      dynListen: addresses[index],
-      dynSeeds: addresses.map((address, rack) => `${address}:r${rack}:localdc:0`),
-      ...common,
-      ...more,
-    });
+    const node = await createNode(
+      orInMemory({
+        listen: `${HOST}:0`,
+        tokens: "0",
+        rack: `r${index}`,
+        dynListen: addresses[index],
+        dynSeeds: addresses.map((address, rack) => `${address}:r${rack}:localdc:0`),
+        ...common,
+        ...more,
+      }),
+    );
     onTestFinished(() => node.close());
     return node;
   };

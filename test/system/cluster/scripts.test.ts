@@ -19,6 +19,7 @@ beforeAll(async () => {
   });
   const start = ({ rack, tokens, seed, port }: (typeof places)[number]) =>
     createNode({
+      data: false,
       listen: "127.0.0.1:0",
       clusterName: "scripts",
       datacenter: "dc1",

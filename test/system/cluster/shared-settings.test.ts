@@ -3,6 +3,7 @@ import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 
 it.each([
@@ -15,7 +16,9 @@ it.each([
     const dynSeeds = peers.map((peer, at) => `${peer}:r${at}:localdc:0`);
     const start = async (at: number) => {
       const place = { rack: `r${at}`, tokens: "0", dynListen: peers[at], dynSeeds };
-      const node = await createNode({ ...ELECTION, ...options, ...place, listen: "127.0.0.1:0" });
+      const node = await createNode(
+        orInMemory({ ...ELECTION, ...options, ...place, listen: "127.0.0.1:0" }),
+      );
       const client = new Redis(node.url, { lazyConnect: true });
       const stop = () => {
         client.disconnect();

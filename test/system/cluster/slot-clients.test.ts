@@ -67,6 +67,7 @@ let before: number[];
 
 const start = (index: number) =>
   createNode({
+    data: false,
     listen: `${host}:0`,
     dynListen: addresses[index],
     peers: addresses.filter((_, i) => i < 3 || i === index),

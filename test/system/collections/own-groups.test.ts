@@ -19,6 +19,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { issuerOf, SECRET } from "../../unit/server/tickets/issuer.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 import { until } from "../helpers/until.ts";
 
@@ -30,18 +31,20 @@ async function cluster(count: number, optionsOf: (i: number) => CreateNodeOption
   const ports = await freePorts(count);
   const seeds = ports.map((port, i) => `${host}:${port}:rack${i}:dc:0`);
   const start = (i: number) =>
-    createNode({
-      listen: free,
-      cluster: {
-        name: "groups",
-        datacenter: "dc",
-        rack: `rack${i}`,
-        tokens: "0",
-        seeds,
-        listen: { host, port: ports[i]! },
-      },
-      ...optionsOf(i),
-    });
+    createNode(
+      orInMemory({
+        listen: free,
+        cluster: {
+          name: "groups",
+          datacenter: "dc",
+          rack: `rack${i}`,
+          tokens: "0",
+          seeds,
+          listen: { host, port: ports[i]! },
+        },
+        ...optionsOf(i),
+      }),
+    );
   const nodes = await Promise.all(ports.map((_, i) => start(i)));
   onTestFinished(() => Promise.all(nodes.map((node) => node.close())).then(() => {}));
   await linked(nodes);

@@ -9,6 +9,7 @@ import { joinCluster } from "../../../src/runtime/node/instance/join-cluster.ts"
 import { Authority } from "../helpers/certificates.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { requireProgram } from "../helpers/programs.ts";
 import { collectingLog, LiveFiles, nameAt } from "./live-files.ts";
 
@@ -25,13 +26,15 @@ it("loads a certificate and key that are replaced one after the other, on every 
   const { log, logged } = collectingLog();
   files.put(files.authority.issueFor("first", -80 * DAY, 10 * DAY));
   const others = { webListen: ANY, statsListen: ANY, memcachedListen: ANY, gossipJsonListen: ANY };
-  const node = await createNode({
-    ...files.forClients,
-    ...others,
-    listen: ANY,
-    statsTls: true,
-    log,
-  });
+  const node = await createNode(
+    orInMemory({
+      ...files.forClients,
+      ...others,
+      listen: ANY,
+      statsTls: true,
+      log,
+    }),
+  );
   onTestFinished(() => node.close());
   const { address, webAddress, statsAddress, memcachedAddress, gossipJsonAddress } = node;
   const all = [address, webAddress, statsAddress, memcachedAddress, gossipJsonAddress];
@@ -72,7 +75,7 @@ it("reports one member's expired certificate at all members, and renews it with 
   const start = async (index: number) => {
     const own = index > 0 && { peerTlsCertFile: lasting.cert, peerTlsKeyFile: lasting.key };
     const places = { listen: ANY, statsListen: ANY, peers, dynListen: peers[index]! };
-    const node = await createNode({ ...files.forMembers, ...own, ...places, log });
+    const node = await createNode(orInMemory({ ...files.forMembers, ...own, ...places, log }));
     onTestFinished(() => node.close());
     return node;
   };
@@ -114,7 +117,9 @@ it("is degraded but ready as a standalone node with an expired certificate", asy
   const files = new LiveFiles();
   files.put(files.authority.issue("expired", { days: -1 }));
   const { log } = collectingLog();
-  const node = await createNode({ ...files.forClients, listen: ANY, statsListen: ANY, log });
+  const node = await createNode(
+    orInMemory({ ...files.forClients, listen: ANY, statsListen: ANY, log }),
+  );
   onTestFinished(() => node.close());
   expect((await node.health()).summary).toMatch(/^Degraded: .* --tls-cert-file that expired/);
   expect((await get(node, "/readyz")).status).toBe(200);
@@ -130,7 +135,7 @@ it("reports an expired CA only if the node's certificate depends on it", async (
     const tlsCaCertFile = join(directory, "bundle.pem");
     fs.writeFileSync(tlsCaCertFile, bundle.map((path) => fs.readFileSync(path)).join(""));
     const tls = { ...files.forClients, tlsCaCertFile, tlsAuthClients: "yes" } as const;
-    const node = await createNode({ ...tls, listen: ANY, log: collectingLog().log });
+    const node = await createNode(orInMemory({ ...tls, listen: ANY, log: collectingLog().log }));
     onTestFinished(() => node.close());
     return (await node.health()).summary;
   };
@@ -144,16 +149,18 @@ it("renews the certificate of a standby, and promotes it while the files are unu
   const bucket = pathToFileURL(join(files.directory, "bucket")).href;
   const { log } = collectingLog();
   const common = { bucket, secret: "the secret of this home", dynListen: ANY, log };
-  const owner = await joinCluster(common);
+  const owner = await joinCluster(orInMemory(common));
   onTestFinished(() => owner.close());
   await owner.ready();
   await owner.set("key", "value");
-  const standby = await joinCluster({
-    ...common,
-    ...files.forClients,
-    listen: ANY,
-    statsListen: ANY,
-  });
+  const standby = await joinCluster(
+    orInMemory({
+      ...common,
+      ...files.forClients,
+      listen: ANY,
+      statsListen: ANY,
+    }),
+  );
   onTestFinished(() => standby.close());
   await standby.ready();
   expect((await standby.health()).summary).toMatch(/^Degraded: this instance has a certificate/);

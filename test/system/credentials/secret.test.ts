@@ -11,6 +11,7 @@ import { PREVIOUS, releasedMain } from "../../long/package/released.ts";
 import { testDirectory } from "../helpers/certificates.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { runRinglet, startNode } from "../helpers/harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { clientOf } from "../members/machine.ts";
 import { collectingLog } from "./live-files.ts";
 
@@ -23,7 +24,7 @@ const addresses = async (count: number) =>
   (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
 
 async function instance(options: JoinClusterOptions) {
-  const started = await joinCluster({ log: collectingLog().log, ...options });
+  const started = await joinCluster(orInMemory({ log: collectingLog().log, ...options }));
   onTestFinished(() => started.close());
   return started;
 }
@@ -31,7 +32,7 @@ async function instance(options: JoinClusterOptions) {
 it("joins a member that has only the old secret, and reveals neither secret", async () => {
   const [first, second] = (await addresses(2)) as [string, string];
   const cluster = { secret: OLD, listen: first, peers: [first] };
-  const old = await createNode({ listen: false, cluster });
+  const old = await createNode({ data: false, listen: false, cluster });
   onTestFinished(() => old.close());
   await old.ready();
   await old.set("key", "value");
@@ -52,7 +53,7 @@ it("forms a cluster from a peer list whose members share only the previous secre
   const peers = await addresses(2);
   const start = async (secrets: object, index: number) => {
     const cluster = { ...secrets, peers, listen: peers[index]! };
-    const node = await createNode({ listen: false, cluster });
+    const node = await createNode({ data: false, listen: false, cluster });
     onTestFinished(() => node.close());
     await node.ready();
     return node;
@@ -107,5 +108,5 @@ it.each([
   [{ ...BOTH, previousSecretFile: "file" }, /set only one of them/],
 ])("refuses %o", async (secrets, message) => {
   const cluster = { tokens: "0", listen: "127.0.0.1:0", ...secrets };
-  await expect(createNode({ listen: false, cluster })).rejects.toThrow(message);
+  await expect(createNode({ data: false, listen: false, cluster })).rejects.toThrow(message);
 });

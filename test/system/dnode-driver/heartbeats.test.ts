@@ -20,6 +20,7 @@ import {
 async function startNode(): Promise<{ node: Node; own: number; other: number; heard: string[] }> {
   const [own, other] = (await freePorts(2)) as [number, number];
   const node = await createNode({
+    data: false,
     listen: "127.0.0.1:0",
     tokens: "0",
     rack: "r1",
@@ -94,6 +95,7 @@ it("a member that sends heartbeats receives requests marked so that it does not 
 it("each rack of another datacenter receives a write directly if its members would not forward it", async () => {
   const [own, ...others] = (await freePorts(3)) as [number, number, number];
   const node = await createNode({
+    data: false,
     listen: "127.0.0.1:0",
     tokens: "0",
     rack: "r1",

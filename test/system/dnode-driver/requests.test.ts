@@ -19,6 +19,7 @@ describe("a node with embedded storage", () => {
   let port: number;
   beforeAll(async () => {
     node = await createNode({
+      data: false,
       listen: "127.0.0.1:0",
       memcachedListen: "127.0.0.1:0",
       tokens: "0",

@@ -54,7 +54,7 @@ it.for([
   await send("-n 2 HSET user name Ann");
   await shell.run(commandsOf(exportSection));
   const [startEmpty, restoreAndCompare] = blocksOf("docs/operations/backup.md", "Testing a backup");
-  await shell.start(startEmpty!.text);
+  await shell.start(`export RINGLET_CLUSTER_SECRET=0123456789abcdef\n${startEmpty!.text}`);
   await shell.listens(7011);
   expect(await shell.run(restoreAndCompare!.text)).toContain("equal: 2 keys are equal");
   await stop();

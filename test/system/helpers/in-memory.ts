@@ -1,4 +1,5 @@
-// Keeps the servers of tests out of the default data directory, which would be in the checkout.
+// Chooses memory for the nodes of tests that are not about storage. The default data directory of a
+// server would be in the checkout.
 
 /** Matches the arguments with which a test has already decided where the data is. */
 const DECIDES = /^--(data|dir|save|appendonly|dbfilename|help)\b|\.conf$/;
@@ -7,4 +8,14 @@ const DECIDES = /^--(data|dir|save|appendonly|dbfilename|help)\b|\.conf$/;
 export function inMemory(args: readonly string[]): readonly string[] {
   if (args[0] !== "serve" || args.some((arg) => DECIDES.test(arg))) return args;
   return [...args, "--save", ""];
+}
+
+/**
+ * Adds `data: false` to the options of a node that has no directory. A helper's caller can remove a
+ * bucket or a directory with an empty value, which a node would refuse.
+ */
+export function orInMemory<Options extends object>(options: Options): Options {
+  const { data, dataFolder, bucket, ...others } = options as Record<string, unknown>;
+  if (data || dataFolder || others.dir || others.confFile) return options;
+  return { ...others, ...(bucket ? { bucket } : {}), data: false } as Options;
 }

@@ -286,6 +286,7 @@ describe("the members of a cluster", () => {
     const seeds = racks.map((rack, i) => `${host}:${ports[i]}:${rack}:dc1:0`);
     const start = async (i: number) => {
       const started = await createNode({
+        data: false,
         listen: free,
         webListen: free,
         password: "secret",

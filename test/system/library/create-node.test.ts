@@ -7,9 +7,10 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { RawClient } from "../differential/raw-client.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 
 async function nodeOf(options: CreateNodeOptions) {
-  const node = await createNode({ listen: "127.0.0.1:0", ...options });
+  const node = await createNode(orInMemory({ listen: "127.0.0.1:0", ...options }));
   onTestFinished(() => node.close());
   return node;
 }

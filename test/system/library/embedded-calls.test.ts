@@ -234,7 +234,7 @@ it("no call waits for timers that were faked before the import", async (context)
     const { createNode } = await import(${JSON.stringify(PACKAGE)});
     for (const options of ${JSON.stringify(options)}) {
       mock.timers.reset();
-      const node = await createNode({ listen: false, ...options });
+      const node = await createNode({ listen: false, data: false, ...options });
       await node.ready();
       mock.timers.enable({ apis: ["setImmediate", "setTimeout", "setInterval"] });
       let count = 0;

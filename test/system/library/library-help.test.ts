@@ -110,29 +110,23 @@ it("warns without a logger if a node has fewer databases than its option", async
 });
 
 describe.concurrent("an empty data directory setting", () => {
-  const WARNING = /only in memory, and is lost/;
-
-  it("causes a warning unless a bucket stores the data", async (context) => {
-    for (const [options, isWarned] of [
-      [{ data: "" }, true],
-      [{ data: undefined }, false],
-      [{ data: "", bucket: new Site(context).url }, false],
-    ] as const) {
-      const lines: string[] = [];
-      const log = loggerInto(lines);
-      await (await built.createNode({ listen: false, log, ...options })).close();
-      context.expect(WARNING.test(lines.join())).toBe(isWarned);
-    }
+  it("causes no warning if a bucket stores the data", async (context) => {
+    const lines: string[] = [];
+    const options = { listen: false, data: "", bucket: new Site(context).url } as const;
+    await (await built.createNode({ ...options, log: loggerInto(lines) })).close();
+    context.expect(lines.join()).not.toContain("only in memory");
   });
 
-  it("shows in the log and the ready line of a server", async (context) => {
+  it("stops a server, whose ready line otherwise names the places of its data", async (context) => {
     const site = new Site(context);
-    const server = site.spawn(["serve", "--listen", FREE], { env: { RINGLET_DATA: "" } });
-    await server.find(WARNING);
-    await server.find(/ready on \S+, embedded store, data in memory only\. Try/);
+    const run = { env: { RINGLET_DATA: "" }, hasDefaultStorage: true };
+    const { stderr } = await runInProcess(["serve", "--listen", FREE], run);
+    context.expect(stderr).toContain("RINGLET_DATA) is empty");
     const stored = site.serve(["--data", site.path("data")]);
     const [, places] = await stored.find(/embedded store, (.*)\. Try/);
-    context.expect(places).toBe(`data in ${site.path("data")}, backup in ${site.url}`);
+    context
+      .expect(places)
+      .toBe(`data in ${site.path("data")}, backup in ${site.url}, 0 keys loaded`);
   });
 });
 

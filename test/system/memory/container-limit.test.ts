@@ -9,6 +9,7 @@ import { watchMemory } from "../../../src/runtime/node/cgroups.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { LogMemory } from "../../../src/strict/log/log-memory.ts";
 import { freePorts } from "../helpers/free-ports.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { clientOf } from "../members/machine.ts";
 
 const MIB = 2 ** 20;
@@ -51,7 +52,7 @@ async function start(options: object, { isCommand = true, swap = false } = {}) {
   imitate(container);
   const warn = vi.fn();
   const all = { ...options, listen: "127.0.0.1:0", log: { ...SILENT, warn } };
-  const started = await createNode(all, undefined, undefined, isCommand);
+  const started = await createNode(orInMemory(all), undefined, undefined, isCommand);
   node = started;
   onTestFinished(() => started.close());
   await started.ready();
@@ -185,7 +186,7 @@ it("a strict member warns if a snapshot no longer fits, and applies the log when
     peers.map(async (listen, at) => {
       const log = { ...SILENT, warn };
       const options = { listen: false, strict: "all", cluster: { listen, peers }, log } as const;
-      const node = await createNode(options, undefined, undefined, at === 0);
+      const node = await createNode(orInMemory(options), undefined, undefined, at === 0);
       onTestFinished(() => node.close());
       await node.ready();
       return node;

@@ -8,6 +8,7 @@ import type { Overview } from "../../../src/doors/admin-http/console/overview.ts
 import { createNode } from "../../../src/runtime/node/exports.ts";
 import { loadClientCodec } from "../../../src/runtime/node/wasm/client-codec.ts";
 import { Authority, testDirectory } from "../helpers/certificates.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { postCommands } from "./console-request.ts";
 
 const FREE = { host: "127.0.0.1", port: 0 };
@@ -17,7 +18,9 @@ const VALUE = { status: 200, body: "$6\r\nhidden\r\n" };
 
 /** Starts a node that has one key. */
 async function start(options: object = {}, scheme = "http") {
-  const node = await createNode({ listen: FREE, statsListen: FREE, consoleData: true, ...options });
+  const node = await createNode(
+    orInMemory({ listen: FREE, statsListen: FREE, consoleData: true, ...options }),
+  );
   onTestFinished(() => node.close());
   await node.set("key", "hidden");
   const { port } = node.statsAddress!;

@@ -17,7 +17,11 @@ it("reports a standalone node, until it is closed", async () => {
 });
 
 it("is at risk with one copy of each key", async () => {
-  const node = await createNode({ listen: false, cluster: { tokens: "0", listen: ANY } });
+  const node = await createNode({
+    data: false,
+    listen: false,
+    cluster: { tokens: "0", listen: ANY },
+  });
   onTestFinished(() => node.close());
   await node.ready();
   await expect.poll(node.health).toMatchObject({
@@ -34,6 +38,7 @@ it.each([
   const nodes = await Promise.all(
     ports.map((port, i) =>
       createNode({
+        data: false,
         ...ELECTION,
         listen: ANY,
         statsListen: ANY,

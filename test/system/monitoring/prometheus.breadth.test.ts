@@ -248,7 +248,13 @@ it("accepts the metrics of a home, an instance and a strict member", async (cont
   await using node = await createNode({ listen: false, bucket, logLevel: "error", statsListen });
   await using instance = await joinCluster({ data: testDirectory(), statsListen });
   const cluster = { tokens: "0", listen: statsListen };
-  await using member = await createNode({ listen: false, strict: "1", cluster, statsListen });
+  await using member = await createNode({
+    data: false,
+    listen: false,
+    strict: "1",
+    cluster,
+    statsListen,
+  });
   await member.ready();
   for (const { statsAddress } of [node, instance, member]) {
     const response = await fetch(`http://127.0.0.1:${statsAddress!.port}/metrics`, {

@@ -11,6 +11,7 @@ import type { RingDescription } from "../../../src/ring/report/view.ts";
 import type { OwnersReport } from "../../../src/server/clustering/key-owners.ts";
 import { freePorts, places, planMembers } from "../helpers/cluster-harness.ts";
 import { startNode } from "../helpers/harness.ts";
+import { inMemory } from "../helpers/in-memory.ts";
 import { loggerInto, startWith } from "../helpers/in-process.ts";
 import { requireServer } from "../helpers/programs.ts";
 import { until } from "../helpers/until.ts";
@@ -288,7 +289,7 @@ async function startMember(member: Member, more: readonly string[] = []): Promis
     member.running = { port, statsUrl, log: () => node.stderr, stop: () => node.stop() };
     return;
   }
-  const invocation = readInvocation(["serve", ...flags], {});
+  const invocation = readInvocation(inMemory(["serve", ...flags]), {});
   if (invocation.command !== "serve") throw new Error("the flags do not start a node");
   const lines: string[] = [];
   const node = await startWith(invocation.options, atLevel(loggerInto(lines), "info"));

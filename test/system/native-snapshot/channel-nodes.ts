@@ -7,6 +7,7 @@ import { onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import type { PeerKey } from "../../reference/entropy-peer.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
 export const HOST = "127.0.0.1";
@@ -43,12 +44,14 @@ export interface ChannelNode extends Node {
 
 /** Starts a node that accepts snapshots. It is closed when the test finishes. */
 export async function channelNode(options: CreateNodeOptions = {}): Promise<ChannelNode> {
-  const node = await createNode({
-    listen: `${HOST}:0`,
-    entropyListen: `${HOST}:0`,
-    ...keyFiles(),
-    ...options,
-  });
+  const node = await createNode(
+    orInMemory({
+      listen: `${HOST}:0`,
+      entropyListen: `${HOST}:0`,
+      ...keyFiles(),
+      ...options,
+    }),
+  );
   onTestFinished(() => node.close());
   const ask = async (...command: (string | number)[]) => plain(await node.execute(command));
   return Object.assign(node, {

@@ -15,6 +15,7 @@ import { splitFrames } from "../../../src/store/replication/state-frames.ts";
 import { TablePages } from "../../../src/store/replication/table-pages.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
 import { places } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
@@ -38,7 +39,7 @@ const importTo = ({ entropyAddress }: Node, path: string) =>
   runSnapshot("import", path, "--to", `${HOST}:${entropyAddress!.port}`, ...PLAIN);
 
 async function startNode(options: CreateNodeOptions = {}): Promise<Node> {
-  const node = await createNode({ listen: `${HOST}:0`, ...CHANNEL, ...options });
+  const node = await createNode(orInMemory({ listen: `${HOST}:0`, ...CHANNEL, ...options }));
   onTestFinished(() => node.close());
   await node.ready();
   return node;

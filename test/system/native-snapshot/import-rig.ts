@@ -9,6 +9,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
 import type { Place } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { HOST, runSnapshot } from "../migration/servers.ts";
 import { plain } from "./channel-nodes.ts";
@@ -23,7 +24,7 @@ export const ask = async (node: Node, ...command: (string | number)[]) =>
   plain(await node.execute(command));
 
 export async function startNode(options: CreateNodeOptions = {}): Promise<Node> {
-  const node = await createNode({ listen: `${HOST}:0`, ...CHANNEL, ...options });
+  const node = await createNode(orInMemory({ listen: `${HOST}:0`, ...CHANNEL, ...options }));
   onTestFinished(() => node.close());
   await node.ready();
   return node;

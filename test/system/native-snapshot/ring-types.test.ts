@@ -6,6 +6,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { breadth } from "../../breadth.ts";
 import { InProcessRing } from "../cluster/in-process-ring.ts";
 import { places } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { until } from "../helpers/until.ts";
 import { contentsOf } from "../migration/contents.ts";
@@ -57,7 +58,7 @@ async function startRing(members: number, options: CreateNodeOptions = {}) {
 }
 
 async function startNode(options: CreateNodeOptions = {}): Promise<Node> {
-  const node = await createNode({ listen: `${HOST}:0`, ...CHANNEL, ...options });
+  const node = await createNode(orInMemory({ listen: `${HOST}:0`, ...CHANNEL, ...options }));
   onTestFinished(() => node.close());
   await node.ready();
   return node;

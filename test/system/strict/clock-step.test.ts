@@ -18,7 +18,13 @@ async function startShards(options: StrictOptions): Promise<Node[]> {
   const common = { ...ELECTION, ...options, dynSeeds, rack: "r", listen: "127.0.0.1:0" };
   const nodes = await Promise.all(
     peers.map((dynListen, at) =>
-      createNode({ ...common, dynListen, tokens: String(at * 2 ** 31), strictShards: true }),
+      createNode({
+        data: false,
+        ...common,
+        dynListen,
+        tokens: String(at * 2 ** 31),
+        strictShards: true,
+      }),
     ),
   );
   await Promise.all(nodes.map((node) => node.ready()));

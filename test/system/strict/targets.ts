@@ -7,6 +7,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { RawClient } from "../differential/raw-client.ts";
 import { SharedTarget, SocketTarget, type Target } from "../differential/targets.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { orInMemory } from "../helpers/in-memory.ts";
 import { linked } from "../helpers/linked.ts";
 
 export interface StrictTarget {
@@ -42,21 +43,23 @@ export type StrictOptions = Omit<CreateNodeOptions, "listen" | "cluster">;
 
 /** Starts a standalone node, or the members of a cluster and waits for all their links. */
 export async function startNodes(members: number, options: StrictOptions): Promise<Node[]> {
-  if (members === 1) return [await createNode({ ...options, listen: LISTEN })];
+  if (members === 1) return [await createNode(orInMemory({ ...options, listen: LISTEN }))];
   const ports = await freePorts(members);
   const seeds = ports.map((port, at) => `127.0.0.1:${port}:r${at}:dc1:0`);
   const start = (port: number, at: number) =>
-    createNode({
-      ...ELECTION,
-      ...options,
-      listen: LISTEN,
-      clusterName: "strict",
-      datacenter: "dc1",
-      rack: `r${at}`,
-      tokens: "0",
-      dynListen: `127.0.0.1:${port}`,
-      dynSeeds: seeds.filter((_, other) => other !== at),
-    });
+    createNode(
+      orInMemory({
+        ...ELECTION,
+        ...options,
+        listen: LISTEN,
+        clusterName: "strict",
+        datacenter: "dc1",
+        rack: `r${at}`,
+        tokens: "0",
+        dynListen: `127.0.0.1:${port}`,
+        dynSeeds: seeds.filter((_, other) => other !== at),
+      }),
+    );
   const nodes = await Promise.all(ports.map(start));
   await Promise.all(nodes.map((node) => node.ready()));
   await linked(nodes);

@@ -338,7 +338,7 @@ describe("the flags of redis-server", () => {
     [["--save", ""], undefined],
     [['--save ""'], undefined],
     [["--save", "--port", "1"], undefined],
-    [["--appendonly", "no"], undefined],
+    [["--appendonly", "no"], resolve("ringlet")],
     [["--appendonly", "yes"], resolve("ringlet")],
     [["--save 60 1", "--port 1"], resolve("ringlet")],
     [["--appendonly=yes", "--data", "d"], "d"],

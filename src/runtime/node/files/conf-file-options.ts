@@ -93,6 +93,7 @@ export function readWithConfFile(options: object): NodeOptions {
   return {
     ...read,
     settings: { ...read.settings, ...disabled },
+    ...(conf.declinesFolder && { declinesFolder: true }),
     confFile: file && { path: CONF_FILES.resolve(path), overridden: keysOf(given) },
     cluster: read.cluster && { ...read.cluster, security },
   };

@@ -15,6 +15,7 @@ import {
   usesBucket,
 } from "../node-options.ts";
 import { hasRedisOptions } from "../redis-options.ts";
+import { requireStorageChoice } from "../storage-choice.ts";
 import { warnVisibly } from "../visible-warning.ts";
 import { type Discover, discoveryOf } from "./discovery.ts";
 import { type HomeInstanceOptions, readHomeOptions } from "./home/home-options.ts";
@@ -88,6 +89,7 @@ export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions 
   );
   if ((cluster.secret?.trim().length ?? 0) < MIN_SECRET_LENGTH)
     throw new SettingError("secret", NO_SECRET);
+  requireStorageChoice(given, read.node);
   const autopilot = {
     discover: discoveryOf(discover, cluster.listen),
     cluster: { ...cluster, secret: cluster.secret!.trim() },

@@ -1,6 +1,12 @@
 // Flags and parameter lookup shared by the CONFIG subcommands.
 
-import { fixedParameter, PARAMETERS, type Parameter } from "../../config-parameters.ts";
+import {
+  FixedParameter,
+  fixedParameter,
+  PARAMETERS,
+  type Parameter,
+} from "../../config-parameters.ts";
+import type { RdbFile } from "../../rdb-file.ts";
 import type { CommandHost } from "../../session-command.ts";
 import { logLevelOf } from "./log-level.ts";
 
@@ -16,6 +22,7 @@ export function findParameter(host: CommandHost, name: string): Parameter | unde
   if (rdbFile !== undefined && (name === "dir" || name === "dbfilename")) {
     return fixedParameter(name, rdbFile[name], "it can only be set when the node starts");
   }
+  if (rdbFile !== undefined && name === "save") return saveRulesOf(rdbFile);
   const parameter = name === "port" ? portOf(host) : PARAMETERS.get(name);
   const { machine } = host.state;
   if (machine === undefined || parameter?.subject !== "maxMemoryBytes") return parameter;
@@ -29,6 +36,18 @@ export function allParameters(host: CommandHost): [string, Parameter][] {
     name,
     findParameter(host, name)!,
   ]);
+}
+
+function saveRulesOf(file: RdbFile): Parameter {
+  return {
+    subject: "save",
+    read: () => file.status.rules,
+    parse: (text) => {
+      if (/^\s*(\d+\s+\d+(\s+\d+\s+\d+)*\s*)?$/.test(text)) return {};
+      throw new FixedParameter("Invalid save parameters");
+    },
+    apply: (text) => file.setRules(text.trim().replace(/\s+/g, " ")),
+  };
 }
 
 function portOf(host: CommandHost): Parameter {

@@ -1,5 +1,6 @@
 // Tests the parsing of command-line options.
 
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { usageOf, variableOf } from "../../../../src/base/settings/flag.ts";
 import type { Setting } from "../../../../src/base/settings/setting.ts";
@@ -11,21 +12,23 @@ import { commandHelp, helpText } from "../../../../src/cli/arguments/help.ts";
 import { readInvocation } from "../../../../src/cli/arguments/options.ts";
 import type { ServeOptions } from "../../../../src/cli/serve/serve-options.ts";
 
+/** Reads the options of a server that is in memory, so that it has only the given settings. */
 function serve(args: string[], environment: Record<string, string> = {}): ServeOptions {
-  const invocation = readInvocation(["serve", ...args], environment);
+  const invocation = readInvocation(["serve", ...args, "--save", ""], environment);
   if (invocation.command !== "serve") throw new Error(`read as ${invocation.command}`);
   return invocation.options;
 }
 
 describe("ringlet serve", () => {
-  it("listens on loopback, serves no HTTP and logs at info when nothing is given", () => {
-    expect(serve([])).toEqual({
+  it("listens on loopback, serves no HTTP, stores its data and logs at info when nothing is given", () => {
+    expect((readInvocation(["serve"], {}) as { options: ServeOptions }).options).toEqual({
       listeners: {},
       warnings: [],
       stats: undefined,
       logLevel: "info",
       cluster: undefined,
-      settings: {},
+      settings: { dataFolder: resolve("ringlet") },
+      memoryFlags: '--save ""',
     });
   });
 

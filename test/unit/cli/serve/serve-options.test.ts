@@ -1,5 +1,6 @@
 // Tests the precedence of flags, environment variables and the configuration file, and the errors
 // for an invalid file.
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readInvocation } from "../../../../src/cli/arguments/options.ts";
 import type { ServeOptions } from "../../../../src/cli/serve/serve-options.ts";
@@ -168,7 +169,7 @@ describe("the options of a node", () => {
       () => `p:\n  listen: a:1\n  data_store: 2\n  maxclients: ${clients}\n`,
     );
     if (invocation.command !== "serve") throw new Error("not serve");
-    expect(invocation.options.settings).toEqual({ maxClients: 5 });
+    expect(invocation.options.settings).toEqual({ maxClients: 5, dataFolder: resolve("ringlet") });
     clients = 6;
     expect(invocation.options.confFile?.readAgain()).toMatchObject({
       settings: { maxClients: 6 },

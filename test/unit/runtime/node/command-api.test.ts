@@ -11,6 +11,7 @@ import {
 import { loadClientCodec } from "../../../../src/runtime/node/wasm/client-codec.ts";
 import { clientMaker } from "../../../../src/runtime/web/client.ts";
 import { freePorts } from "../../../system/helpers/cluster-harness.ts";
+import { orInMemory } from "../../../system/helpers/in-memory.ts";
 
 const COMMON: CreateNodeOptions = { listen: false, webListen: "127.0.0.1:0", maxBulkBytes: "1mb" };
 
@@ -19,11 +20,13 @@ async function startMembers(options: CreateNodeOptions): Promise<Node[]> {
   const seeds = ports.map((port, i) => `127.0.0.1:${port}:rack${i}:localdc:0`);
   const nodes = await Promise.all(
     ports.map((port, i) =>
-      createNode({
-        ...COMMON,
-        ...options,
-        cluster: { rack: `rack${i}`, tokens: "0", listen: { port }, seeds },
-      }),
+      createNode(
+        orInMemory({
+          ...COMMON,
+          ...options,
+          cluster: { rack: `rack${i}`, tokens: "0", listen: { port }, seeds },
+        }),
+      ),
     ),
   );
   await Promise.all(nodes.map((node) => node.ready()));

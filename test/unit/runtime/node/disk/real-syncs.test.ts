@@ -22,6 +22,7 @@ import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-opt
 import { loadCodec } from "../../../../../src/runtime/node/wasm/whole-codec.ts";
 import { AREA } from "../../../../../src/store/persistence.ts";
 import { RECORDS_FILE } from "../../../../../src/store/records-file/record-entries.ts";
+import { orInMemory } from "../../../../system/helpers/in-memory.ts";
 import { directorySyncs, RECORDS_SYNC, traceSyncs, traceSyncsAndRecords } from "./sync-trace.ts";
 
 const BYTES = Buffer.from("new");
@@ -39,7 +40,7 @@ const databaseIn = (folder: string) =>
 
 async function startNode(options: CreateNodeOptions) {
   // With SILENT itself, a bucket would log to standard error.
-  const node = await createNode({ listen: false, log: { ...SILENT }, ...options });
+  const node = await createNode(orInMemory({ listen: false, log: { ...SILENT }, ...options }));
   onTestFinished(() => node.close());
   await node.ready();
   return node;
