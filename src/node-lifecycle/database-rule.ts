@@ -3,7 +3,7 @@ import { flagName } from "../base/advice.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../base/mode-advice.ts";
-import type { Settings } from "../base/settings/settings.ts";
+import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES, MAX_DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
@@ -13,25 +13,25 @@ interface Mode {
   readonly hasBackend: boolean;
 }
 
-/** Replaces the setting `databases` with a number that the node supports, and warns if it differs. */
+/**
+ * Raises the setting `databases` to the number that every node has. Throws SettingError if it asks
+ * for more databases than the node can have.
+ */
 export function limitDatabases(settings: Settings, mode: Mode, log: Logger): void {
   const given = settings.get("databases");
   if (given === DATABASES) return;
   const reason = given < DATABASES ? undefined : whyNoMore(settings, mode);
   const count = reason ? DATABASES : Math.min(Math.max(given, DATABASES), MAX_DATABASES);
   if (count === given) return;
-  settings.impose("databases", count);
-  const start = `The setting databases is ${given}, but`;
-  if (given < count) log.warn(`${start} a node has at least ${count} databases.`);
-  else if (mode.hasBackend) log.warn(`${start} ${reason}. ${afterRefusedSelect("that it lacks")}`);
-  else {
-    const limit = reason ?? `a node has at most ${count} databases`;
-    log.warn(`${start} ${limit}. ${afterRefusedSelect(`above ${count - 1}`)}`);
+  if (given > count) {
+    throw new SettingError(
+      "databases",
+      `${given} databases were asked for, but ${reason ?? `a node has at most ${count}`}; nothing was changed. Set it to ${count}, and make sure that no client selects a database that does not exist: ioredis would continue in database 0, and share its keys`,
+    );
   }
+  settings.impose("databases", count);
+  log.warn(`The setting databases is ${given}, but a node has at least ${count} databases.`);
 }
-
-export const afterRefusedSelect = (which: string): string =>
-  `SELECT fails for a database ${which}. Clients such as ioredis then continue in database 0, where they share their keys, and where the FLUSHDB of one deletes the keys of all.`;
 
 function whyNoMore(settings: Settings, { isMember, hasBackend }: Mode): string | undefined {
   if (hasBackend) return "in proxy mode the backend decides which databases there are";

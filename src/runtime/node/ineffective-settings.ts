@@ -1,9 +1,7 @@
 /** Warns about settings that have no effect in the mode in which a node runs. */
-import { SILENT } from "../../base/logger.ts";
 import { type NodeMode, noEffectWarning } from "../../base/settings/requirements.ts";
 import { settingNames } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { afterRefusedSelect } from "../../node-lifecycle/database-rule.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { warnVisibly } from "./visible-warning.ts";
 
@@ -21,12 +19,6 @@ export function warnOfIneffectiveSettings(given: NodeOptions, settings: Settings
     hasRedisFiles: given.redisFiles !== undefined || isSupervised,
     hasEntropy: given.entropyListen !== undefined,
   };
-  const [wanted = 0, count] = [given.settings.databases, settings.get("databases")];
-  // The node has already written the reason to its logger, if it has one.
-  if (wanted > count && given.log === SILENT) {
-    const message = `The option databases is ${wanted}, but this node has ${count}. ${afterRefusedSelect(`above ${count - 1}`)}`;
-    warnVisibly(given.log, "SETTING_NO_EFFECT", message);
-  }
   for (const name of settingNames) {
     let warning: string | undefined;
     const check = () => {

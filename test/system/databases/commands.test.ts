@@ -27,22 +27,21 @@ it("keeps the clients of two databases above 15 apart", async () => {
   expect(node.stderr).not.toContain("databases");
 });
 
+it("has 16 databases if fewer are asked for", async () => {
+  const node = await serveInProcess({ flags: ["--databases", "8"] });
+  const script = "select 15; select 16; config get databases; config set databases 16";
+  expect(await run(node, script)).toEqual(["+OK", OUT_OF_RANGE, "*2 $9 databases $2 16", "+OK"]);
+  expect(node.stderr).toMatch(/databases is 8, but a node has at least 16/);
+});
+
 it.each([
-  [["--databases", "8"], 16, /databases is 8, but a node has at least 16/],
-  [["--databases", "1000"], 256, /at most 256 databases. SELECT fails .* above 255. .*ioredis/],
-  [["--databases", "64", "--strict", "1"], 16, /--strict all. SELECT fails .* above 15. .*ioredis/],
-  ["ring", 16, /with ring databases has 16.*ioredis then continue in database 0/],
-] as const)("%j gives %i databases, with a warning", async (given, count, warning) => {
+  [["--databases", "1000"], /at most 256; nothing was changed. Set it to 256.*ioredis/],
+  [["--databases", "64", "--strict", "1"], /--strict all; nothing was changed. Set it to 16/],
+  ["ring", /with ring databases has 16.*ioredis would continue in database 0/],
+] as const)("does not start with more databases than the mode has: %j", async (given, error) => {
   const [member] = await planMembers({ places: places(1), flags: ["--databases", "64"] });
-  const node = await serveInProcess({ flags: given === "ring" ? member!.node.flags : given });
-  const script = `select ${count - 1}; select ${count}; config get databases; config set databases ${count}`;
-  expect(await run(node, script)).toEqual([
-    "+OK",
-    OUT_OF_RANGE,
-    `*2 $9 databases $${String(count).length} ${count}`,
-    "+OK",
-  ]);
-  expect(node.stderr).toMatch(warning);
+  const flags = given === "ring" ? member!.node.flags : given;
+  await expect(serveInProcess({ flags })).rejects.toThrow(error);
 });
 
 it("runs no call of the library in another database than the one that it names", async () => {

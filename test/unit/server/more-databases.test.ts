@@ -29,10 +29,7 @@ it.each([
 it.each([
   ["a Durable Object or a page", {}, false, /this runtime has 16 databases.*ioredis/],
   ["proxy mode", undefined, true, /the backend decides.*ioredis/],
-])("%s starts with a higher setting, and warns", (_, advice, hasBackend, warning) => {
+])("%s refuses a higher setting", (_, advice, hasBackend, error) => {
   const settings = new Settings({ databases: 64 }, undefined, advice);
-  const warnings: string[] = [];
-  const log = { ...SILENT, warn: (text: string) => void warnings.push(text) };
-  limitDatabases(settings, { isMember: false, hasBackend }, log);
-  expect([settings.get("databases"), ...warnings]).toEqual([16, expect.stringMatching(warning)]);
+  expect(() => limitDatabases(settings, { isMember: false, hasBackend }, SILENT)).toThrow(error);
 });
