@@ -254,7 +254,12 @@ export class Membership {
       const condition = peer?.session && ring.members.of(peer.member).condition;
       return condition?.hasDiskFailure === true;
     };
-    return { links, places: groupPlaces(ring, hasDiskFailure), labelOf };
+    const isDoubted = () => {
+      const { refusals, refusalsByPeers } = ring.linkCounters;
+      const codes = Object.keys({ ...refusals, ...refusalsByPeers });
+      return ring.isFounding || codes.some((code) => code !== "DUPLICATE");
+    };
+    return { links, places: groupPlaces(ring, hasDiskFailure, isDoubted), labelOf };
   }
 }
 

@@ -222,18 +222,18 @@ export class Raft {
   /**
    * Makes this member the only voter, after an operator has declared a majority permanently lost.
    * Committed entries that this member does not have are lost. If the other voters are in fact
-   * still running, the group splits in two.
+   * still running, the group splits in two. `voters` may name further voters besides this member.
    */
-  recover(): void {
+  recover(voters: readonly NodeId[] = [this.id]): void {
     if (this.role === "leader") return;
     // Start a new term: no leader may continue in a term in which this member edits its own log.
     this.#elections.follow(this.term + 1, undefined);
     const { configuration, last } = this.log;
-    const learners = membersOf(configuration).filter((member) => member !== this.id);
-    // A configuration takes effect when appended, so this member's own vote is now a quorum.
-    const alone = { voters: [this.id], outgoing: [], learners };
+    const learners = membersOf(configuration).filter((member) => !voters.includes(member));
+    // A configuration takes effect when appended, so the votes of the new voters are now a quorum.
+    const forced = { voters, outgoing: [], learners };
     const at = { index: last.index + 1, term: this.term };
-    this.log.append([{ ...at, kind: "configuration", configuration: alone }]);
+    this.log.append([{ ...at, kind: "configuration", configuration: forced }]);
     this.#elections.stand(false);
   }
 

@@ -12,7 +12,7 @@
 import type { Configuration } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/position.ts";
 import type { Packet } from "../links/packets.ts";
-import type { WhoNow } from "./who.ts";
+import { firstVoters, type WhoNow } from "./who.ts";
 
 type Hello = Extract<Packet, { type: "hello" }>;
 
@@ -135,11 +135,12 @@ export class Founding {
   #decided(): Configuration | undefined {
     for (const { founders } of this.#heard.values()) if (founders !== undefined) return founders;
     const { self, who, now, mayBegin } = this.#parts;
-    const { founders: expected, members, isChanging } = who();
+    const { founders, members, isChanging, isDoubted } = who();
+    const expected = firstVoters(who());
     // During a membership change, nodes that know of the change and nodes that do not could start
     // two groups.
     if (isChanging || mayBegin?.() === false) return undefined;
-    const [first] = [...expected].sort();
+    const [first] = [...founders].sort();
     if (first !== self) return undefined;
     const voters: NodeId[] = [];
     for (const name of expected) {
@@ -150,6 +151,8 @@ export class Founding {
     this.#completeAt ??= now();
     const isWhole = members.every((name) => name === self || this.#heard.has(name));
     if (!isWhole && now() - this.#completeAt < OTHERS_MS) return undefined;
+    // The members that refuse this node may have the log.
+    if (!isWhole && voters.length === 1 && isDoubted?.() === true) return undefined;
     this.#parts.begins();
     return { voters, outgoing: [], learners: [] };
   }

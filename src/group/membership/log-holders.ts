@@ -88,6 +88,13 @@ export class LogHolders {
     return present.every((member) => member === id || this.#reports.has(member));
   }
 
+  /** Returns true if this member has a log, and all connected members have reported no newer one. */
+  isNewest(raft: Raft, present: readonly NodeId[]): boolean {
+    const ends = [...this.#reports.values()].flatMap(({ end }) => end ?? []);
+    const isBehind = ends.some((end) => !isAtLeast(raft.log.last, end));
+    return raft.holdsLog && this.isConfirmed(raft, present) && !isBehind;
+  }
+
   /** Returns the names of the connected members that have a log, the newest log first. */
   among({ id, log, holdsLog }: Raft, present: readonly NodeId[]): readonly string[] {
     const own = holdsLog ? log.last : undefined;

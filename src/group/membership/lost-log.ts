@@ -9,7 +9,7 @@ import type { NewLog } from "../../raft/elections.ts";
 import type { NodeId } from "../../raft/position.ts";
 import { beginningAfterLoss } from "./beginning.ts";
 import { nodeOf } from "./member-id.ts";
-import type { WhoNow } from "./who.ts";
+import { firstVoters, type WhoNow } from "./who.ts";
 
 export interface LostLogParts {
   /** The name of this node. */
@@ -61,7 +61,7 @@ export class LostLog {
     if (monotonic() < this.#askAt) return undefined;
     // Retry in the next round in case a vote is lost, but never during another member's turn.
     this.#askAt += turns.length * TURN_MS;
-    const isToVote = (id: NodeId): boolean => founders.includes(nodeOf(id));
+    const isToVote = (id: NodeId): boolean => firstVoters(who()).includes(nodeOf(id));
     return {
       witnesses: present,
       after: beginningAfterLoss(now()),

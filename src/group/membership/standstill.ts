@@ -19,6 +19,7 @@ import {
 import type { Founding } from "./founding.ts";
 import { LogHolders } from "./log-holders.ts";
 import { LostLog, type LostLogParts } from "./lost-log.ts";
+import { nodeOf } from "./member-id.ts";
 import type { MemberLabel } from "./who.ts";
 
 export interface StandstillParts extends LostLogParts {
@@ -148,6 +149,28 @@ export class Standstill {
     if (!raft.holdsLog) return this.#lostLog.consider(present);
     this.#lostLog.isFound();
     return undefined;
+  }
+
+  /**
+   * Gives the vote back to the other of two voters, if it has restarted without its log. Two voters
+   * commit no entry without each other, so this member has every committed entry. Call on every tick.
+   */
+  replacePartner(): void {
+    const { name, log, who, founding, labelOf } = this.#parts;
+    const raft = this.#parts.raft();
+    if (raft === undefined || raft.leader !== undefined) return;
+    const { voters, outgoing } = raft.configuration;
+    if (voters.length !== 2 || outgoing.length > 0 || !voters.includes(raft.id)) return;
+    const former = voters.find((id) => id !== raft.id)!;
+    const returned = founding.idOf(nodeOf(former));
+    if (returned === undefined || returned === former) return;
+    // This member's directory may be an old copy, whose voters have changed since.
+    const isWhole = who().members.every((member) => founding.presentNames.includes(member));
+    if (!isWhole || !this.#holders.isNewest(raft, founding.present)) return;
+    log.warn(
+      `${labelOf(nodeOf(former))} has restarted without the log of the group ${name}. It regains its vote, and copies the data from this member.`,
+    );
+    raft.recover([raft.id, returned]);
   }
 
   /** Logs the reason for the outage, unless it is the same as last time. */

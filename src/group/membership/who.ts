@@ -29,6 +29,8 @@ export interface GroupPlaces {
   readonly isPiloted?: boolean | undefined;
   /** Returns true if a node is connected, and reports that it cannot write to its disk. */
   readonly hasDiskFailure?: ((node: string) => boolean) | undefined;
+  /** Returns true if this node may not be accepted as a member by the nodes that it has not heard. */
+  readonly isDoubted?: (() => boolean) | undefined;
 }
 
 /** Returns a node's name for messages, with the address at which an operator reaches the node. */
@@ -42,12 +44,18 @@ export interface GroupMembership {
   readonly candidates: readonly string[];
   /** The initial voters. The group maintains this number of voters later on. */
   readonly founders: readonly string[];
+  /**
+   * The second of exactly two candidates, which also votes in a new group. A single voter could
+   * otherwise start the group anew while the other member has the data.
+   */
+  readonly partner?: string | undefined;
   /** True if the current membership change alters the founders. No group may start in that case. */
   readonly isChanging: boolean;
   /** True if the leader automatically replaces voters that leave. */
   readonly followsMembers: boolean;
   readonly isPiloted?: boolean | undefined;
   readonly hasDiskFailure?: GroupPlaces["hasDiskFailure"];
+  readonly isDoubted?: GroupPlaces["isDoubted"];
   /** Returns true if a joining node would be allowed to vote. */
   mayVote(node: string): boolean;
 }
@@ -73,11 +81,14 @@ export function whoIsIn(
   const candidates = without(isWaiting === true ? coming : going);
   const founders = foundersAmong(candidates, settings.get("groupVoters"));
   const before = foundersAmong(without(coming), settings.get("groupVoters"));
+  const isPair = !haveChanged && candidates.length === 2 && settings.get("groupVoters") > 1;
   return {
     members,
     readers,
     candidates,
     founders,
+    partner: isPair ? candidates[1] : undefined,
+    isDoubted: places.isDoubted,
     followsMembers: haveChanged,
     isPiloted: places.isPiloted,
     hasDiskFailure: places.hasDiskFailure,
@@ -86,6 +97,10 @@ export function whoIsIn(
       (options.members === undefined || isNamed(node, options.members)) && !isNamed(node, reading),
   };
 }
+
+/** Returns the voters with which a new log starts. */
+export const firstVoters = ({ founders, partner }: GroupMembership): readonly string[] =>
+  partner === undefined ? founders : [...founders, partner];
 
 /**
  * Returns a membership in which all members vote. The voters are fixed unless `haveChanged` is

@@ -89,7 +89,10 @@ function leaderlessReason(view: GroupView): string | undefined {
     returned.length === 0
       ? ""
       : `${listOf(returned.map(labelOf))} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
-  return `${votes}. ${lost}${recoveryAdvice(view)}`;
+  const ofPair = isReturningPair(view)
+    ? "A voter of a pair regains its vote within seconds. Only if it does not: "
+    : "";
+  return `${votes}. ${lost}${ofPair}${recoveryAdvice(view)}`;
 }
 
 /**
@@ -99,8 +102,12 @@ function leaderlessReason(view: GroupView): string | undefined {
 export function needsRecovery(view: GroupView): boolean {
   const { absent, holders, present } = view;
   const isElsewhere = holders.length > 0 && holders[0] !== present[0];
-  return absent.length === 0 && isElsewhere && hasLostMajority(view);
+  return absent.length === 0 && isElsewhere && hasLostMajority(view) && !isReturningPair(view);
 }
+
+/** Returns true if Standstill.replacePartner() can be expected to give the group a leader. */
+const isReturningPair = ({ status, absent, holders }: GroupView): boolean =>
+  status?.votes.all === 2 && absent.length === 0 && holders.length > 0;
 
 /** Returns true if this member knows the voters, and all members together have no majority. */
 export function lacksVoters({ status, absent }: GroupView): boolean {

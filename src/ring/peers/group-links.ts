@@ -286,6 +286,7 @@ export interface ChangingMembers {
 export function groupPlaces(
   { keeper, topology }: ChangingMembers,
   hasDiskFailure: GroupPlaces["hasDiskFailure"],
+  isDoubted?: GroupPlaces["isDoubted"],
 ): () => GroupPlaces {
   let places = placesNow();
   keeper.onChange(() => {
@@ -303,6 +304,7 @@ export function groupPlaces(
       haveChanged: version > 0,
       isPiloted: topology.self.isPiloted,
       hasDiskFailure,
+      isDoubted,
       coming: namesOf(change?.comes),
       going: namesOf(change?.goes),
       isWaiting: change !== undefined && holdsVotes(change),

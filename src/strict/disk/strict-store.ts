@@ -132,7 +132,8 @@ export class StrictStore implements MemberStore {
     if (await this.#migrateEarlier()) return this.#read(false);
     const found = await this.#read(false);
     if (found === undefined) return undefined;
-    if (found.mayLack && !isSoleFounder && !acceptsLoss) {
+    const isSoleVoter = isSoleFounder && found.founders.voters.length !== 2;
+    if (found.mayLack && !isSoleVoter && !acceptsLoss) {
       await this.#setAside();
       log.error(
         "The machine lost its power, and this node may be missing the last writes to the strict databases because --fsync is not set to always. It will copy them from the other members. If a majority of the members lost power, the strict databases stay unavailable: start all members once with --accept-data-loss yes to continue with the newest log.",
