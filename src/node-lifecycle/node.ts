@@ -113,6 +113,8 @@ export class RingletNode {
   readonly messages: MessageLinks | undefined;
   /** Persists the table to disk. Undefined if the data is in memory only. */
   readonly persisted: PersistedTable | undefined;
+  /** The storage for everything except the table. Undefined if the data is in memory only. */
+  readonly persistence: Persistence | undefined;
   /** The node's share of a common memory budget. Undefined if the node does not share memory. */
   readonly share: MemoryShare | undefined;
   /** Stops the node when one of its kernels traps. */
@@ -138,6 +140,7 @@ export class RingletNode {
     const { settings, traps, contained, member, runtime, makeStore } = basis;
     this.settings = settings;
     this.log = log;
+    this.persistence = persistence;
     this.share = parts.share;
     this.traps = traps;
     this.#member = member;

@@ -309,6 +309,13 @@ export class Users implements UserDirectory {
 export const storeUsers = (persistence: Persistence, table: UserTable): Promise<void> =>
   writeVote(persistence, withoutVotes(table));
 
+/** Copies the stored users of a standalone node, as the users of a cluster of one. */
+export async function copyUsers(from: Persistence, to: Persistence): Promise<void> {
+  const value = parseVote(await from.get(DISK_KEY))?.value;
+  // Members copy only a version above 0.
+  if (value !== undefined) await writeVote(to, { version: 1, promised: 1, changes: [], value });
+}
+
 /** Resolves to true if users are stored. A member stores its vote even if there are none. */
 export const hasStoredUsers = async (persistence: Persistence): Promise<boolean> =>
   parseVote(await persistence.get(DISK_KEY))?.value !== undefined;
