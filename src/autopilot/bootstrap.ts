@@ -13,6 +13,7 @@ import { messageOf } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
 import { SETTINGS } from "../base/settings/setting-table.ts";
+import { modeOf, modeQuestion } from "../node-lifecycle/start/new-cluster.ts";
 import { firstDocument } from "../ring/membership/edits.ts";
 import type { Joined } from "../ring/membership/joiner.ts";
 import { buildTopology } from "../ring/placement/topology.ts";
@@ -76,7 +77,7 @@ export class Bootstrapper {
       const reason = `a cluster may exist at an address that discovery returns.${unanswered} Start those instances, or remove them from discovery`;
       return { code: "UNREACHABLE", reason };
     }
-    this.veto = this.#parts.veto?.();
+    this.veto = modeVeto(this.#parts) ?? this.#parts.veto?.();
     if (!("claim" in bootstrap)) return this.#collect(reports, bootstrap.expect);
     if (this.veto !== undefined) return this.veto;
     // Every attempt claims the same origin, because a failed call may have stored it.
@@ -166,6 +167,12 @@ const CLAIM_REFUSED: Wait = {
     "bootstrap.claim reports that a cluster exists, but none of its instances was found. Check discovery and the network. If all instances and their data are lost, delete the stored claim to start an empty cluster",
 };
 
+/** Returns the reason to wait if the settings suggest a ring, but do not ask for one. */
+function modeVeto({ cluster = {}, given, runtime }: AutopilotParts): Wait | undefined {
+  const reason = modeQuestion({ options: cluster, given }, undefined, runtime.advice);
+  return reason === undefined ? undefined : { code: "MODE_NEEDED", reason };
+}
+
 export const rackName = (number: number): string => `rack${number}`;
 
 /**
@@ -179,12 +186,13 @@ function votersFor(replicas: number): number {
 
 /** Returns the membership of a new cluster with one member. Throws like buildTopology(). */
 export function newCluster(
-  { cluster, replicas = DEFAULTS.replicas }: AutopilotParts,
+  { cluster = {}, replicas = DEFAULTS.replicas, given }: AutopilotParts,
   origin: string,
   address: HostPort,
 ): Joined {
-  const hashTag = cluster?.hashTag ?? "{}";
-  const options = { ...cluster, hashTag, listen: address, rack: rackName(1), tokens: "0" };
+  const { hashTag = "{}" } = cluster;
+  const { strict, hash } = modeOf({ options: cluster, given });
+  const options = { ...cluster, hash, hashTag, listen: address, rack: rackName(1), tokens: "0" };
   const first = firstDocument(buildTopology(options));
   // Links compare origins only from version 1 on. The id must differ between clusters too.
   const members = [{ ...first.members[0]!, id: origin, instance: origin }];
@@ -194,6 +202,7 @@ export function newCluster(
       readConsistency: "dc_quorum",
       writeConsistency: "dc_quorum",
       groupVoters: votersFor(replicas),
+      strictDatabases: strict,
     },
   };
 }

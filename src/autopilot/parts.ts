@@ -1,10 +1,12 @@
 /** The options and dependencies of the autopilot, and the state that it reports. */
+
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import { Settings } from "../base/settings/settings.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import type { LinkHubOptions } from "../link/hub-options.ts";
+import { modeOf } from "../node-lifecycle/start/new-cluster.ts";
 import { refusalOfRacks } from "../ring/membership/eviction.ts";
 import type { Joined } from "../ring/membership/joiner.ts";
 import type { PersistedTopology } from "../ring/membership/persisted.ts";
@@ -109,7 +111,8 @@ export function checkReplicas({ replicas = DEFAULTS.replicas, given }: Autopilot
       `replicas must be at most ${MAX_REPLICAS} with discover, not ${replicas}`,
     );
   }
-  const refusal = replicas === 1 ? undefined : refusalOfRacks(new Settings(given));
+  const settings = new Settings(given, { strictDatabases: modeOf({ options: {}, given }).strict });
+  const refusal = replicas === 1 ? undefined : refusalOfRacks(settings);
   if (refusal !== undefined) {
     throw new RingletError("BAD_OPTION", `every owner is a rack of its own; ${refusal}`);
   }

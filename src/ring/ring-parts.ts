@@ -67,9 +67,12 @@ export interface RingParts {
         readonly votes: Votes | undefined;
         /**
          * Set if `topology` is provisional at the start. `waitsFor` is the reason why the cluster
-         * has not formed, and becomes undefined when it has.
+         * has not formed, and becomes undefined when it has. With `isModeOpen`, the node takes the
+         * mode of any other node that has one.
          */
-        readonly founding?: { readonly waitsFor: string | undefined } | undefined;
+        readonly founding?:
+          | { readonly waitsFor: string | undefined; readonly isModeOpen?: boolean }
+          | undefined;
         /** True if the node has founded its own ring, although its options name other members. */
         readonly isSeparate?: boolean;
         readonly search?: AddressSearch | undefined;

@@ -1,19 +1,20 @@
 /** Parses the `--strict` setting. */
 import { SettingError } from "../base/settings/settings.ts";
+import { canonicalStrict } from "../base/settings/strict-value.ts";
 import { DATABASES } from "./kernel/kernel.ts";
 
 /**
  * Parses "all", a comma-separated list of database numbers, or "" for none. Throws SettingError.
  */
 export function strictDatabasesIn(setting: string): ReadonlySet<number> {
-  const text = setting.trim().toLowerCase();
-  if (text === "" || text === "no") return new Set();
+  const text = canonicalStrict(setting);
+  if (text === "") return new Set();
   if (text === "all") return new Set(Array.from({ length: DATABASES }, (_, index) => index));
   const numbers = text.split(/[\s,]+/).map((word) => (/^\d{1,2}$/.test(word) ? Number(word) : -1));
   if (numbers.some((number) => number < 0 || number >= DATABASES)) {
     throw new SettingError(
       "strictDatabases",
-      `give all, or numbers of databases from 0 to ${DATABASES - 1} with commas between them, as in 0,1`,
+      `give all, no, or numbers of databases from 0 to ${DATABASES - 1} with commas between them, as in 0,1`,
     );
   }
   return new Set(numbers);

@@ -27,12 +27,17 @@ export async function hasShard(persistence: Persistence, isWanted: boolean): Pro
   );
 }
 
+/** Resolves to true if the disk contains strict databases. */
+export async function hasStrictLog(persistence: Persistence): Promise<boolean> {
+  const names = await GroupStore.namesIn(persistence);
+  return names.includes(FULL_NAME) || names.includes(SHARD_NAME);
+}
+
 /** Rejects with RingletError STRICT_LEFT_OUT if the disk contains strict databases. */
 export async function refuseLeftOut(persistence: Persistence): Promise<void> {
-  const names = await GroupStore.namesIn(persistence);
-  if (!names.includes(FULL_NAME) && !names.includes(SHARD_NAME)) return;
+  if (!(await hasStrictLog(persistence))) return;
   throw new RingletError(
     "STRICT_LEFT_OUT",
-    `the --data directory contains strict databases, which are not accessible without --strict; nothing was changed. Start the node with --strict as before. ${HOW_TO_CHANGE_MODE}`,
+    `the --data directory contains strict databases, which this start would make inaccessible; nothing was changed. Start the node with --strict all, or with the list of databases that it had before. ${HOW_TO_CHANGE_MODE}`,
   );
 }

@@ -273,7 +273,7 @@ function requireEmpty({ store }: RingletNode, databases: ReadonlySet<number>): v
     if (size === 0 || !databases.has(index)) continue;
     throw new RingletError(
       "STRICT_HAS_DATA",
-      `database ${index} has ${size} keys that were written without --strict, and they would become inaccessible; nothing was changed. Start the node without --strict. ${HOW_TO_CHANGE_MODE}`,
+      `database ${index} has ${size} keys that were written while it was not strict, and they would become inaccessible; nothing was changed. Start the node with --strict no, or with the list of strict databases that it had before. ${HOW_TO_CHANGE_MODE}`,
     );
   }
 }

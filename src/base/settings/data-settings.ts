@@ -21,7 +21,7 @@ export const DATA_SETTINGS = {
     flag: "databases",
     atRunTime: false,
     description:
-      "Number of databases of a standalone node, or of a cluster with --strict all. Other modes have 16. A value below 16 gives 16, and a value above 256 gives 256. A strict cluster uses the highest value of any member, and never lowers the number.",
+      "Number of databases of a standalone node, or of a cluster with --strict all. Other modes have 16. A value below 16 gives 16. A node does not start with more than its mode allows, which is at most 256. A strict cluster uses the highest value of any member, and never lowers the number.",
   },
   strictDatabases: {
     type: "text",
@@ -30,7 +30,7 @@ export const DATA_SETTINGS = {
     flag: "strict",
     atRunTime: false,
     description:
-      "Databases to replicate with Raft: all, or a list of numbers such as 0,1. Strict databases are linearizable and support every command of a standalone node. Must be the same on all members. Ignored after `ringlet make-strict`, because the cluster then stores the list.",
+      "Databases to replicate with Raft: all, no for a ring, or a list of numbers such as 0,1. Strict databases are linearizable and support every command of a standalone node. If not set, a node takes the mode of its data directory or of its cluster, and a new cluster from --peers or --discover is strict. Ignored after `ringlet make-strict`, because the cluster then stores the list.",
   },
   strictShards: {
     type: "boolean",

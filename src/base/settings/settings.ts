@@ -3,6 +3,7 @@ import type { Advice } from "../advice.ts";
 import { parseBytes, type Setting } from "./setting.ts";
 import { SettingError } from "./setting-error.ts";
 import { SETTINGS, type SettingName, type SettingValues, settingNames } from "./setting-table.ts";
+import { canonicalStrict } from "./strict-value.ts";
 
 export { SettingError } from "./setting-error.ts";
 
@@ -35,6 +36,7 @@ export class Settings {
       if (initial[name] !== undefined) this.#explicit.add(name);
     }
     this.#values = values as MutableValues;
+    this.#values.strictDatabases = canonicalStrict(this.#values.strictDatabases);
   }
 
   /** Returns the value that a setting has on this node if the user does not set it. */

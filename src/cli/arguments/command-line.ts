@@ -37,8 +37,8 @@ export function readCommandLine(written: readonly string[]): CommandLine {
   ].filter((name) => name !== "cli");
   const { args, directives } =
     named === "serve"
-      ? takeDirectives(written.map(withImpliedYes), COMMANDS.serve.flags)
-      : { args: written, directives: [] };
+      ? takeDirectives(withImpliedYes(written, "--strict-shards"), COMMANDS.serve.flags)
+      : { args: named === "dev" ? withImpliedYes(written, "--strict") : written, directives: [] };
   const { tokens } = parseArgs({
     args: args.map((arg, i) => (isFlag(args[i - 1]) ? arg : withHyphens(arg))),
     options: Object.fromEntries([
@@ -127,9 +127,11 @@ export function readCommandLine(written: readonly string[]): CommandLine {
   return { asks: "run", command, action, flags, operands };
 }
 
-/** Completes a `--strict-shards` that has no value, so that the flag also works as a switch. */
-const withImpliedYes = (arg: string, at: number, args: readonly string[]): string =>
-  arg === "--strict-shards" && (args[at + 1] ?? "-").startsWith("-") ? `${arg}=yes` : arg;
+/** Completes a `flag` that has no value, so that it also works as a switch. */
+const withImpliedYes = (args: readonly string[], flag: string): string[] =>
+  args.map((arg, at) =>
+    arg === flag && (args[at + 1] ?? "-").startsWith("-") ? `${arg}=yes` : arg,
+  );
 
 /** Returns true for a path, as opposed to a stray word or address. */
 const isPath = (word = ""): boolean => /[./\\]/.test(word) && !/^[\d.]+$|:\d+$/.test(word);

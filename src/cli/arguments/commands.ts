@@ -68,7 +68,7 @@ export const COMMANDS = {
       "ringlet serve --port 7000 --data ./data --maxmemory 1gb",
       "ringlet serve redis.conf",
       "ringlet serve --members 8 --data ./data",
-      "# A cluster: on each machine, with RINGLET_CLUSTER_SECRET and\n  # RINGLET_REQUIREPASS set. Add --strict all for a strict cluster (Raft).",
+      "# A strict cluster (Raft): on each machine, with RINGLET_CLUSTER_SECRET\n  # and RINGLET_REQUIREPASS set. Add --strict no for a ring.",
       "ringlet serve --bind 10.0.0.1 --peers 10.0.0.1,10.0.0.2,10.0.0.3 --data ./data",
       "ringlet serve --bind 10.0.0.4 --join 10.0.0.1 --data ./data",
     ],
@@ -77,7 +77,7 @@ export const COMMANDS = {
     summary: "Run a three-node test cluster on this machine.",
     flags: DEV_FLAGS,
     alsoCalled: ["demo", "try"],
-    examples: ["ringlet dev", "ringlet dev --strict", "ringlet dev --demo repair"],
+    examples: ["ringlet dev", "ringlet dev --strict no", "ringlet dev --demo repair"],
   },
   cli: {
     summary: "Send commands to a node or to Redis, or open a shell.",

@@ -70,10 +70,10 @@ export const DEV_FLAGS = [
   },
   {
     name: "strict",
-    value: "",
-    isSwitch: true,
-    description: "Make all databases strict (linearizable, replicated with Raft).",
-    default: "off",
+    value: "yes|no",
+    description:
+      "Run a strict cluster (linearizable, replicated with Raft), or with no, an eventually consistent ring.",
+    default: "yes, or no with --datacenters or --demo",
     flagOnly: true,
   },
 ] as const satisfies readonly Flag[];

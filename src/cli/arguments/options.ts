@@ -219,15 +219,17 @@ function readAsk(given: GivenFlags): AskOptions {
 }
 
 function readDev(given: GivenFlags): DevOptions {
-  const [nodes, sites, port, logLevel, wanted, strict] = DEV_FLAGS.map((flag) =>
-    given.lastOrDefault(flag),
-  );
+  const [nodes, sites, port, logLevel, wanted] = DEV_FLAGS.map((flag) => given.lastOrDefault(flag));
   const demo = readChoice(wanted!, DEMOS);
-  const isStrict = strict!.value !== "off";
+  const datacenters = readNumber(sites!, 1, MAX_DEV_DATACENTERS);
+  const mode = given.last(DEV_FLAGS.at(-1)!);
+  const isStrict =
+    mode === undefined
+      ? demo === "none" && datacenters === 1
+      : readChoice(mode, ["yes", "all", "no"]) !== "no";
   if (isStrict && demo !== "none") {
     throw new UsageError("--demo shows how a ring repairs itself: leave out --strict");
   }
-  const datacenters = readNumber(sites!, 1, MAX_DEV_DATACENTERS);
   const mostNodes = Math.floor(MAX_DEV_NODES / datacenters);
   return {
     nodes: readNumber(nodes!, demo === "none" ? 1 : LEAST_DEMO_NODES, mostNodes),

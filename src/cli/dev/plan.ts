@@ -107,7 +107,7 @@ export function planNodes(
       level,
       "--log-level",
       logLevel,
-      ...(isStrict ? ["--strict", "all"] : []),
+      ...(isStrict ? ["--strict", "all", "--hash", "slot"] : []),
       ...(folder === undefined ? ["--save", ""] : ["--data", folderOf(folder, i + 1)]),
     ],
   }));

@@ -8,6 +8,7 @@ import { SILENT } from "../../base/logger.ts";
 import { checkAnswerAs, sentinelPortOf } from "../../base/settings/answer-as.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { Settings } from "../../base/settings/settings.ts";
+import { canonicalStrict } from "../../base/settings/strict-value.ts";
 import {
   type BindHost,
   type ClientPort,
@@ -42,7 +43,7 @@ const LAST_PORT = 65_535;
 /** The settings that `--members` implies, unless the user sets them. */
 export const impliedBy = ({ settings }: ServeOptions): Partial<SettingValues> => ({
   pipelineOrder: "key",
-  ...(settings.strictDatabases && { strictShards: true }),
+  ...(canonicalStrict(settings.strictDatabases ?? "") && { strictShards: true }),
 });
 
 const ANY_LOCAL: HostPort = { host: LOCAL_HOST, port: 0 };

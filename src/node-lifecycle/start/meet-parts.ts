@@ -11,6 +11,8 @@ import type { ClusterParts } from "../membership.ts";
 export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
   /** The settings that the user has set explicitly. */
   readonly given: Partial<SettingValues>;
+  /** The value of `--strict` that the data directory or a backend calls for, if any. */
+  readonly impliedStrict?: string | undefined;
   /** True if the node has ticket keys that come from no setting. */
   readonly hasTickets?: boolean;
   /** True for a Durable Object, which cannot join a cluster that has strict databases. */
@@ -43,8 +45,8 @@ export interface PeersStart {
 export interface PendingFounding {
   /**
    * Resolves to "found" when the topology has become final and the ring dials its members, to
-   * "join" if the node must restart to join another cluster, and to undefined if the ring has
-   * closed. Rejects if the topology cannot be stored.
+   * "join" if the node must restart to join another cluster or to take its mode, and to undefined if
+   * the ring has closed. Rejects if the topology cannot be stored.
    */
   complete(ring: Ring): Promise<"found" | "join" | undefined>;
 }

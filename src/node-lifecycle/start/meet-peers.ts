@@ -2,14 +2,20 @@
  * Determines the topology of a node with `--peers` that has no stored membership. The node joins
  * the cluster that runs at the listed addresses, or founds one with the other listed nodes.
  */
-import { flagName } from "../../base/advice.ts";
+import { type Advice, flagName } from "../../base/advice.ts";
 import { capitalised } from "../../base/capitalised.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { sleep } from "../../base/sleep.ts";
+import type { HelloFacts } from "../../link/link.ts";
 import type { TopologyDocument } from "../../ring/membership/document.ts";
-import { foundingTopology, racksPerDatacenter, verdictOn } from "../../ring/membership/founding.ts";
+import {
+  foundingTopology,
+  racksPerDatacenter,
+  type Verdict,
+  verdictOn,
+} from "../../ring/membership/founding.ts";
 import { isRefusedForNow, type Joined } from "../../ring/membership/joiner.ts";
 import { PeerSurvey, type Sighting } from "../../ring/membership/peer-survey.ts";
 import {
@@ -35,17 +41,26 @@ import {
 } from "../../ring/placement/peer-list.ts";
 import type { Ring } from "../../ring/ring.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
+import { strictNameOf } from "../../store/strict-setting.ts";
 import type { MeetClusterParts, PendingFounding } from "./meet-parts.ts";
+import { type ClusterMode, modeOf, modeQuestion, ownStrict, strictIn } from "./new-cluster.ts";
 
 /** The settings of a cluster that was founded with `--peers`, unless the user sets them. */
-const PEERS_DEFAULTS: SharedSettings = {
+export const QUORUM_LEVELS: SharedSettings = {
   readConsistency: "dc_quorum",
   writeConsistency: "dc_quorum",
 };
 
 /** Returns the default settings of a cluster. A single machine has one replica, and no quorums. */
 export const defaultsOf = ({ machine }: ClusterOptions): SharedSettings =>
-  machine?.isAlone === true ? {} : PEERS_DEFAULTS;
+  machine?.isAlone === true ? {} : QUORUM_LEVELS;
+
+/** Returns the settings that a founder stores. */
+const foundersSettings = (options: ClusterOptions, mode: ClusterMode): SharedSettings => ({
+  ...defaultsOf(options),
+  strictDatabases: mode.strict,
+  ...(mode.hasShards && { strictShards: true }),
+});
 
 /** How long the start waits for the first answer of every listed node, in ms. */
 const SURVEY_MS = 2500;
@@ -56,6 +71,8 @@ const FIRST_REPORT_MS = 2000;
 const REPORT_MS = 30_000;
 /** The delay between attempts to join while a member is down, in ms. */
 const RETRY_MS = 1000;
+/** How long a node that would have to ask for the mode looks for a running member, in ms. */
+const MODE_WAIT_MS = 5000;
 
 export interface MetPeers extends Joined {
   /** Set if the topology is provisional. */
@@ -111,33 +128,40 @@ export function compareWithList(
 /**
  * Resolves to the node's topology and default settings. If listed nodes are missing, the topology
  * is provisional, and `founding` waits for them. Rejects with RingletError PEERS_DIFFER,
- * DUPLICATE_PEER, PEER_REFUSED or CANNOT_JOIN.
+ * DUPLICATE_PEER, PEER_REFUSED, MODE_NEEDED or CANNOT_JOIN.
  */
 export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<MetPeers> {
   const { options, persistence, runtime, log } = parts;
   const { advice } = runtime;
   const list = readPeerList(options, advice);
-  const topology = foundingTopology(options, list, options.advertise!, advice);
+  const others = othersIn(topologyFor(parts, modeOf(parts)));
+  const askAt = runtime.monotonic() + MODE_WAIT_MS;
   // An earlier start with a provisional topology may have stored its address under another's ID.
   if (persistence !== undefined) await forgetAddresses(persistence);
   const self = findAt(list.peers, options.advertise!)!;
   let waitedFor = "";
   let hasSeenCluster = false;
   for (;;) {
-    const verdict = verdictOn(
-      topology.document,
-      await surveyOnce(parts, othersIn(topology)),
-      advice,
-    );
+    const sightings = await surveyOnce(parts, others);
+    const mode = modeOf(parts, sightings);
+    const topology = topologyFor(parts, mode);
+    const verdict = verdictFor(mode, topology, sightings, advice);
     if (verdict.kind === "conflict") throw new RingletError(verdict.code, verdict.reason);
+    hasSeenCluster ||= verdict.kind === "join";
     // A node that has seen a running cluster never founds another.
     if (verdict.kind !== "join" && !hasSeenCluster) {
-      for (const warning of layoutWarnings(list, advice)) log.warn(warning);
-      const founded = { topology, settings: defaultsOf(options) };
-      if (verdict.kind === "found") return founded;
-      return { ...founded, founding: new Founding(parts, topology, verdict.reason) };
+      const question = mode.isAdopted ? undefined : modeQuestion(parts, list, advice);
+      if (question === undefined) {
+        for (const warning of layoutWarnings(list, advice)) log.warn(warning);
+        const founded = { topology, settings: foundersSettings(options, mode) };
+        if (verdict.kind === "found") return founded;
+        return { ...founded, founding: new Founding(parts, mode, topology, verdict.reason) };
+      }
+      // The missing nodes may be members that are about to start.
+      if (verdict.kind === "found" || runtime.monotonic() >= askAt) {
+        throw new RingletError("MODE_NEEDED", question);
+      }
     }
-    hasSeenCluster = true;
     if (verdict.kind === "join" && mayJoin(list, self, verdict.document)) {
       const place = verdict.document
         ? placeToJoin(list, self, verdict.document.members, advice)
@@ -158,6 +182,41 @@ export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<Me
     await sleep(runtime, RETRY_MS);
     parts.peersStart?.signal.throwIfAborted();
   }
+}
+
+/** Returns version 0 of the topology that the node's list describes in a mode. */
+function topologyFor({ options, runtime }: MeetClusterParts, { hash, replicas }: ClusterMode) {
+  const list = readPeerList(options, runtime.advice);
+  const founders = { ...options, hash, ...(replicas !== undefined && { replicas }) };
+  return foundingTopology(founders, list, options.advertise!, runtime.advice);
+}
+
+/** Like verdictOn(), but does not let a node enter a running cluster that would refuse its mode. */
+function verdictFor(
+  { strict }: ClusterMode,
+  { document }: PersistedTopology,
+  sightings: readonly Sighting[],
+  advice: Advice | undefined,
+): Verdict {
+  const members = sightings.flatMap(({ hello, address }) =>
+    hello === undefined || hello.state.isFounding === true ? [] : { hello, address },
+  );
+  const differs = (hello: HelloFacts) => strictNameOf(strictIn(hello)) !== strictNameOf(strict);
+  const other = members.find(({ hello }) => differs(hello));
+  // A founder without a mode of its own restarts as soon as it hears of the mode of this node.
+  const agreeing = sightings.map((one) =>
+    one.hello?.state.isModeOpen === true && differs(one.hello)
+      ? { address: one.address, failure: "it is changing its mode" }
+      : one,
+  );
+  const verdict = verdictOn(document, agreeing, advice);
+  if (other === undefined || verdict.kind !== "found") return verdict;
+  const flag = flagName(advice, "--strict");
+  return {
+    kind: "conflict",
+    code: "PEERS_DIFFER",
+    reason: `${nameOf(other)} belongs to a running cluster with ${flag} ${strictIn(other.hello) || "no"}, and this node has ${flag} ${strict || "no"}: all members need the same. This node has not joined. Remove ${flag}, and the node takes the mode of the cluster`,
+  };
 }
 
 /**
@@ -183,11 +242,21 @@ export function forgetAddresses(persistence: Persistence): Promise<void> {
 export class Founding implements PendingFounding {
   /** The reason why the cluster has not formed. Undefined once it has. */
   waitsFor: string | undefined;
+  /** True if the node takes the mode of any other node that has one. */
+  readonly isModeOpen: boolean;
   readonly #parts: MeetClusterParts;
+  readonly #mode: ClusterMode;
   readonly #topology: PersistedTopology;
 
-  constructor(parts: MeetClusterParts, topology: PersistedTopology, waitsFor: string) {
+  constructor(
+    parts: MeetClusterParts,
+    mode: ClusterMode,
+    topology: PersistedTopology,
+    waitsFor: string,
+  ) {
+    this.isModeOpen = ownStrict(parts) === undefined;
     this.#parts = parts;
+    this.#mode = mode;
     this.#topology = topology;
     this.waitsFor = waitsFor;
   }
@@ -197,7 +266,7 @@ export class Founding implements PendingFounding {
     const outcome = await this.#watch(ring);
     if (outcome !== "found") return outcome;
     if (persistence !== undefined) {
-      await keepSharedSettings(persistence, defaultsOf(this.#parts.options));
+      await keepSharedSettings(persistence, foundersSettings(this.#parts.options, this.#mode));
       // A member may have connected and sent a newer version, which the keeper has stored.
       if (ring.keeper.version === 0) await keepTopology(persistence, this.#topology);
     }
@@ -219,7 +288,9 @@ export class Founding implements PendingFounding {
     let lastConflict = "";
     try {
       while (!ring.isClosed) {
-        const verdict = verdictOn(this.#topology.document, survey.sightings, runtime.advice);
+        const { sightings } = survey;
+        if (this.#isOutdated(sightings)) return "join";
+        const verdict = verdictFor(this.#mode, this.#topology, sightings, runtime.advice);
         if (verdict.kind === "found" || verdict.kind === "join") return verdict.kind;
         this.waitsFor = verdict.reason;
         const isNewConflict = verdict.kind === "conflict" && verdict.reason !== lastConflict;
@@ -234,6 +305,15 @@ export class Founding implements PendingFounding {
     } finally {
       await survey.close();
     }
+  }
+
+  /** Returns true if the other nodes call for another mode than the one that this node runs in. */
+  #isOutdated(sightings: readonly Sighting[]): boolean {
+    const mode = modeOf(this.#parts, sightings);
+    const compared = ["strict", "hasShards", "hash"] as const;
+    if (compared.every((name) => mode[name] === this.#mode[name])) return false;
+    // A node that has decided the mode may be among the missing ones.
+    return mode.isAdopted || sightings.every(({ hello }) => hello !== undefined);
   }
 }
 

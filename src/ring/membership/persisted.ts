@@ -5,7 +5,7 @@
  *
  *   key     0  u8   AREA.topology
  *           1  u8   1 for the document and the member's index, 2 for the votes, 3 for the settings,
- *                   4 for the mark of a provisional topology
+ *                   4 for the mark of a provisional topology, 5 for the databases of a strict log
  *   value   0  u32  checksum of the JSON, little-endian
  *           4       JSON in UTF-8
  */
@@ -29,6 +29,7 @@ const DOCUMENT = Uint8Array.of(AREA.topology, 1);
 export const VOTES = Uint8Array.of(AREA.topology, 2);
 const SETTINGS = Uint8Array.of(AREA.topology, 3);
 const PROVISIONAL = Uint8Array.of(AREA.topology, 4);
+export const STRICT_DATABASES = Uint8Array.of(AREA.topology, 5);
 
 /**
  * Reads the persisted topology. Returns undefined if it is missing or damaged. Rejects if

@@ -51,7 +51,7 @@ export function memberPeerAddress(
 
 /** The maximum length of a list. The topology of that many members fits into a hello message. */
 export const MAX_PEERS = 200;
-const DEFAULT_REPLICAS = 3;
+export const DEFAULT_REPLICAS = 3;
 const MAX_REPLICAS = MAX_LINKS_PER_SET + 1;
 const MAX_HOST_LENGTH = 253;
 

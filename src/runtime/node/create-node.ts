@@ -114,11 +114,15 @@ async function startInCluster(given: NodeOptions, supervised?: Supervised): Prom
     return startNode({ ...given, cluster }, supervised);
   }
   const { startWithPeers } = await import("./cluster/peers-node.ts");
-  return startWithPeers(
-    (peersStart) => startNode({ ...given, cluster: { ...cluster, peersStart } }, supervised),
-    given.log,
-    hasData,
-  );
+  const member = (options: NodeOptions) =>
+    startWithPeers(
+      (peersStart) => startNode({ ...options, cluster: { ...cluster, peersStart } }, supervised),
+      given.log,
+      hasData,
+    );
+  if (!hasData) return member(given);
+  const { startOnDirectory } = await import("./cluster/from-standalone.ts");
+  return startOnDirectory({ ...given, cluster }, { member, standalone: startNode });
 }
 
 /** Starts a node with validated options. */
@@ -185,6 +189,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
             hasOthers: member?.hasOthers() ?? false,
             acceptsLoss: wanted.get("acceptDataLoss"),
             canImport: firstStart !== undefined,
+            replacement: given.conversion?.replacement,
           }),
         );
   const proxy = backend && (await import("./proxy-mode.ts")).proxyParts(backend, await loadCodec());
@@ -258,7 +263,10 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   const localMembers = supervised?.machine.members ?? 1;
   try {
     const endpoints = { statsListen, tls: clientTls, supervised };
-    const defaults = await member?.meet(data?.persistence, settings, endpoints);
+    // The backup of a standalone node has been chosen by the flags, and must cover the keys.
+    const stored = bucket && !member ? undefined : await data?.storedStrict();
+    const met = await member?.meet(data?.persistence, settings, endpoints, backend ? "" : stored);
+    const defaults = { ...met, ...(stored && { strictDatabases: stored }) };
     const allParts = { ...parts, defaults, ...bucket?.nodeParts(data?.disk) };
     const denseBytes = mayBeLimited ? loadBytesFor(settings, localMembers) : undefined;
     node =
@@ -425,7 +433,9 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     await node.start();
     await first?.group.start();
     dispatcher.conversions = conversions;
+    await given.conversion?.loaded(served);
     await data?.begun();
+    if (first) await data?.recordStrict(node.settings.get("strictDatabases"));
     await bucket?.begin(served, data?.persistence);
     if (data?.hasPendingSnapshot) {
       const { PendingSnapshot } = await import("../../migration/replication/pending-snapshot.ts");

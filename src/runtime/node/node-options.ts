@@ -174,6 +174,12 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly as?: AnyFormat | undefined;
   /** Connects the node to the bucket that its settings name. */
   readonly bucket?: BucketHooks | undefined;
+  /** Set while the directory of a standalone node becomes that of a member. */
+  readonly conversion?: {
+    readonly replacement: { install(): Promise<void> };
+    /** Called when the node has loaded its data, before it opens a port for clients. */
+    loaded(served: ServedNode): Promise<void>;
+  };
   readonly confFile?: UsedConfFile | undefined;
   /** Replaces nodeRuntime, for a node that lets its process exit. */
   readonly runtime?: Runtime | undefined;

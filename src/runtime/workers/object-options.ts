@@ -1,4 +1,5 @@
 /** The options of a node in a Durable Object, and their validation. */
+
 import { type Logger, SILENT } from "../../base/logger.ts";
 import {
   type Naming,
@@ -13,6 +14,7 @@ import {
   type SettingOptions,
   settingsAmong,
 } from "../../base/settings/setting-options.ts";
+import { canonicalStrict } from "../../base/settings/strict-value.ts";
 
 /**
  * The options of nodeObject(). Settings have the same names as in createNode(). Settings that name
@@ -92,7 +94,7 @@ export function readObjectOptions(given: unknown) {
       "a Durable Object cannot use a bucket, and persists its data in its own storage: remove this option",
     );
   }
-  if ((settings.strictDatabases ?? "") !== "" || settings.strictShards) {
+  if (canonicalStrict(settings.strictDatabases ?? "") !== "" || settings.strictShards) {
     throw new SettingError(
       "strict",
       "a Durable Object has no strict databases; nothing was started. Remove this option, or run the members on Node.js, Deno or Bun",

@@ -10,7 +10,10 @@ import { freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
 import { until } from "../helpers/until.ts";
 
-/** Reserves addresses for `count` nodes. With `isDurable`, each node has a data directory. */
+/**
+ * Reserves addresses for `count` nodes. With `isDurable`, each node has a data directory. The nodes
+ * form a ring, unless `all` has the key `strict`.
+ */
 export async function peersCluster(count: number, isDurable: boolean, all: CreateNodeOptions = {}) {
   const addresses = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
   const root = mkdtempSync(join(tmpdir(), "ringlet-peers-"));
@@ -31,6 +34,7 @@ export async function peersCluster(count: number, isDurable: boolean, all: Creat
         peers: listed.map((i) => addresses[i]!),
         ...(isDurable && { data: folderOf(n) }),
         log: { ...SILENT, warn: record, error: record },
+        strict: false,
         ...all,
         ...own,
       }),
@@ -41,6 +45,7 @@ export async function peersCluster(count: number, isDurable: boolean, all: Creat
   return {
     addresses,
     start,
+    folderOf,
     /** Starts the listed nodes at the same time, and waits until they are ready. */
     startAll: async (listed: readonly number[]) => {
       const nodes = await Promise.all(listed.map((n) => start(n, listed)));

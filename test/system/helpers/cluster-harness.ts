@@ -26,6 +26,9 @@ const ELECTION_MS = process.env.RINGLET_TEST_ELECTION_MS;
 /** The same timeout as options of createNode(), for members that run in this process. */
 export const ELECTION = ELECTION_MS === undefined ? {} : { groupElectionMs: Number(ELECTION_MS) };
 
+/** The levels of a ring whose test sets none. Such a ring serves without a quorum. */
+const AT_ONE = ["--read-consistency", "dc_one", "--write-consistency", "dc_one"];
+
 /** The position of a member in its cluster. */
 export interface Place {
   readonly datacenter: string;
@@ -106,6 +109,7 @@ export async function planMembers(options: ClusterOptions) {
       ...["--tokens", place.tokens, "--dyn-listen", `${HOST}:${peers}`],
       ...["--dyn-seeds", seedsFor(i)],
       ...(advertised[i] === peers ? [] : ["--dyn-advertise", `${HOST}:${advertised[i]}`]),
+      ...AT_ONE,
       ...(options.flags ?? []),
       ...(options.flagsOf?.(i) ?? []),
     ];

@@ -48,7 +48,8 @@ export function readBucketSettings(
   const role = isMember || given.dataFolder ? "backup" : "home";
   const strictCount = strictDatabasesIn(strictDatabases).size;
   const isStrict = role === "backup" && strictCount === DATABASES;
-  if (isMember && !isStrict) throw refuse(NOT_FOR_RINGS);
+  // Without the flag, a member learns its mode only when it starts.
+  if (isMember && !isStrict && given.strictDatabases !== undefined) throw refuse(NOT_FOR_RINGS);
   // The default applies only to homes, because a backup never delays a reply.
   const bucketSync =
     given.bucketSync ?? (role === "home" ? SETTINGS.bucketSync.default : "everysec");

@@ -54,7 +54,7 @@ async function start(given: NodeOptions, startNode: StartNode): Promise<Node> {
   const link = await linkBucket(bucket, given.log, given.runtime);
   try {
     let startInRole = bucket.role === "home" ? startHome : startWithBackup;
-    if (settings.strictDatabases !== undefined) {
+    if (settings.strictDatabases !== undefined || given.cluster !== undefined) {
       startInRole = (await import("./strict-node.ts")).startStrictWithBackup;
     }
     return await startInRole(link, { ...given, settings }, startNode);

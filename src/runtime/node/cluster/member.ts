@@ -51,12 +51,14 @@ export interface MemberParts {
   /**
    * Determines the topology before the node is created, from persisted state or by joining a
    * cluster. Resolves to the cluster's defaults, which apply to the settings that are not `given`.
+   * For `impliedStrict`, see MeetClusterParts.
    * Rejects with RingletError CANNOT_JOIN or OTHER_CLUSTER.
    */
   meet(
     persistence: Persistence | undefined,
     given: Partial<SettingValues>,
     endpoints: WaitingEndpointParts,
+    impliedStrict: string | undefined,
   ): Promise<Partial<SettingValues>>;
   /**
    * Deletes the membership that meet() has just stored. Call it if the data directory turns out to
@@ -110,15 +112,14 @@ export async function memberOf(
     doors: memberDoors,
     Conversions,
     joinOneServer,
-    meet: async (persistence, explicit, endpoints) => {
-      const isFromSeeds = (piloted ?? options.join ?? options.peers ?? persistence) === undefined;
-      if (isFromSeeds) return {};
+    meet: async (persistence, explicit, endpoints, impliedStrict) => {
       const { meetCluster } = await import("../../../node-lifecycle/start/meet-cluster.ts");
       const { peersStart } = cluster;
       const waiting = new WaitingEndpoints(settings, endpoints);
       const met = await meetCluster({
         ...common,
         given: explicit,
+        impliedStrict,
         runtime: nodeRuntime,
         log,
         warnVisibly: (code, message) => warnVisibly(log, code, message),

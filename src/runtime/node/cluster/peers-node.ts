@@ -2,7 +2,8 @@
  * Starts a member that may have to restart within the process because of what its peers report:
  *
  * - If nodes in `--peers` are missing at its first start, the node runs with a provisional topology
- *   and serves no data. If they turn out to be an existing cluster, the node restarts to join it.
+ *   and serves no data. If they turn out to be an existing cluster, or to have another mode, the
+ *   node restarts to join them.
  * - If its data directory has gone back in time, the node restarts without the old files.
  */
 import { messageOf, RingletError } from "../../../base/errors.ts";
@@ -58,7 +59,9 @@ export async function startWithPeers<Started extends Node>(
   const settle = async () => {
     for (;;) {
       if ((await founding?.complete(current.served.node.ring!)) === "join") {
-        log.info("Nodes in --peers belong to a running cluster. This node restarts to join it.");
+        log.info(
+          "Nodes in --peers belong to a running cluster, or have chosen its mode. This node restarts to join it.",
+        );
       } else if ((await current.closed)?.code !== "DATA_REPLACED") return;
       restart = startAgain();
       await restart;

@@ -25,9 +25,11 @@ import { DataDamage } from "../../../store/disk/damage.ts";
 import type { Disk } from "../../../store/disk/disk.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
 import { knownTransaction, Manifest, readManifest } from "../../../store/disk/manifest.ts";
+import { storedOwner } from "../../../store/disk/stored-owner.ts";
 import { AREA, type Persistence } from "../../../store/persistence.ts";
 import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import { refuseLeftOut } from "../../../strict/left-out.ts";
+import { recordStrict, storedStrict } from "../../../strict/stored-mode.ts";
 import { isOutOfDescriptors, isPresent, tooManyOpenFiles } from "../files/file-errors.ts";
 import { whyNot } from "../files/named-file.ts";
 import { assignDirectoryId, checkDirectoryId } from "./directory-id.ts";
@@ -38,6 +40,7 @@ import { syncedTransaction } from "./lmdb-check.ts";
 import { LMDB_FILE } from "./lmdb-persistence.ts";
 import { openRecords } from "./lmdb-records.ts";
 import { chooseRecordsFile, openRecordsFile } from "./records-file.ts";
+import { finishReplacement, type Replacement } from "./replacement.ts";
 
 export interface DataFolder {
   /** The disk on which openTable() persists the keys. */
@@ -50,6 +53,13 @@ export interface DataFolder {
    * the node is started without any.
    */
   refuseStrict(): Promise<void>;
+  /**
+   * Resolves to the value of `--strict` for a start without that flag: the databases of a Raft log,
+   * "" for another member's directory, and undefined if the directory does not decide.
+   */
+  storedStrict(): Promise<string | undefined>;
+  /** Records the value of `--strict` for storedStrict(). */
+  recordStrict(strict: string): Promise<void>;
   /** Loads the stored function libraries, and persists later changes to them. */
   persistFunctions(scripts: Scripts): Promise<void>;
   /** True if the node has stopped while it was loading the snapshot of a primary. */
@@ -72,6 +82,8 @@ export interface DataFolderOptions {
   readonly acceptsLoss: boolean;
   /** True if the node knows where Redis's files are, and can repeat an unfinished import. */
   readonly canImport?: boolean | undefined;
+  /** Set if the files of a member are about to replace those of a standalone node. */
+  readonly replacement?: Pick<Replacement, "install"> | undefined;
 }
 
 /** The file that marks the data directory of `ringlet serve --members`. */
@@ -117,6 +129,7 @@ export async function openDataFolder(
     throw unusable(folder, cause);
   });
   try {
+    await (options.replacement?.install() ?? finishReplacement(folder));
     return await openLocked(folder, lock, options);
   } catch (error) {
     await lock.release();
@@ -228,6 +241,9 @@ async function openLocked(
     openTable: (node) => openTableInSlices(disk, node),
     hasPendingSnapshot,
     refuseStrict: () => refuseLeftOut(persistence),
+    storedStrict: async () =>
+      (await storedStrict(persistence)) ?? (storedOwner(disk) === "member" ? "" : undefined),
+    recordStrict: (strict) => recordStrict(persistence, strict),
     persistFunctions: (scripts) => persistFunctions(scripts, persistence),
     begun: async () => {
       hasBegun = true;

@@ -33,7 +33,7 @@ export async function readMembership(
     if (stored !== undefined || persistedFiles(data.disk.names()).length === 0) return stored;
     throw new RingletError(
       "DATA_FOREIGN",
-      `${folder} holds keys but no cluster membership; nothing was changed. ${HOW_TO_CHANGE_MODE}`,
+      `${folder} holds keys but no cluster membership; nothing was changed. To make a standalone node the first member of a cluster, start it with only its own address in peers (--peers), instead of discover. ${HOW_TO_CHANGE_MODE}`,
     );
   } finally {
     await data.close();
