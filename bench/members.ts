@@ -55,7 +55,9 @@ async function withRingCases<T>(
   const servers: Server[] = [];
   try {
     servers.push(await startRinglet(processes));
-    servers.push(await startRinglet(processes, "--members 2", ["--members", "2"]));
+    servers.push(
+      await startRinglet(processes, "--members 2", ["--members", "2", "--answer-as", "any"]),
+    );
     const [standalone, machine] = servers as [Server, Server];
     await ready(machine);
     await untilLatestFormat([machine]);
@@ -76,7 +78,7 @@ function withStrictCases<T>(
   work: (cases: readonly Case[]) => Promise<T>,
 ): Promise<T> {
   const withShards = (shards: number, use: (nodes: readonly Server[]) => Promise<T>) => {
-    const flags = ["--strict", "all", "--hash", "slot"];
+    const flags = ["--strict", "all", "--hash", "slot", "--answer-as", "any"];
     if (shards > 0) flags.push("--strict-shards", "yes");
     const racks = evenRacks(3 * Math.max(shards, 1));
     return withRing(processes, { racks, level: "dc_quorum", flags }, use);

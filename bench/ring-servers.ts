@@ -108,7 +108,7 @@ export function withSlotRing<T>(
   members: number,
   work: (nodes: readonly Server[]) => Promise<T>,
 ): Promise<T> {
-  const flags = ["--hash", "slot", "--hash-tag", "{}"];
+  const flags = ["--hash", "slot", "--hash-tag", "{}", "--answer-as", "any"];
   return withRing(processes, { racks: evenRacks(members), level: "dc_quorum", flags }, work);
 }
 

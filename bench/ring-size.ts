@@ -85,7 +85,7 @@ async function simulate(members: number, say: (step: string) => void): Promise<n
   const simulation = await startSimulation("1", {
     places,
     cluster: { hash: "slot", hashTag: "{}" },
-    settings: { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
+    settings: { answerAs: "any", readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
     sabotage: { transport: (transport) => counting(transport, PEER_PORT, traffic) },
   });
   const { world, cluster } = simulation;

@@ -54,7 +54,12 @@ export async function strictAwayBench(
     const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
     const dataOf = (node: number) => join(folder, `node${node}`);
     const kept = one.hasDisk ? { dataOf } : {};
-    const shape = { racks: STRICT_RACKS, level: "dc_quorum", flags: ["--strict", "all"], ...kept };
+    const shape = {
+      racks: STRICT_RACKS,
+      level: "dc_quorum",
+      flags: ["--strict", "all", "--answer-as", "any"],
+      ...kept,
+    };
     try {
       const found = await withRing(processes, shape, async (nodes, startAgain) => {
         const sorted = await leaderFirst(nodes);

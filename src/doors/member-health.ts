@@ -1,6 +1,6 @@
 // Publishes this member's condition to the other members, and reports the health of the cluster.
 
-import { COMPARED_SETTINGS } from "../base/settings/one-server.ts";
+import { COMPARED_SETTINGS, isImplied } from "../base/settings/one-server.ts";
 import { formatSetting } from "../base/settings/setting.ts";
 import { SETTINGS } from "../base/settings/setting-table.ts";
 import {
@@ -111,14 +111,19 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,
     lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
-    settings: strict && comparedSettings(served),
+    settings: strict && comparedSettings(served, false),
+    impliedSettings: strict && comparedSettings(served, true),
     shards: strict?.shards?.map.all.length ?? 0,
     groups: [...strictCondition(served), ...ofCollections],
   };
 }
 
-function comparedSettings({ node, dispatcher }: HealthSource): Record<string, string> {
-  const values = COMPARED_SETTINGS.map((name) => {
+function comparedSettings(
+  { node, dispatcher }: HealthSource,
+  areImplied: boolean,
+): Record<string, string> {
+  const names = COMPARED_SETTINGS.filter((name) => isImplied(node.settings, name) === areImplied);
+  const values = names.map((name) => {
     const ofMachine = name === "maxMemoryBytes" ? dispatcher.state.machine?.[name] : undefined;
     return [SETTINGS[name].flag, formatSetting(ofMachine ?? node.settings.get(name))];
   });

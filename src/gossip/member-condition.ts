@@ -49,6 +49,12 @@ export interface MemberCondition extends WriteFindings {
    * Omitted without strict databases, and up to release 0.8.0.
    */
   readonly settings?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The compared settings that the member has by a default which release 0.9.0 does not have. They
+   * are not in `settings`, where that release would report them as differences. Omitted without
+   * strict databases, and up to release 0.9.0.
+   */
+  readonly impliedSettings?: Readonly<Record<string, string>> | undefined;
   /** The number of strict shards, or 0 without shards. */
   readonly shards: number;
   readonly groups: readonly GroupCondition[];
@@ -86,15 +92,20 @@ export function isCondition(json: unknown): json is MemberCondition {
     groups,
     badLinks = [],
     settings,
+    impliedSettings,
   } = (json ?? {}) as Record<string, unknown>;
   return (
     isListOf(levels, (level) => typeof level === "string") &&
     Number.isInteger(shards) &&
     isListOf(groups, isGroup) &&
     isListOf(badLinks, isBadLink) &&
-    Object.values(settings ?? {}).every((value) => typeof value === "string")
+    hasOnlyTexts(settings) &&
+    hasOnlyTexts(impliedSettings)
   );
 }
+
+const hasOnlyTexts = (json: unknown): boolean =>
+  Object.values(json ?? {}).every((value) => typeof value === "string");
 
 function isBadLink(json: unknown): boolean {
   const { to, state } = (json ?? {}) as Record<string, unknown>;

@@ -493,8 +493,7 @@ export class Dispatcher implements CommandHost {
     let row: ServerRow | undefined;
     try {
       session.disabled?.require(args);
-      this.#requireOffered(session, args);
-      row = this.table.find(args);
+      row = this.#findAnswered(session, args);
       if (!fitsArity(row, args.length)) {
         const words = fromValkeySyntax(session, row, args);
         if (words === undefined) throw wrongArity(row.fullName);
@@ -520,12 +519,14 @@ export class Dispatcher implements CommandHost {
     return this.#run(session, row, args, reply);
   }
 
-  /** Throws CommandError for a command that the kind of server on the client's port lacks. */
-  #requireOffered(session: ClientState, args: Arguments): void {
-    const { ports } = this.clustering;
-    if (ports.answerAs === "any") return;
-    const row = this.table.commandOf(args);
-    if (row !== undefined && !ports.offers(session, row.fullName)) throw unknownCommand(args);
+  /** Throws CommandError for an unknown command, or one that the port's kind of server lacks. */
+  #findAnswered(session: ClientState, args: Arguments): ServerRow {
+    const row = this.#rowOf(args);
+    const name = (row ?? this.table.commandOf(args))?.fullName;
+    if (name === undefined || this.clustering.ports.answers(session, name))
+      return row ?? this.table.find(args);
+    this.clustering.refused.note("sentinel", session);
+    throw unknownCommand(args);
   }
 
   /** Replies with an error to a rejected command. An open transaction is aborted as well. */

@@ -50,7 +50,7 @@ export function diversions(nodes: TestNodes): Record<"single" | "cluster" | "sen
         defaults: inMemory(defaults, node),
       };
     }),
-    // Every node answers SENTINEL, and reports itself as the master.
+    // The node of a master name answers SENTINEL, and reports itself as the master.
     sentinel: replacingOptions(({ name, nodeClientOptions, sentinelClientOptions }) => {
       const node = () => nodes.ofSentinel(name);
       return {

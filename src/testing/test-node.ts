@@ -29,6 +29,8 @@ export interface TestNodeParts {
   readonly address: HostPort;
   /** Makes the node act as a Redis Cluster with one master. */
   readonly clusterEnabled: boolean;
+  /** Makes the node also answer SENTINEL, with itself as the master. */
+  readonly isSentinel: boolean;
 }
 
 /** The name and the arguments of a command. */
@@ -46,7 +48,7 @@ export class TestNode {
   #connections = 0;
   #latest: { readonly connection: number; readonly bytes: Uint8Array } | undefined;
 
-  constructor({ file, loadCommands, address, clusterEnabled }: TestNodeParts) {
+  constructor({ file, loadCommands, address, clusterEnabled, isSentinel }: TestNodeParts) {
     let served: ServedNode | undefined;
     this.#clock = new TestClock(file, {
       isWaiting: () => served !== undefined && isWaiting(served),
@@ -60,7 +62,12 @@ export class TestNode {
       runtime: this.#clock,
       kernel: loadTypes(),
       log: SILENT,
-      settings: { clusterEnabled, maxBulkBytes: REDIS_MAX_BULK_BYTES, ...databasesOf(file) },
+      settings: {
+        clusterEnabled,
+        ...(isSentinel && { answerAs: "any" }),
+        maxBulkBytes: REDIS_MAX_BULK_BYTES,
+        ...databasesOf(file),
+      },
     });
     const loadAll = () => {
       const { nodeCommands, redisValues } = loadCommands();

@@ -29,20 +29,21 @@ export class TestNodes {
   }
 
   /** Returns the node at an address, and starts it if necessary. A cluster has a node of its own. */
-  at({ host, port, path }: Address, clusterEnabled = false): TestNode {
+  at({ host, port, path }: Address, clusterEnabled = false, isSentinel = false): TestNode {
     const address = {
       host: (host || "localhost").toLowerCase().replace(LOOPBACK, "localhost"),
       port: Number(port) || DEFAULT_PORT,
     };
     const key = `${clusterEnabled} ${path || `${address.host}:${address.port}`}`;
-    const node = this.#nodes.get(key) ?? new TestNode({ ...this.#parts, address, clusterEnabled });
+    const node =
+      this.#nodes.get(key) ?? new TestNode({ ...this.#parts, address, clusterEnabled, isSentinel });
     this.#nodes.set(key, node);
     return node;
   }
 
   /** Returns the node that Sentinel clients reach with a master name. */
   ofSentinel(name: string | undefined): TestNode {
-    return this.at({ path: `sentinel ${name}` });
+    return this.at({ path: `sentinel ${name}` }, false, true);
   }
 
   /** Deletes the keys of all nodes. */

@@ -16,6 +16,7 @@ import { type Cluster, places, startCluster } from "../system/helpers/cluster-ha
 import { startNode } from "../system/helpers/harness.ts";
 import { requireFound } from "../system/helpers/programs.ts";
 import { until } from "../system/helpers/until.ts";
+import { leaderIndex } from "../system/strict/leads.ts";
 
 const PACKAGES = fileURLToPath(new URL("../packages/redis-libraries/", import.meta.url));
 const load = createRequire(`${PACKAGES}package.json`);
@@ -130,8 +131,7 @@ it("BullMQ loses no job while members are killed, and runs none twice without a 
   const completed = async (at: number) => (await queues[at]!.getJobCounts("completed")).completed!;
 
   await add(0);
-  const roles = await Promise.all(cluster.members.map((member) => member.send(["ROLE"])));
-  const leader = roles.findIndex(([role]) => role!.includes("master"));
+  const leader = await leaderIndex(cluster.members);
   for (const at of breadth([Math.max(leader, 0)], [0, 1, 2])) {
     const member = cluster.members[at]!;
     const other = (at + 1) % cluster.members.length;

@@ -58,7 +58,7 @@ async function withSetup(
   const shape = {
     racks: STRICT_RACKS,
     level: "dc_quorum",
-    flags: ["--strict", "all", "--answer-as", "plain"],
+    flags: ["--strict", "all"],
     dataOf: (node: number) => join(folder, `node${node + 1}`),
     relayOf: (node: number, port: number) => relays.listen(node, port),
   };

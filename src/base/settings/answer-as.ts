@@ -12,10 +12,14 @@ const MASTER_NAME = /^[\w.:@/-]{1,128}$/;
 /** `--open-sentinel no` must not open the port. */
 const BOOLEAN = /^(?:yes|no|true|false|on|off|0|1)$/i;
 
-/** Returns the value of `--answer-as`, which `--sentinel-port` and `--open-sentinel` imply. */
+/** Returns the value of `--answer-as`, which shards and the flags for clients imply. */
 export function answerAsOf(settings: Settings): SettingValues["answerAs"] {
-  const isImplied = settings.get("sentinelPort") !== 0 || settings.get("openSentinel") !== "";
-  return isImplied ? "sentinel" : settings.get("answerAs");
+  if (settings.get("sentinelPort") !== 0 || settings.get("openSentinel") !== "") return "sentinel";
+  const hasClusterClients =
+    settings.get("clusterEnabled") ||
+    settings.get("clusterRedirects") ||
+    settings.get("strictShards");
+  return hasClusterClients && !settings.isExplicit("answerAs") ? "any" : settings.get("answerAs");
 }
 
 export interface AnsweringNode {
@@ -39,7 +43,7 @@ export function checkAnswerAs(settings: Settings, { hasBackend, port }: Answerin
       "give the master name that your clients use, such as mymaster, with at most 128 letters, digits and characters of _.:@/-. To turn the setting off, remove it",
     );
   }
-  if (given !== kind && given !== "any") {
+  if (settings.isExplicit("answerAs") && given !== kind && given !== "any") {
     refuse(`--answer-as ${given} has no Sentinel port: set --answer-as sentinel, or remove this`);
   }
   if (kind === "any") return;

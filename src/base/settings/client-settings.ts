@@ -100,12 +100,12 @@ export const CLIENT_SETTINGS = {
   },
   answerAs: {
     type: "choice",
-    default: "any",
+    default: "plain",
     choices: ["any", "plain", "cluster", "sentinel"],
     flag: "answer-as",
     atRunTime: false,
     description:
-      "Kind of Redis server that clients detect. any: the client port answers CLUSTER and SENTINEL. plain: it refuses both, and every member is a master. cluster: it is a Redis Cluster node, which implies --cluster-redirects. sentinel: it is a master or a replica, and --sentinel-port is a Sentinel. Set it on all members.",
+      "Kind of Redis server that clients detect. plain: every member is a standalone master, which also answers Sentinel lookups by name. cluster: a Redis Cluster node, which implies --cluster-redirects. sentinel: a master or a replica, and --sentinel-port is a Sentinel. any: the client port answers all of CLUSTER and SENTINEL, which --cluster-enabled, --cluster-redirects and --strict-shards imply. Set it on all members.",
   },
   oneServer: {
     type: "boolean",
@@ -113,7 +113,7 @@ export const CLIENT_SETTINGS = {
     flag: "one-server",
     atRunTime: false,
     description:
-      "Make a strict cluster behind a load balancer act as one server. CLIENT LIST, KILL, UNBLOCK, PAUSE and TRACKING REDIRECT cover the clients of all members, and CONFIG SET changes maxmemory and some other limits on all members. Set it on all members.",
+      "Make a strict cluster behind a load balancer act as one server. CLIENT LIST, KILL, UNBLOCK, PAUSE and TRACKING REDIRECT cover the clients of all members, and CONFIG SET changes maxmemory and some other limits on all members. In a strict cluster, --answer-as plain changes the default to yes. Set it on all members.",
   },
   redisVersion: {
     type: "text",

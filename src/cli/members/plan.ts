@@ -147,6 +147,8 @@ export class MachinePlan {
       cluster: this.#clusterOf(index, sibling),
       settings: {
         ...impliedBy(options),
+        // The supervisor already makes a single machine one server.
+        ...(this.machine.isAlone && { oneServer: false }),
         ...settings,
         members: String(this.machine.members),
         memberPort: this.#firstPort,

@@ -3,13 +3,16 @@
  * announces can answer for a part of the cluster.
  */
 import { answerAsOf } from "../../base/settings/answer-as.ts";
+import { isOneServer } from "../../base/settings/one-server.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ClientState } from "../client-state.ts";
-import { hasCommand, type ServerKind } from "./server-kind.ts";
+import { BY_MASTER_NAME, hasCommand, type ServerKind } from "./server-kind.ts";
 
 export interface ClientPortsParts {
   readonly settings: Settings;
+  /** Undefined on a standalone node. */
+  readonly members: object | undefined;
   /** Returns the port for Redis clients. */
   readonly port: () => number;
 }
@@ -30,7 +33,7 @@ export class ClientPorts {
   readonly onSentinelPort = new WeakSet<ClientState>();
   /** The bound Sentinel port, or 0 if there is none. */
   sentinelPort = 0;
-  /** True in an instance, which is plain, but has READONLY, READWRITE and CLUSTER KEYSLOT. */
+  /** True in an instance, which is plain, and shows its clients no other member. */
   isInstance = false;
   readonly #parts: ClientPortsParts;
 
@@ -42,6 +45,12 @@ export class ClientPorts {
     settings.impose("answerAs", this.answerAs);
     if (this.answerAs === "cluster") settings.impose("clusterRedirects", true);
     this.redirectsAll = settings.get("clusterRedirects");
+    // CONFIG GET and status show an implied --one-server from the time when it has an effect.
+    const showOneServer = () => {
+      if (parts.members !== undefined && isOneServer(settings)) settings.impose("oneServer", true);
+    };
+    showOneServer();
+    settings.onChange("strictDatabases", showOneServer);
   }
 
   /** Returns the kind of server that a connection sees. `session` is undefined for operators. */
@@ -73,6 +82,28 @@ export class ClientPorts {
    */
   offers(session: ClientState, fullName: string): boolean {
     return hasCommand(this.kindOf(session), fullName) || this.forwarded.has(session);
+  }
+
+  /** True if the plain ports tell Sentinel clients where the master is. */
+  get namesMaster(): boolean {
+    return this.answerAs === "plain" && this.#parts.members !== undefined && !this.isInstance;
+  }
+
+  /** Like offers(), but also returns true for the lookups that a plain port does not advertise. */
+  answers(session: ClientState, fullName: string): boolean {
+    if (this.offers(session, fullName)) return true;
+    return this.namesMaster && BY_MASTER_NAME.has(fullName) && this.kindOf(session) === "plain";
+  }
+
+  /** Returns true if a connection has READONLY, READWRITE and CLUSTER KEYSLOT, although it is plain. */
+  isPlainMember(session: ClientState): boolean {
+    const isMember = this.isInstance || this.#parts.members !== undefined;
+    return isMember && this.kindOf(session) === "plain";
+  }
+
+  /** Returns true if a connection's client knows only the errors of a standalone server. */
+  hasPlainErrors(session: ClientState): boolean {
+    return !this.admitsClusterClient(session) && !this.forwarded.has(session);
   }
 
   /** Returns true if a connection has only database 0, as in Redis Cluster. */

@@ -11,6 +11,7 @@ import { ClientPorts, type ClientPortsParts } from "./client-ports.ts";
 import type { followLeader } from "./follow-leader.ts";
 import { MAX_OPEN_REQUEST_BYTES } from "./open-sentinel.ts";
 import type { Redirects } from "./redirects.ts";
+import { RefusedClients } from "./refused-clients.ts";
 import type { Following, Leading, Replication } from "./replication.ts";
 import { ServingMembers } from "./serving-members.ts";
 import { Shares } from "./shares.ts";
@@ -44,6 +45,7 @@ export class Clustering {
   readonly isEnabled: boolean;
   readonly serving: ServingMembers;
   readonly ports: ClientPorts;
+  readonly refused: RefusedClients;
   readonly shares: Shares;
   /** Undefined on a standalone node. */
   readonly slotRedirects: SlotRedirects | undefined;
@@ -55,7 +57,7 @@ export class Clustering {
   /** Undefined without strict databases, in which case every node is a master. */
   replication: Replication | undefined;
   readonly #parts: ClusteringParts;
-  /** Carries the messages of a Sentinel. Only the default ports mix them with other messages. */
+  /** Carries the messages of a Sentinel. Without a Sentinel port, they mix with other messages. */
   readonly #sentinelChannels: Channels;
   /** The connections to a monitored port that have been told that this member is a replica. */
   readonly #sawReplica = new WeakSet<ClientState>();
@@ -71,7 +73,9 @@ export class Clustering {
     this.ports = ports;
     this.serving = serving;
     this.isEnabled = isEnabled;
-    this.#sentinelChannels = ports.answerAs === "any" ? parts.channels : parts.newChannels();
+    this.refused = new RefusedClients({ ...parts, ports });
+    const isMixed = ports.answerAs === "any" || ports.answerAs === "plain";
+    this.#sentinelChannels = isMixed ? parts.channels : parts.newChannels();
     this.news = new SwitchNews({ ...parts, serving, ports, channels: this.#sentinelChannels });
     this.shares = new Shares({ isEnabled, serving, ports });
     const ring = parts.members?.ring;

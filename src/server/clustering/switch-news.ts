@@ -195,15 +195,26 @@ export class SwitchNews {
   }
 
   #publish(channel: string, textFor: (isTls: boolean) => string): void {
-    const { channels, clients } = this.#parts;
+    const { channels, clients, ports } = this.#parts;
+    const isPlain = ports.answerAs === "plain";
+    if (isPlain && !ports.namesMaster) return;
     const withTls = new Set<Subscriber | undefined>();
     for (const { session } of clients) if (session.isEncrypted) withTls.add(session.subscriber);
     for (const isTls of [false, true]) {
       const text = TEXT.encode(textFor(isTls));
-      channels.deliver("channel", TEXT.encode(channel), text, (one) => withTls.has(one) === isTls);
+      const receives = (one: Subscriber) =>
+        withTls.has(one) === isTls && !(isPlain && hasWildcard(one));
+      channels.deliver("channel", TEXT.encode(channel), text, receives);
     }
   }
 }
+
+/**
+ * On a plain port, an application's `PSUBSCRIBE *` must get only its own messages. Sentinel clients
+ * subscribe to the channels by name, or with patterns such as `[-+]sdown`.
+ */
+const hasWildcard = ({ names }: Subscriber): boolean =>
+  [...names.pattern].some((pattern) => pattern.includes("*"));
 
 function at(member: ServingMember, isTls = false): string {
   const { host, port } = addressFor(member, isTls);

@@ -19,7 +19,7 @@ const ofConnection = (name: string, summary: string, reads?: ReadsFrom): Session
   redisServer: { isLocalInRing: true },
   run(call) {
     const { host, session, reply } = call;
-    if (reads === undefined || !host.clustering.ports.isInstance) requireCluster(call);
+    if (reads === undefined || !host.clustering.ports.isPlainMember(session)) requireCluster(call);
     if (reads !== undefined) session.reads = reads;
     host.clustering.noteClusterClient(session);
     reply.ok();

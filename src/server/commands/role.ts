@@ -1,5 +1,5 @@
-// ROLE: reports the Raft leader as a master and its followers as replicas. A node without strict
-// databases is a master without replicas, unless REPLICAOF has made it a replica.
+// ROLE: a plain port, and a node without strict databases, is a master without replicas, unless
+// REPLICAOF has made it a replica. Other ports report the Raft followers as replicas.
 
 import { NO_KEYS } from "../../store/command.ts";
 import type { SessionCommand } from "../session-command.ts";
@@ -13,7 +13,7 @@ export const role: SessionCommand = {
   since: "2.8.12",
   complexity: "O(1)",
   summary:
-    "Returns the replication role. The Raft leader is the master and the other members are replicas. A node without strict databases is a master, or a replica after REPLICAOF.",
+    "Returns the replication role. Every node is a master, or a replica after REPLICAOF. With another --answer-as than plain, Raft followers are replicas.",
   dangerous: true,
   redisServer: { isLocalInRing: true },
   run({ host, session, reply }) {

@@ -6,7 +6,7 @@ import { startInProcess } from "../cluster/in-process.ts";
 import { freePorts, places } from "../helpers/cluster-harness.ts";
 import { startNode } from "../helpers/harness.ts";
 import { until } from "../helpers/until.ts";
-import { untilLeads } from "../shards/sharded-cluster.ts";
+import { pinLeader } from "../strict/pin-leader.ts";
 import { expectAbandonedCommandsDropped, FREEZE_MS, textClient, untilServedBy } from "./clients.ts";
 
 const STRICT = ["--strict", "all"];
@@ -34,8 +34,7 @@ it.each([
   const [other, , frozen] = cluster.members;
   if (flags === STRICT) {
     const leader = leads ? frozen! : other!;
-    await leader.send(["CLUSTER", "FAILOVER"]);
-    await untilLeads(leader);
+    await pinLeader(cluster, cluster.members.indexOf(leader));
   }
   const elsewhere = untilServedBy(other!);
   await expectAbandonedCommandsDropped({

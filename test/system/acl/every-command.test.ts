@@ -117,7 +117,7 @@ const NEVER_RUN: Record<string, RegExp> = {
 
 describe.each(MODE_NAMES)("on %s", (mode) => {
   it("no command reads or writes a forbidden key through any door", async () => {
-    const nodes = await MODES[mode]({ webListen: "127.0.0.1:0" });
+    const nodes = await MODES[mode]({ webListen: "127.0.0.1:0", answerAs: "any" });
     const admin = connect(nodes[0]!).send;
     await admin("ACL SETUSER app on >pw ~own:* &own:* +@all -@admin");
     await admin("ACL SETUSER control on >pw ~own:* ~secret:* &own:* +@all -@admin");

@@ -50,8 +50,17 @@ async function during<Result>(work: Promise<unknown>, probe: () => Promise<Resul
 
 /** Returns the index of the leader, or of a follower. A ring and a standalone node have no follower. */
 async function memberIn(role: string, connect: (member: number) => Redis): Promise<number> {
-  const infos = await Promise.all([0, 1, 2].map((member) => connect(member).info("replication")));
-  return infos.findIndex((info) => info.includes("role:master") === (role === "leader"));
+  const statuses = await Promise.all(
+    [0, 1, 2].map((member) =>
+      connect(member)
+        .call("RINGLET", "DESCRIBE")
+        .catch(() => null),
+    ),
+  );
+  return statuses.findIndex((status) => {
+    const strict = JSON.parse(String(status))?.strict;
+    return (strict?.leader === strict?.self) === (role === "leader");
+  });
 }
 
 describe.each(["standalone", "strict", "ring"] as const)("slow commands, %s", (mode) => {

@@ -13,7 +13,7 @@ let nodes: Awaited<ReturnType<typeof startNodes>>;
 let ports: number[];
 
 beforeAll(async () => {
-  nodes = await startNodes(3, { strict: "all", aclUsers: USERS });
+  nodes = await startNodes(3, { strict: "all", answerAs: "any", aclUsers: USERS });
   ports = nodes.map(({ address }) => address.port);
 });
 afterAll(async () => void (await Promise.all(nodes.map((node) => node.close()))));
@@ -85,7 +85,7 @@ it("+sentinel and +cluster permit a failover only together with +failover", asyn
 });
 
 it("a ring and a standalone node say what to do instead", async () => {
-  const ring = await startNodes(2, {});
+  const ring = await startNodes(2, { answerAs: "any" });
   try {
     const lines = ["FAILOVER", "SENTINEL FAILOVER mymaster", "CLUSTER FAILOVER"];
     for (const reply of await send(ring[0]!.address.port, ...lines)) {

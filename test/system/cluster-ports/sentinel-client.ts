@@ -22,12 +22,12 @@ export async function masterAt(port: number, name = "mymaster"): Promise<number>
 }
 
 /** Returns a list that collects the messages of a Sentinel, each with its channel in front. */
-export async function messagesAt(port: number): Promise<string[]> {
+export async function messagesAt(port: number, pattern = "*"): Promise<string[]> {
   const heard: string[] = [];
   const client = new Redis({ host, port, retryStrategy: () => null }).on("error", () => {});
   onTestFinished(() => client.disconnect());
   client.on("pmessage", (_, channel, message) => heard.push(`${channel} ${message}`));
-  await client.psubscribe("*");
+  await client.psubscribe(pattern);
   return heard;
 }
 

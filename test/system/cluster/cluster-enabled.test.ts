@@ -177,8 +177,11 @@ describe.each([
   });
 });
 
-it("without the flag, a ring has one role per member, and each answers for the whole cluster", async () => {
-  const cluster = await startInProcess({ places: places(3), flags: QUORUM });
+it("with only --answer-as any, each member of a ring has one role, and answers for all", async () => {
+  const cluster = await startInProcess({
+    places: places(3),
+    flags: [...QUORUM, "--answer-as", "any"],
+  });
   await whenAllAreKnown(cluster);
   const clients = cluster.members.map(({ port }) => connect(port));
   await connect(cluster.members[0]!.port).subscribe("news");

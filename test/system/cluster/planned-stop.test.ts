@@ -82,7 +82,7 @@ it("a connection that has been idle does not delay the shutdown", async () => {
 
 describe("a strict leader", () => {
   it("announces its successor and redirects its clients before it disconnects them", async () => {
-    const nodes = await start({ strict: "all" });
+    const nodes = await start({ strict: "all", answerAs: "any" });
     const leader = await leaderOf(nodes);
     const { port } = leader.address;
     expect(await masterAt(port)).toBe(port);
@@ -133,7 +133,7 @@ it("a ring member names its successor to the Sentinel clients that follow it", a
   const [node, next] = (await start({})) as [Node, Node];
   const { port } = node.address;
   expect(await masterAt(port)).toBe(port);
-  const heard = await messagesAt(port);
+  const heard = await messagesAt(port, "+switch-master");
   await node.drain();
   await until(() => heard.includes(switchText(port, next.address.port)));
 });

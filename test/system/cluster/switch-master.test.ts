@@ -66,14 +66,14 @@ it("ring members offer themselves in place of a dead member, unless they are a m
   const cluster = await startInProcess({ places: places(3), processes: [1, 2] });
   await cluster.ready();
   const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
-  const masters = async () => (await first.send(["CLUSTER", "INFO"]))[0]!;
-  await until(async () => (await masters()).includes("cluster_size:3"));
+  const described = async () => (await first.send(["SENTINEL", "SENTINELS", "jobs"]))[0]!;
+  await until(async () => (await described()).split("\r\nsentinel\r\n").length === 3);
   expect(await masterAt(first)).toBe(first.port);
   const heard = await switchesAt(first);
   await third.kill();
   await until(() => heard.length !== 0);
   await second.kill();
-  await until(async () => (await masters()).includes("cluster_size:1"));
+  await until(async () => (await described()).split("s_down").length === 3);
   await first.send(["PUBLISH", "+switch-master", "jobs end"]);
   await until(() => heard.includes("jobs end"));
   expect(heard).toEqual([`jobs 127.0.0.1 ${third.port} 127.0.0.1 ${first.port}`, "jobs end"]);

@@ -121,7 +121,7 @@ describe("a server with --members", () => {
 
   it("serves Cluster clients with a wildcard address, and links only over loopback", async () => {
     const flags = ["--members", "2", "--listen", "0.0.0.0:0", "--requirepass", "secret"];
-    const { port, statsUrl } = await startMachine(flags);
+    const { port, statsUrl } = await startMachine([...flags, "--cluster-redirects", "yes"]);
     const redisOptions = { password: "secret" };
     const cluster = new Cluster([{ host: "127.0.0.1", port }], { redisOptions });
     onTestFinished(() => cluster.disconnect());
@@ -135,7 +135,14 @@ describe("a server with --members", () => {
 
   it("advertises each member at the same distance from the advertised port", async () => {
     // The members' ports are below the client port, so the advertised port has to be high.
-    const machine = await startMachine(["--members", "2", "--advertise", "db.example:61000"]);
+    const machine = await startMachine([
+      "--members",
+      "2",
+      "--advertise",
+      "db.example:61000",
+      "--cluster-redirects",
+      "yes",
+    ]);
     const slots = await clientOf(machine).cluster("SLOTS");
     expect(slots.map(([, , master]) => master!.slice(0, 2))).toEqual(
       memberPortsOf(machine).map((port) => ["db.example", 61_000 + port - machine.port]),

@@ -37,7 +37,7 @@ describe("a server with --members", () => {
     const flags = ["--members", "2", "--maxmemory", "64mb", "--unixsocket", socket];
     // Only this test lets the server choose the ports of its members.
     const anyPorts = ["--member-port", "0", "--web-listen", "127.0.0.1:0"];
-    const machine = await startMachine([...flags, ...anyPorts]);
+    const machine = await startMachine([...flags, ...anyPorts, "--answer-as", "any"]);
     const [one, other] = [clientOf(machine), clientOf(machine)];
     await writeKeys(one);
     await expectKeys(other);

@@ -13,7 +13,12 @@ const REFUSAL = expect.stringMatching(/^-IDONTKNOW /);
 const UNKNOWN = [REFUSAL, REFUSAL, expect.stringContaining("s_down,master")];
 
 it("a leader or follower that is cut off sends Sentinel clients to the next Sentinel", async () => {
-  const network = await PartitionedCluster.start(places(3), ["--strict", "all"], undefined, []);
+  const network = await PartitionedCluster.start(
+    places(3),
+    ["--strict", "all", "--answer-as", "any"],
+    undefined,
+    [],
+  );
   const { members } = network.cluster;
   for (const isLeader of [true, false]) {
     const [address, ...descriptions] = await ask(members[0]!);

@@ -10,7 +10,6 @@ import {
   countNamed,
   errorWith,
   infoField,
-  ONE_SERVER,
   onAll,
   open,
   STRICT,
@@ -19,12 +18,11 @@ import {
   type Three,
 } from "./member-clients.ts";
 
-describe("a strict cluster with --one-server", () => {
+describe("a strict cluster without further flags", () => {
   let cluster: Cluster;
   let all: Three;
   beforeAll(async () => {
-    const flags = [...STRICT, ...ONE_SERVER];
-    cluster = await startInProcess({ places: places(3), flags, keep: true });
+    cluster = await startInProcess({ places: places(3), flags: STRICT, keep: true });
     await cluster.ready();
     all = cluster.members as Three;
   });
@@ -145,7 +143,7 @@ it("works while a member is down, and after its restart", async () => {
   const directory = testDirectory();
   const cluster = await startInProcess({
     places: places(3),
-    flags: [...STRICT, ...ONE_SERVER, "--maxmemory", "40mb"],
+    flags: [...STRICT, "--maxmemory", "40mb"],
     flagsOf: (index) => ["--data", join(directory, `${index}`)],
   });
   await cluster.ready();
@@ -184,11 +182,11 @@ it("works while a member is down, and after its restart", async () => {
   expect(await ask(first, "SET resumed 1")).toBe("OK");
 });
 
-it("keeps commands and settings local without the setting, and warns about differences", async () => {
+it("keeps commands and settings local with --one-server no, and warns about differences", async () => {
   const cluster = await startInProcess({
     places: places(3),
     flags: STRICT,
-    flagsOf: (index) => (index === 0 ? ONE_SERVER : []),
+    flagsOf: (index) => (index === 0 ? [] : ["--one-server", "no"]),
   });
   await cluster.ready();
   const all = cluster.members as Three;

@@ -5,6 +5,7 @@ import type { Argument } from "../../unit/store/harness.ts";
 import { type MixedOptions, startEither } from "../cluster/in-process.ts";
 import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";
+import { leads } from "../strict/leads.ts";
 
 export const SHARDED = ["--strict", "all", "--strict-shards"];
 
@@ -36,7 +37,7 @@ export async function startSharded(options: Partial<MixedOptions> = {}): Promise
 
 export const untilLeads = (member: ClusterMember): Promise<void> =>
   until(
-    async () => (await member.send(["ROLE"]))[0]!.includes("master"),
+    () => leads(member),
     () => `a member did not become the leader; its log:\n${member.log}`,
   );
 

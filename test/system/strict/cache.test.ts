@@ -20,8 +20,7 @@ beforeAll(async () => {
     await until(
       async () => !(await sendTo(node, [["DUMPPART", "none", 0]]))[0]!.includes("log version"),
     );
-    if (!String(await node.execute(["INFO", "replication"])).includes("role:master"))
-      follower = node;
+    if (!node.served.dispatcher.strict!.group.leads) follower = node;
   }
 });
 afterAll(() => Promise.all(nodes.map((node) => node.close())));

@@ -18,7 +18,7 @@ beforeAll(async () => {
   cluster = await startInProcess({
     places: places(3),
     processes: [1, 2],
-    flags: ["--strict", "all"],
+    flags: ["--strict", "all", "--answer-as", "any"],
     keep: true,
   });
   await cluster.ready();

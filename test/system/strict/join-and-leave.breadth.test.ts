@@ -14,7 +14,7 @@ async function newMember(at: ClusterMember, strict: readonly string[]): Promise<
   const flags = [
     ...["--listen", `${HOST}:${clients}`, "--stats-listen", `${HOST}:${stats}`],
     ...["--cluster-name", "tested", "--rack", "r1", "--dyn-listen", `${HOST}:${peers}`],
-    ...["--join", `${HOST}:${at.peerPort}`, ...strict],
+    ...["--join", `${HOST}:${at.peerPort}`, ...strict, "--answer-as", "any"],
   ];
   const member = new ClusterMember(clients, peers, { flags });
   onTestFinished(() => member.kill().then(() => {}));
@@ -27,7 +27,10 @@ const votersAt = async (member: ClusterMember) =>
   [...(await statusAt(member)).matchAll(/(\S+): votes/g)].map(([, name]) => name).sort();
 
 it("strict databases lose nothing while their voters join and leave", async () => {
-  const cluster = await startCluster({ places: places(3), flags: ["--strict", "all"] });
+  const cluster = await startCluster({
+    places: places(3),
+    flags: ["--strict", "all", "--answer-as", "any"],
+  });
   onTestFinished(() => cluster.stop());
   await cluster.ready();
   const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];

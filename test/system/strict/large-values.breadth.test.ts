@@ -5,8 +5,8 @@ import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { pinLeader } from "./pin-leader.ts";
 
 async function termOf(member: ClusterMember): Promise<string> {
-  const [info] = await member.send(["CLUSTER", "INFO"]);
-  return /my_epoch:(\d+)/.exec(info!)![1]!;
+  const [info] = await member.send(["RINGLET", "GROUP", "STATUS", "strict"]);
+  return /term: (\d+)/.exec(info!)![1]!;
 }
 
 it("twenty SETs of 50 MB at the leader and at a follower succeed in one term", async () => {

@@ -6,6 +6,7 @@ import { startInProcess } from "../cluster/in-process.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";
+import { leads } from "./leads.ts";
 
 let cluster: Cluster;
 let follower: ClusterMember;
@@ -14,8 +15,8 @@ let other: ClusterMember;
 beforeAll(async () => {
   cluster = await startInProcess({ places: places(3), flags: ["--strict", "all"], keep: true });
   await cluster.ready();
-  const roles = await Promise.all(cluster.members.map((one) => one.send(["INFO", "replication"])));
-  follower = cluster.members[roles.findIndex(([info]) => info!.includes("role:slave"))]!;
+  const roles = await Promise.all(cluster.members.map(leads));
+  follower = cluster.members[roles.indexOf(false)]!;
   other = cluster.members.find((member) => member !== follower)!;
 });
 afterAll(() => cluster?.stop());

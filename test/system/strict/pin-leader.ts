@@ -1,6 +1,7 @@
 // Makes a given member the leader, so that only this member needs a process to be killed.
 import type { Cluster, ClusterMember } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";
+import { leads } from "./leads.ts";
 
 /**
  * Transfers the leadership of the strict databases in a cluster of `places(n)`, and waits until all
@@ -13,8 +14,7 @@ export async function pinLeader({ members }: Cluster, index: number): Promise<Cl
     return reply!.endsWith(`\r\n${leader.port}\r\n`);
   };
   await until(async () => {
-    const [role] = await leader.send(["ROLE"]);
-    if (role!.includes("master")) return !(await Promise.all(members.map(follows))).includes(false);
+    if (await leads(leader)) return !(await Promise.all(members.map(follows))).includes(false);
     await leader.send(["RINGLET", "GROUP", "LEAD", `dc1/r${index + 1}/0`, "strict"]);
     return false;
   });

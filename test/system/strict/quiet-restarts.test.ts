@@ -64,8 +64,7 @@ if (breadth(false, true)) {
       const options = { ...STRICT, peers, strictShards: true, listen: "127.0.0.1:0" };
       const start = (at: number) =>
         site.node({ ...options, dynListen: peers[at]!, data: site.path(`${at}`) });
-      const leads = async (node: Node) =>
-        /myself,master/.test(String(await node.execute(["CLUSTER", "NODES"], TEXT)));
+      const leads = async (node: Node) => node.served.dispatcher.strict!.group.leads;
       peers.sort();
       const nodes = await Promise.all([0, 1, 2].map(start));
       await Promise.all(nodes.map((node) => node.ready()));

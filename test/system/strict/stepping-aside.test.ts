@@ -8,6 +8,7 @@ import { places, startCluster } from "../helpers/cluster-harness.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
+import { leaderIndex } from "./leads.ts";
 
 it("a member with a hung disk steps aside, and returns without clients", async () => {
   const folder = temporaryFolder();
@@ -24,10 +25,11 @@ it("a member with a hung disk steps aside, and returns without clients", async (
   onTestFinished(() => cluster.stop());
   await cluster.ready();
   const { members } = cluster;
-  const roles = await Promise.all(
-    members.map((member) => untilServedBy(member)("INFO", "replication")),
-  );
-  const index = roles.findIndex((role) => role.includes("role:master"));
+  let index = -1;
+  await until(async () => {
+    index = await leaderIndex(members);
+    return index !== -1;
+  });
   const [victim, other] = [members[index]!, members[(index + 1) % 3]!];
   const [subscriber, writer] = [await textClient(victim.port), await textClient(victim.port)];
   await subscriber.ask("SUBSCRIBE news\r\n", ":1\r\n");

@@ -36,12 +36,9 @@ describe.each(["standalone", "strict"])("%s", (mode) => {
     nodes = await (mode === "strict"
       ? startNodes(3, { ...options, strict: "all" })
       : startNodes(1, options));
-    const isLeader = async (node: Node) => {
-      const [role] = (await node.execute(["ROLE"], { as: "text" })) as string[];
-      return role === "master";
-    };
-    await until(async () => {
-      const leaders = await Promise.all(nodes.map(isLeader));
+    const isLeader = ({ served }: Node) => served.dispatcher.strict?.group.leads ?? true;
+    await until(() => {
+      const leaders = nodes.map(isLeader);
       if (!leaders.includes(true)) return false;
       other = nodes[leaders.indexOf(true)]!.address;
       page = nodes[leaders.indexOf(false)]?.address ?? other;

@@ -47,7 +47,12 @@ describe("--advertise", () => {
 
   it("sets the address that a strict node reports in CLUSTER NODES and SENTINEL", async () => {
     const listen = { host: "127.0.0.1", port: 0 };
-    const node = await createNode({ listen, strict: "all", advertise: "redis.example:7000" });
+    const node = await createNode({
+      listen,
+      strict: "all",
+      answerAs: "any",
+      advertise: "redis.example:7000",
+    });
     onTestFinished(() => node.close());
     await node.ready();
     const text = (reply: Reply): unknown =>

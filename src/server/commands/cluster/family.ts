@@ -10,10 +10,12 @@ export type ClusterFacts = Pick<SessionCommand, "name" | "arity" | "summary" | "
 /** Throws on a port that is not a cluster. Clients match the exact text of this error. */
 export const requireCluster = ({ host, session }: SessionCall): void => {
   const { serving, ports } = host.clustering;
-  if (!serving.isCluster || !ports.admitsClusterClient(session)) {
-    throw new CommandError("ERR This instance has cluster support disabled");
-  }
+  if (serving.isCluster && ports.admitsClusterClient(session)) return;
+  if (FETCHES_SLOTS.test(session.lastCommand)) host.clustering.refused.note("cluster", session);
+  throw new CommandError("ERR This instance has cluster support disabled");
 };
+
+const FETCHES_SLOTS = /^cluster\|(?:slots|shards|nodes)$/;
 
 export const CLUSTER_FAMILY = { group: "server", flags: ["loading", "stale"] } as const;
 

@@ -26,7 +26,7 @@ export const keyslot: SessionCommand = subcommand(
     isForAnyTicket: true,
   },
   (call) => {
-    if (!call.host.clustering.ports.isInstance) requireCluster(call);
+    if (!call.host.clustering.ports.isPlainMember(call.session)) requireCluster(call);
     call.reply.integer(keySlot(call.args.view(2)));
     return undefined;
   },

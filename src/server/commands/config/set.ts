@@ -55,8 +55,12 @@ export const set: SessionCommand = subcommand(
     ) {
       throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
-    if (changes.password !== undefined && host.ring !== undefined && isOneServer(host.settings))
-      throw failed("requirepass", useAcl(host));
+    const { password } = changes;
+    const { users } = host.access;
+    // The cluster replicates the password of its default ACL user.
+    const isOfMember = users?.get(DEFAULT_USER) === undefined;
+    if (password !== undefined && isOfMember && host.ring && isOneServer(host.settings))
+      throw failed("requirepass", USE_ACL);
     if (changes.maxClients !== undefined) checkMaxClients(call, changes.maxClients);
     const { machine } = host.state;
     explained(args.text(2), () =>
@@ -67,22 +71,19 @@ export const set: SessionCommand = subcommand(
       const warning = parameter.warning?.(textAfter(call, i));
       if (warning !== undefined) host.log.warn(warning);
     }
-    const { password } = changes;
-    const { users } = host.access;
-    if (password === undefined || users?.get(DEFAULT_USER) === undefined)
-      return shareSettings(call, changes);
+    if (password === undefined || isOfMember) return shareSettings(call, changes);
     void host.ring?.sharedSettings?.share(changes);
     const local = machine?.share(changes);
     return replyAfterChange(call, () =>
-      Promise.all([local, users.setDefaultPassword(password)]).then(([unconfirmed = []]) => {
+      Promise.all([local, users!.setDefaultPassword(password)]).then(([unconfirmed = []]) => {
         if (unconfirmed.length > 0) throw new CommandError(notConfirmed(unconfirmed));
       }),
     );
   },
 );
 
-const useAcl = ({ runtime }: CommandHost): string =>
-  `with ${flagName(runtime.advice, "--one-server")}, change the password on all members with ACL SETUSER default resetpass >PASSWORD. Nothing was changed`;
+const USE_ACL =
+  "it would apply to only one member. Change the password on all members with ACL SETUSER default resetpass >PASSWORD. Nothing was changed";
 
 function checkMaxClients({ host }: SessionCall, wanted: number): void {
   const highest = host.state.highestMaxClients?.() ?? wanted;
@@ -123,12 +124,15 @@ function membersThatIgnore({ settings, members }: CommandHost, changes: object):
   if (!Object.keys(changes).some((name) => isSharedByOneServer(settings, name))) return [];
   return (members?.list() ?? [])
     .filter(({ state, condition }) => state !== "down" && condition !== undefined)
-    .filter(({ condition }) => condition!.settings?.["one-server"] !== "yes")
+    .filter(({ condition }) => {
+      const { settings, impliedSettings } = condition!;
+      return (settings?.["one-server"] ?? impliedSettings?.["one-server"]) !== "yes";
+    })
     .map(({ member }) => formatHostPort(member.address));
 }
 
 const notShared = ({ runtime }: CommandHost, members: readonly string[]): string =>
-  `ERR the setting is in effect, except on the members without ${flagName(runtime.advice, "--one-server")}: ${members.join(", ")}. Restart them with that setting`;
+  `ERR the setting is in effect, except on the members without ${flagName(runtime.advice, "--one-server")}: ${members.join(", ")}. Restart them with that setting, or finish the upgrade`;
 
 const notConfirmed = (members: readonly number[]): string =>
   `ERR ${members.length === 1 ? "member" : "members"} ${members.join(", ")} of this server did not answer or refused the setting, so it may be in effect only on the other members. See the server's log, and repeat the command`;

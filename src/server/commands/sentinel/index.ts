@@ -13,7 +13,8 @@ export const sentinel: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "2.8.4",
-    summary: "Reports the leader to Redis Sentinel clients.",
+    summary:
+      "Reports the leader to Redis Sentinel clients. With --answer-as plain, only a member answers, and only the subcommands that take a master name.",
   },
   [ckquorum, failover, getMasterAddrByName, master, masters, myid, replicas, sentinels, slaves],
 );
