@@ -65,7 +65,9 @@ export function plainReply(value: RespValue): Reply {
  * Converts an error reply to a RingletError. The code is the first word of the reply, unless the
  * text indicates NO_QUORUM, NO_SUCH_INDEX or OUTCOME_UNKNOWN.
  */
-export function replyError(text: string): RingletError {
+export function replyError(reply: string): RingletError {
+  // A plain port adds this word for Redis clients.
+  const text = reply.replace(/^LOADING (?=CLUSTERDOWN )/, "");
   const [word = "ERR"] = text.split(" ", 1);
   return new RingletError(codeOf(text) ?? word, text);
 }

@@ -90,6 +90,8 @@ export interface SessionClient extends FeedClient {
   readonly session: Client;
   /** Counts commands that skip the dispatcher, for CLIENT LIST. `last` is the name of the last. */
   countCommands?(commands: number, last: string): void;
+  /** Closes the connection, either after sending the pending replies or immediately. */
+  kill?(afterReplies: boolean): void;
   /** Suspends the connection until answer() is called. */
   awaitAnswer(): void;
   /**

@@ -10,6 +10,8 @@ export interface Origin {
   readonly mayBeRefused?: boolean;
   /** True if a command of the client has failed because this member lacks a majority. */
   isRefused?: boolean;
+  /** Returns true if the client knows only the errors of a standalone server (plain-errors.ts). */
+  isPlain?: (() => boolean) | undefined;
   /** True for a member's own probes, which the metrics of client requests leave out. */
   readonly isProbe?: boolean;
 }

@@ -159,7 +159,7 @@ export class Relay {
       return;
     }
     const reason = route.whyNot().replace(/\s+/g, " ");
-    const reply = `-CLUSTERDOWN the command was not run, because no owner is available: ${reason}\r\n`;
+    const reply = `-LOADING CLUSTERDOWN the command was not run, because no owner is available: ${reason}\r\n`;
     if (this.#inputBytes !== 0) client.write(new TextEncoder().encode(reply));
     this.#input.length = 0;
     this.#end();

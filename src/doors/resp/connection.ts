@@ -16,6 +16,7 @@ import type {
   Pipeline,
 } from "../../engine/kernel-driver.ts";
 import { ComesAgain, lateBytes } from "../../engine/kernel-driver.ts";
+import { endsWorker, isOfCelery, withLoading } from "../../engine/plain-errors.ts";
 import { markRefusal } from "../../engine/refusals.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { RelayBudget } from "../../proxy/backend-stream.ts";
@@ -65,6 +66,7 @@ export class RespConnection
   #waitsOnHost = false;
   /** True if that command has not begun its reply, which may therefore be a refusal. */
   #awaitsWholeReply = false;
+  #isCeleryExec = false;
   /**
    * True if the client has closed its side. The connection closes once every command is answered.
    */
@@ -124,7 +126,9 @@ export class RespConnection
     this.output = new RespOutput(door, stream, this);
     this.#slice = new PipelineSlice(door.dispatcher, session);
     this.kernelConnection = session.kernelConnection;
-    const { ring, strict, backend } = door.dispatcher;
+    const { ring, strict, backend, clustering } = door.dispatcher;
+    if (session.origin !== undefined)
+      session.origin.isPlain = () => this.canReconnect && clustering.ports.hasPlainErrors(session);
     const isReplicated = (ring ?? strict) !== undefined && backend === undefined;
     this.#finder = isReplicated ? new MessageFinder(door.dispatcher, session) : undefined;
     if (backend === undefined || this.#isHidden) return;
@@ -332,6 +336,11 @@ export class RespConnection
     this.session.isPipelined = this.#hasMoreCommands || bytesAfterCommand !== 0;
     this.#hasMoreCommands = bytesAfterCommand !== 0;
     const mayRunScript = this.session.subscriber !== undefined && RUNS_SCRIPT.test(args.word(0));
+    const { transaction } = this.session;
+    const mayCommit =
+      args.length === 1 && transaction !== undefined && transaction.names.length > 0;
+    if (!isInTransaction)
+      this.#isCeleryExec = mayCommit && isOfCelery(transaction.encoded(0).request);
     const outcome = dispatcher.execute(this.session, args, reply);
     if (!(outcome instanceof ComesAgain)) this.commandCount++;
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
@@ -342,7 +351,7 @@ export class RespConnection
     if (outcome instanceof Promise) this.#runningBytes += args.totalBytes;
     if (isInTransaction) return outcome;
     if (outcome !== undefined) this.#awaitsWholeReply = !hasBegunReply(reply, before);
-    else if (this.origin?.mayBeRefused) markRefusal(this.origin, reply.view(), before);
+    else this.#finishError(reply, before);
     if (this.#isMuted && reply.length > before) {
       // The dispatcher leaves only what the client must get, such as the reply to CLIENT REPLY ON.
       this.write(reply.view().subarray(before));
@@ -350,6 +359,29 @@ export class RespConnection
     }
     if (bytesAfterCommand !== 0) this.#planRest(outcome === undefined, bytesAfterCommand);
     return outcome;
+  }
+
+  /** Records a refusal that begins at `at`, and adapts it to a plain client. */
+  #finishError(reply: RespWriter, at: number): void {
+    const { origin } = this;
+    if (origin?.mayBeRefused) markRefusal(origin, reply.view(), at);
+    if (origin === undefined || !reply.hasErrorAt(at)) return;
+    const error = reply.view().subarray(at);
+    if (endsWorker(origin, error) && this.#isOfWorker) {
+      reply.truncate(at);
+      this.kill(false);
+      return;
+    }
+    const adapted = withLoading(origin, error);
+    if (adapted === error) return;
+    reply.truncate(at);
+    reply.raw(adapted);
+  }
+
+  /** True if the last command on the host is a blocking command, or an EXEC of Celery. */
+  get #isOfWorker(): boolean {
+    const row = this.#door.dispatcher.table.get(this.session.lastCommand);
+    return this.#isCeleryExec || row?.facts.flags.includes("blocking") === true;
   }
 
   /**
@@ -871,8 +903,7 @@ export class RespConnection
     const before = this.output.replyBytes;
     this.#door.writeLate(this, (reply) => {
       if (!this.#discardsReply) write(reply);
-      if (this.#awaitsWholeReply && this.origin?.mayBeRefused)
-        markRefusal(this.origin, reply.view());
+      if (this.#awaitsWholeReply) this.#finishError(reply, 0);
       this.#awaitsWholeReply = false;
       this.session.awaited?.replied(reply.length);
     });

@@ -59,6 +59,7 @@ export class WatchedStream extends ForwardingStream implements StreamHandler, Or
   /** The time at which the connection was accepted, in ms of Runtime.monotonic(). */
   readonly acceptedAt: number;
   isRefused = false;
+  isPlain: (() => boolean) | undefined;
   readonly #watch: StreamWatch;
   #handler: StreamHandler | undefined;
   /** The time at which the oldest unanswered command began to wait. */

@@ -6,7 +6,9 @@
 
 import { concat } from "../../codec/concat.ts";
 import { ReplyCounter } from "../../codec/reply-counter.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import type { LaterReply, LateWrite, RestOfReply } from "../../engine/kernel-driver.ts";
+import { withLoading } from "../../engine/plain-errors.ts";
 import { markRefusal } from "../../engine/refusals.ts";
 import type { Shard } from "../../strict/shards/shard-map.ts";
 import type { Answer, Caller } from "./calls.ts";
@@ -85,7 +87,7 @@ export class ForwardedPipeline implements RestOfReply {
       const source = this.#sources[this.#next]!;
       if (source instanceof Uint8Array) {
         markRefusal(this.#caller.origin, source);
-        pieces.push(source);
+        pieces.push(withLoading(this.#caller.origin, source));
         this.#next++;
       } else if (source.answer === undefined) source.answer = await source.exchange.next();
       else if (source.at < source.answer.bytes.length) {
@@ -123,9 +125,11 @@ export class ForwardedPipeline implements RestOfReply {
     const first = counter.isWithinReply ? counter.advance(chunk, at, before + 1) : at;
     lane.at = counter.advance(chunk, first, before + run);
     const { origin } = this.#caller;
-    if (origin?.mayBeRefused) markRefusal(origin, bytes.subarray(first, lane.at));
     this.#next += counter.count - before;
-    return lane.at - at === bytes.length ? bytes : bytes.subarray(at, lane.at);
+    const taken = lane.at - at === bytes.length ? bytes : bytes.subarray(at, lane.at);
+    if (origin?.mayBeRefused) markRefusal(origin, taken, first - at);
+    // A shard without a majority refuses all commands of the lane, so the first reply decides.
+    return isError(taken.subarray(first - at)) ? withLoading(origin, taken, first - at) : taken;
   }
 
   /** Deals with the commands of a lane that has ended without their replies. */

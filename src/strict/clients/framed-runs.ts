@@ -3,6 +3,7 @@ import { nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { type RespWriter, SpareWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
+import { endsWorker, isOfCelery } from "../../engine/plain-errors.ts";
 import { isSlotsMoved } from "../error.ts";
 import type { Proposal } from "../log/entry.ts";
 import { decodeReplies } from "../log/transaction.ts";
@@ -19,6 +20,10 @@ export interface FramedRunsParts {
   readonly counters: Pick<TableCounters, "counterFor">;
   readonly runtime: Pick<Runtime, "after" | "nextTurn">;
 }
+
+/** Returns true for a single blocking command, or a single transaction of Celery. */
+const isOfWorker = ({ units, body }: FramedRun): boolean =>
+  units.length === 1 && (units[0]!.kind === "blocking" || isOfCelery(body));
 
 export class FramedRuns implements FramedRunTaker {
   readonly #parts: FramedRunsParts;
@@ -73,7 +78,12 @@ export class FramedRuns implements FramedRunTaker {
       fail: (error) =>
         deliver((to) => {
           if (isSlotsMoved(error) || error instanceof NeedsLog) return 0;
-          run.fail((count) => proposals.failureFor(client, error, count), to);
+          const errors = (count: number) => {
+            const replies = proposals.failureFor(client, error, count);
+            if (endsWorker(session.origin, replies) && isOfWorker(run)) client.kill?.(false);
+            return replies;
+          };
+          run.fail(errors, to);
           return run.units.length;
         }),
     });

@@ -12,6 +12,7 @@ import type { Settings } from "../../base/settings/settings.ts";
 import { concat } from "../../codec/concat.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
+import { withLoading } from "../../engine/plain-errors.ts";
 import { markRefusal } from "../../engine/refusals.ts";
 import { ceilingError } from "../../store/capacity.ts";
 import type { ContainerLimit } from "../../store/container-limit.ts";
@@ -376,7 +377,7 @@ export class Proposals implements ProposalTaker {
   failureFor(client: SessionClient, error: unknown, count: number): Uint8Array {
     const replies = this.errorReplies(error, count);
     markRefusal(client.session.origin, replies);
-    return replies;
+    return withLoading(client.session.origin, replies);
   }
 
   /**
@@ -397,7 +398,7 @@ export class Proposals implements ProposalTaker {
     const replies = router.divide(client.session, unrun).map((one) => this.perform(one));
     void Promise.all(replies).then((all) => {
       for (const reply of all) markRefusal(client.session.origin, reply);
-      client.answer(concat(all));
+      client.answer(withLoading(client.session.origin, concat(all)));
     });
   }
 

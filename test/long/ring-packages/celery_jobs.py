@@ -2,16 +2,11 @@
 import os
 import sys
 
-import redis
 from celery import Celery, chord
-
-for code in ("CLUSTERDOWN", "UNKNOWN"):
-    redis.connection.DefaultParser.EXCEPTION_CLASSES[code] = redis.ConnectionError
 
 action, port, *bounds = sys.argv[1:]
 url = f"redis://127.0.0.1:{port}/1"
 app = Celery("jobs", broker=url, backend=url)
-app.conf.broker_connection_max_retries = None
 
 
 @app.task(name="run")

@@ -2,7 +2,7 @@
 // and Celery and rq against strict members that lose their majority.
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -10,9 +10,9 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { type ClusterMember, places, startCluster } from "../../system/helpers/cluster-harness.ts";
-import { blocksOf } from "../../system/helpers/page-shell.ts";
 import { requireFound } from "../../system/helpers/programs.ts";
 import { until } from "../../system/helpers/until.ts";
+import { pinLeader } from "../../system/strict/pin-leader.ts";
 import { useDefaultRing } from "./default-ring.ts";
 
 const run = promisify(execFile);
@@ -99,37 +99,46 @@ it.for([
   },
 );
 
-it("Celery and rq outlive a lost majority with the manual's options", async (context) => {
-  await requireDebian(context, "python3-celery", "python3-rq");
-  const files = ["celery_jobs.py", "rq_jobs.py"].map(pathOf);
-  const [errors, retries] = blocksOf("docs/cluster/one-url.md", "Celery and RQ");
-  const sources = files.map((file) => readFileSync(file, "utf8"));
-  for (const source of sources) expect(source).toContain(errors!.text);
-  for (const line of retries!.text.match(/^.*retr.*$/gm)!) expect(sources.join()).toContain(line);
-
-  const folder = mkdtempSync(join(tmpdir(), "ringlet-workers-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const cluster = await startCluster({
-    places: places(3),
-    flagsOf: (i) => ["--strict", "all", "--data", join(folder, `${i}`)],
-  });
-  await cluster.ready();
-  const [survivor, ...victims] = cluster.members as [ClusterMember, ...ClusterMember[]];
-  const port = String(survivor.port);
-  const log: string[] = [];
-  for (const file of files) startWorker(PYTHON, [file, "work", port], (line) => log.push(line));
-  // Each script exits when a worker has run its job.
-  const runJobs = () =>
-    Promise.all(
-      files.map((file) => run(PYTHON, [file, "add", port, "0", "1"], { timeout: 120_000 })),
-    ).catch(() => expect.fail(log.join("\n")));
-  await runJobs();
-  await Promise.all(victims.map((victim) => victim.kill()));
-  await until(() => log.some((line) => line.includes("no majority")));
-  await Promise.all(victims.map((victim) => victim.start()));
-  await cluster.ready();
-  await runJobs();
-});
+it.for(["killed", "frozen"])(
+  "stock Celery and rq workers outlive a %s majority",
+  async (fault, context) => {
+    await requireDebian(context, "python3-celery", "python3-rq");
+    const files = ["celery_jobs.py", "rq_jobs.py"].map(pathOf);
+    const folder = mkdtempSync(join(tmpdir(), "ringlet-workers-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const cluster = await startCluster({
+      places: places(3),
+      flagsOf: (i) => ["--strict", "all", "--data", join(folder, `${i}`)],
+    });
+    await cluster.ready();
+    const [survivor, ...victims] = cluster.members as [ClusterMember, ...ClusterMember[]];
+    // The commands that a leader accepts before it notices the loss have an unknown outcome.
+    await pinLeader(cluster, 0);
+    const port = String(survivor.port);
+    const log: string[] = [];
+    for (const file of files) startWorker(PYTHON, [file, "work", port], (line) => log.push(line));
+    // Each script exits when a worker has run its job.
+    const runJobs = () =>
+      Promise.all(
+        files.map((file) => run(PYTHON, [file, "add", port, "0", "1"], { timeout: 120_000 })),
+      ).catch(() => expect.fail(log.join("\n")));
+    await runJobs();
+    await Promise.all(
+      victims.map((victim) => (fault === "killed" ? victim.kill() : victim.pause())),
+    );
+    for (const refusal of [/BusyLoadingError: .*no majority/, /Could not connect .*no majority/]) {
+      await until(
+        () => log.some((line) => refusal.test(line)),
+        () => log.join("\n"),
+      );
+    }
+    await Promise.all(
+      victims.map((victim) => (fault === "killed" ? victim.start() : victim.goOn())),
+    );
+    await cluster.ready();
+    await runJobs();
+  },
+);
 
 it("Symfony's locks admit one writer at a time while a member is down", async (context) => {
   await requireDebian(context, "php-cli", "php-redis", "php-symfony-lock");

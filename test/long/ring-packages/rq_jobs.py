@@ -4,17 +4,11 @@ import sys
 import time
 
 import redis
-from redis.backoff import ConstantBackoff
-from redis.retry import Retry
 from rq import Queue, Worker
-
-for code in ("CLUSTERDOWN", "UNKNOWN"):
-    redis.connection.DefaultParser.EXCEPTION_CLASSES[code] = redis.ConnectionError
 
 action, port, *bounds = sys.argv[1:]
 url = f"redis://127.0.0.1:{port}/2"
-connection = redis.Redis.from_url(url, retry=Retry(ConstantBackoff(0.05), -1),
-                                  retry_on_error=[redis.ConnectionError, redis.TimeoutError, OSError])
+connection = redis.Redis.from_url(url)
 queue = Queue(connection=connection)
 
 if action == "work":

@@ -12,7 +12,7 @@ it.each([
   {
     mode: "strict databases",
     flags: ["--strict", "all"],
-    error: /^-CLUSTERDOWN the strict databases have no majority/,
+    error: /^-LOADING CLUSTERDOWN the strict databases have no majority/,
     staleReads: "READONLY\r\n",
   },
   {
@@ -56,7 +56,7 @@ it.each([
   pipeliner.socket.end("INCR second\r\n");
   await partitioned;
   expect(await subscriber.rest()).toBe("");
-  expect(await worker.rest()).toMatch(/^(-CLUSTERDOWN .*\r\n)?$/);
+  expect(await worker.rest()).toMatch(/^(-LOADING CLUSTERDOWN .*\r\n)?$/);
   expect((await pipeliner.rest()).split(/(?<=\n)/)).toEqual([expect.stringMatching(/^-/), NOT_RUN]);
 
   const young = await textClient(member!.port);

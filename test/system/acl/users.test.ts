@@ -169,7 +169,7 @@ describe("a cluster", () => {
     const replies = writeAsStranger();
     await expect.poll(() => connect(nodes[2]!).send("CLIENT LIST")).toMatch(/(id=.*){4}/s);
     [nodes[0], nodes[1]] = await Promise.all([start(0), start(1)]);
-    for (const reply of replies) expect(await reply).toMatch(/is closed|^CLUSTERDOWN/);
+    for (const reply of replies) expect(await reply).toMatch(/is closed|^(LOADING )?CLUSTERDOWN/);
     await Promise.all(nodes.map((node) => node.ready()));
     expect(await connect(nodes[2], "admin", "root").send("SET allowed 1")).toBe("OK");
     await expect.poll(keys).toEqual(["allowed"]);

@@ -129,7 +129,9 @@ it.runIf(process.platform === "linux")(
     writeFileSync(preload, withBootId("22222222"));
     await restart(others);
     for (const member of cluster.members) {
-      await expect.poll(() => get(member)).toMatch(/^-CLUSTERDOWN .* --accept-data-loss yes/);
+      await expect
+        .poll(() => get(member))
+        .toMatch(/^-LOADING CLUSTERDOWN .* --accept-data-loss yes/);
     }
   },
 );

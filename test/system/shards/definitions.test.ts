@@ -8,7 +8,12 @@ import { HIGH, LOW, startSharded } from "./sharded-cluster.ts";
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await startSharded({ places: places(1, 2), processes: [0, 1], keep: true });
+  cluster = await startSharded({
+    places: places(1, 2),
+    processes: [0, 1],
+    keep: true,
+    flags: ["--answer-as", "plain"],
+  });
 });
 afterAll(() => cluster?.stop());
 
@@ -54,8 +59,8 @@ it.each([0, 1])("shard %i gets all definitions back after it restarts empty", as
   expect(await client.ask("CONFIG SET request-timeout-ms 2000")).toBe("OK");
   await restarted.kill();
   expect(await client.send("DBSIZE", "FUNCTION FLUSH")).toEqual([
-    error("CLUSTERDOWN"),
-    error("CLUSTERDOWN"),
+    error("LOADING CLUSTERDOWN"),
+    error("LOADING CLUSTERDOWN"),
   ]);
   await restartHere(restarted);
   await cluster.ready();
