@@ -35,6 +35,9 @@ export function absenceOf(member: MemberDescription | undefined): "down" | "dead
   return member?.health === "dead" ? "dead" : undefined;
 }
 
+export const spansDatacenters = ({ members }: RingDescription): boolean =>
+  new Set(members.map(({ datacenter }) => datacenter)).size > 1;
+
 export function count(number: number, what: string): string {
   return `${number} ${what}${number === 1 ? "" : "s"}`;
 }

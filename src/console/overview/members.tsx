@@ -3,7 +3,7 @@
 import { Fragment } from "preact";
 import { age } from "../../base/ages.ts";
 import { percent } from "../../base/quantity-texts.ts";
-import { absenceOf } from "../../cli/status/member-cells.ts";
+import { absenceOf, spansDatacenters } from "../../cli/status/member-cells.ts";
 import { memberNote, roleOf, shardOf } from "../../cli/status/notes.ts";
 import type { Overview } from "../../doors/admin-http/console/overview.ts";
 import type { NodeSummary } from "../../doors/member-summaries.ts";
@@ -29,7 +29,7 @@ export function Members({ ring, summaries, now }: Props) {
     <Card title="Members">
       <Table head={HEAD}>
         {ring.members.map((member) => {
-          const { index, address, clientAddress = address, datacenter, rack, since } = member;
+          const { index, address, clientAddress = address, since } = member;
           const { text, tone } = stateOf(member);
           const summary = summaries[index];
           const note = memberNote(member, now);
@@ -39,10 +39,7 @@ export function Members({ ring, summaries, now }: Props) {
               <tr class="member">
                 <th scope="row">
                   <span class={`number ${tone}`}>{numberOf(member)}</span> {clientAddress}
-                  <small>
-                    {datacenter} / {rack}
-                    {index === ring.self && " · this node"}
-                  </small>
+                  <small>{placeText(member, ring)}</small>
                 </th>
                 <td data-label="Peer address">
                   {address}
@@ -88,6 +85,13 @@ export function Members({ ring, summaries, now }: Props) {
 
 export function memoryText({ usedBytes, limitBytes }: NodeSummary): string {
   return `${formatBytes(usedBytes)}${limitBytes > 0 ? ` of ${formatBytes(limitBytes)}` : ""}`;
+}
+
+function placeText({ index, datacenter, rack }: MemberDescription, ring: RingDescription): string {
+  const place = hasRingDatabases(ring)
+    ? `${datacenter} / ${rack}`
+    : spansDatacenters(ring) && datacenter;
+  return [place, index === ring.self && "this node"].filter(Boolean).join(" · ");
 }
 
 function roleText(member: MemberDescription, ring: RingDescription): string {

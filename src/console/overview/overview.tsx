@@ -2,6 +2,7 @@
 
 import { age } from "../../base/ages.ts";
 import type { Overview } from "../../doors/admin-http/console/overview.ts";
+import { hasRingDatabases } from "../../ring/report/health.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Statistics } from "../parts.tsx";
 import { Charts } from "./charts.tsx";
@@ -15,15 +16,16 @@ import { Shards } from "./shards.tsx";
 /** `isStale` greys the view out, because the node has stopped responding. */
 export function OverviewView({ overview, isStale }: { overview: Overview; isStale: boolean }) {
   const { ring, growth, now } = overview;
+  const isRing = ring !== undefined && hasRingDatabases(ring);
   return (
     <div class={isStale ? "stack stale" : "stack"}>
       {ring?.change && <MembershipChange change={ring.change} now={now} />}
-      {ring?.datacenters && <Datacenters ring={ring} />}
+      {isRing && ring.datacenters && <Datacenters ring={ring} />}
       {ring === undefined ? (
         <Standalone overview={overview} />
       ) : (
-        <div class="cluster">
-          <RingDrawing ring={ring} />
+        <div class={isRing ? "cluster" : undefined}>
+          {isRing && <RingDrawing ring={ring} />}
           <Members ring={ring} summaries={overview.summaries} now={now} />
         </div>
       )}

@@ -9,6 +9,7 @@ import { type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 import { CLI, inTerminal, Running } from "../shell/run-cli.ts";
+import { leaderIndex } from "./leads.ts";
 import { pinLeader } from "./pin-leader.ts";
 
 const groupStatus = async (member: ClusterMember) =>
@@ -20,8 +21,7 @@ const status = async ({ statsUrl }: ClusterMember) =>
 async function leaderAmong(members: readonly ClusterMember[]): Promise<ClusterMember> {
   let leader: ClusterMember | undefined;
   await until(async () => {
-    const roles = await Promise.all(members.map((member) => member.send(["ROLE"])));
-    leader = members[roles.findIndex(([role]) => role!.includes("master"))];
+    leader = members[await leaderIndex(members)];
     return leader !== undefined;
   });
   return leader!;
@@ -64,8 +64,11 @@ it("reports a killed leader as down with an unknown lag, and in one table in a t
   ]);
   expect(tablesIn(summary)).toEqual(["MEMBER"]);
   expect(summary).toContainEqual(expect.stringMatching(`:${dead.port} .* down `));
-  const tables = ["MEMBER", "MEMBER", "LINK TO", "RING SHARE", "STRICT DATABASES"];
+  const tables = ["MEMBER", "MEMBER", "LINK TO", "STRICT DATABASES"];
   expect(reports.map(tablesIn)).toEqual([tables, tables]);
+  for (const lines of [summary, ...reports]) {
+    expect(lines.join(" ")).not.toMatch(/\b(ring|racks?|tokens?|share|hints?|ranges?|DC_\w+)\b/i);
+  }
 });
 
 it("reports a full disk as such, and the other members stop counting on the vote", async () => {

@@ -299,10 +299,10 @@ describe("the summary of ringlet status", () => {
 Availability: cannot lose any member.
 Data: can lose 1 member or 1 machine.
 
-MEMBER                CLIENT ADDRESS  RACK  STATE  FOR  ROLE      LAG
-10.0.0.1:8101 (this)  10.0.0.1:8102   r1    up     5 s  leader    0
-10.0.0.2:8101         10.0.0.2:8102   r2    up     5 s  follower  0
-10.0.0.3:8101         10.0.0.3:8102   r3    down   5 s  -         -
+MEMBER                CLIENT ADDRESS  STATE  FOR  ROLE      LAG
+10.0.0.1:8101 (this)  10.0.0.1:8102   up     5 s  leader    0
+10.0.0.2:8101         10.0.0.2:8102   up     5 s  follower  0
+10.0.0.3:8101         10.0.0.3:8102   down   5 s  -         -
 
 10.0.0.3:8101: lost
 
@@ -320,7 +320,7 @@ Add --verbose for the full report.
     ["is leaving", { life: "leaving" }, 0, "leaving - follower 0", "follower 0 0 s"],
   ])("agrees with the full report on a voter that %s", (_, third, lacks, inSummary, inReport) => {
     const ring = strict(third, { members: [voter(0), voter(1), voter(2, lacks)] });
-    expect(summary(ring).replace(/ +/g, " ")).toContain(` 10.0.0.3:8102 r3 ${inSummary}\n`);
+    expect(summary(ring).replace(/ +/g, " ")).toContain(` 10.0.0.3:8102 ${inSummary}\n`);
     expect(statusText(ring, NOW).replace(/ +/g, " ")).toContain(`\n10.0.0.3:8102 ${inReport}\n`);
   });
 
@@ -346,11 +346,11 @@ Replication with west: live, lag 0.12 s.
     const all = [shard(first!), shard(second!, third!)];
     const shards = { databases: "all", all, spare: [spare!] };
     expect(summary({ ...strict({}, { members: [voter(0)] }), members, shards })).toContain(`
-MEMBER                CLIENT ADDRESS  RACK  STATE  FOR  SHARD  ROLE      LAG
-10.0.0.1:8101 (this)  10.0.0.1:8102   r1    up     5 s  0      leader    0
-10.0.0.2:8101         10.0.0.2:8102   r2    up     5 s  1      leader    -
-10.0.0.3:8101         10.0.0.3:8102   r3    up     5 s  1      follower  -
-10.0.0.4:8101         10.0.0.4:8102   r4    up     5 s  spare  -         -
+MEMBER                CLIENT ADDRESS  STATE  FOR  SHARD  ROLE      LAG
+10.0.0.1:8101 (this)  10.0.0.1:8102   up     5 s  0      leader    0
+10.0.0.2:8101         10.0.0.2:8102   up     5 s  1      leader    -
+10.0.0.3:8101         10.0.0.3:8102   up     5 s  1      follower  -
+10.0.0.4:8101         10.0.0.4:8102   up     5 s  spare  -         -
 `);
   });
 
