@@ -113,6 +113,7 @@ it("ringlet serve finds its cluster by name, forwards, and hands over on SIGTERM
         join(ROOT, "dist/cli/main.js"),
         ...`serve --discover localhost --replicas 1 --listen ${host}:${port} ${flags}`.split(" "),
         ...["--dyn-listen", `${host}:${peerPort}`, "--stats-listen", `${host}:${statsPort}`],
+        ...["--save", ""],
       ],
       { RINGLET_CLUSTER_SECRET: SECRET },
       `http://${host}:${statsPort}`,

@@ -1,6 +1,7 @@
 // Tests `ringlet dev`, `ringlet ring` and `ringlet status` with three real nodes that are killed
 // and restarted.
 import { type ChildProcess, spawn } from "node:child_process";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { join } from "node:path";
@@ -188,13 +189,17 @@ describe("ringlet dev", () => {
     await dev.says("Unknown command. Type status, ring, kill <node>, start <node> or quit.");
   });
 
-  it("reports no data loss if two of three nodes are killed and the third has all data", async () => {
+  it("reports no data loss if two of three nodes lose their disks and the third has all data", async () => {
     const dev = await sharedDev();
     const [first, second, third] = dev.rows as [Row, Row, Row];
     expect(await ask(first.clients, ["SET", "k", "v"])).toEqual(["+OK\r\n"]);
+    const [reply] = await ask(first.clients, ["CONFIG", "GET", "data"]);
+    const folder = join(reply!.split("\r\n")[4]!, "..");
+    expect(readdirSync(folder).sort()).toEqual(["node-1", "node-2", "node-3"]);
     for (const node of [3, 2]) {
       dev.type(`kill ${node}`);
       await dev.says(`[${node}] exited (SIGKILL)`);
+      rmSync(join(folder, `node-${node}`), { recursive: true });
     }
     for (const node of [2, 3]) {
       dev.type(`start ${node}`);
@@ -207,6 +212,7 @@ describe("ringlet dev", () => {
     dev.type("quit");
     expect(await dev.ended).toEqual({ code: 0, signal: null });
     expect(runs(first.pid)).toBe(false);
+    expect(existsSync(folder)).toBe(false);
     expect(dev.output()).toContain("Most replicas of a range have restarted without their data.");
     expect(dev.output()).not.toMatch(/error:|was lost|--dyn-seeds/);
   });
