@@ -44,7 +44,7 @@ export const CLUSTER_FLAGS = [
     option: "peers",
     value: "host[:port][@zone],…",
     description:
-      "All members of the cluster, including this node. Give every member the same list. For several datacenters, write each entry as host@datacenter/zone, or as host@datacenter/ without zones. Ringlet derives the racks and tokens, and defaults to quorum reads and writes and to the hash tag {}. A node that is new in the list joins the running cluster.",
+      "All members of the cluster, including this node. Give every member the same list. For several datacenters, write each entry as host@datacenter/zone, or as host@datacenter/ without zones. A new cluster is strict, unless --strict no asks for a ring, which has quorum reads and writes and the hash tag {}. A node that is new in the list joins the running cluster.",
     default: "none (standalone)",
     repeats: true,
   },
@@ -53,8 +53,8 @@ export const CLUSTER_FLAGS = [
     option: "replicas",
     value: "number",
     description:
-      "Number of copies of each key in each datacenter of a cluster that is started with --peers.",
-    default: "3, or the number of peers if that is lower",
+      "Number of copies of each key in each datacenter of a cluster that is started with --peers. In a smaller cluster, members that join add copies up to this number.",
+    default: "3",
   },
   {
     name: "tokens",
@@ -136,7 +136,7 @@ export const CLUSTER_FLAGS = [
     name: "hash",
     option: "hash",
     value: "name",
-    description: `Hash function for keys: ${HASH_NAMES.join(", ")}. Use slot for new clusters: it places keys by Redis Cluster hash slot.`,
+    description: `Hash function for keys: ${HASH_NAMES.join(", ")}. slot places keys by Redis Cluster hash slot. It is the default of a new strict cluster, and recommended for new rings.`,
     default: DEFAULT_HASH,
   },
   {

@@ -26,7 +26,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "DATA_FOREIGN OTHER_CLUSTER",
-      "The directory belongs to another application, node or cluster. Use an empty one. If only [one file](failures.md#damaged-and-missing-files) does, restore the directory.",
+      "The directory belongs to another application, node or cluster. Use an empty one, or [grow from a standalone node](../operations/resizing.md#grow-from-one-member). If only [one file](failures.md#damaged-and-missing-files) does, restore the directory.",
     ],
     ["DATA_MEMBERS", "The directory needs `--members`."],
     ["DATA_CORRUPT", "A file is [damaged or missing](failures.md#damaged-and-missing-files)."],
@@ -142,7 +142,15 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
       "BAD_PEERS NOT_IN_PEERS AMBIGUOUS_PEER DUPLICATE_PEER PEER_UNRESOLVED",
       "The [peer list](../cluster/ring.md#the-peer-list) must name each member once, including this node.",
     ],
-    ["PEERS_DIFFER", "Give all members the same list."],
+    ["PEERS_DIFFER", "Give all members the same list, and the same `--strict` or none."],
+    [
+      "MODE_NEEDED",
+      "The options of a new cluster suggest a ring. [Choose the mode](../cluster/strict.md#the-mode-of-a-cluster) with `--strict all` or `--strict no`.",
+    ],
+    [
+      "CONSISTENCY_NEEDED",
+      "A ring from seeds has two racks. [Choose its consistency levels](../cluster/ring.md#assigning-racks-and-tokens-yourself).",
+    ],
     [
       "SECRET_REQUIRED BAD_SECRET SECRET_MISSING SECRET_MISMATCH WRONG_SECRET PEER_REFUSED",
       "Give all members the same [cluster secret](../operations/security.md#cluster-secret), of at least 16 characters.",

@@ -22,7 +22,8 @@ export const RING_SETTINGS = {
     choices: CONSISTENCY_LEVELS,
     flag: "read-consistency",
     atRunTime: true,
-    description: "Default consistency level for reads on new connections.",
+    description:
+      "Default consistency level for reads on new connections. It is dc_quorum in a cluster from --peers, --discover or --dyn-seeds, unless the seeds come from a YAML file.",
   },
   writeConsistency: {
     type: "choice",
@@ -30,7 +31,8 @@ export const RING_SETTINGS = {
     choices: CONSISTENCY_LEVELS,
     flag: "write-consistency",
     atRunTime: true,
-    description: "Default consistency level for writes on new connections.",
+    description:
+      "Default consistency level for writes on new connections. It has the same default as --read-consistency.",
   },
   requestTimeoutMs: {
     type: "integer",

@@ -24,7 +24,7 @@ export function seedLevels(
   // An operator who sets one level to dc_one wants the ring to outlive a rack.
   if (level === "dc_one") return {};
   if (level !== undefined) return QUORUM_LEVELS;
-  const flags = ["--read-consistency", "--write-consistency"].map((flag) => flagName(advice, flag));
+  const flags = [flagName(advice, "--read-consistency"), flagName(advice, "--write-consistency")];
   throw new RingletError(
     "CONSISTENCY_NEEDED",
     `the datacenter ${self.datacenter} has two racks, so a quorum needs both; nothing was changed. Set ${flags.join(" and ")} to dc_quorum, with which the failure of a member stops the commands on its keys, or to dc_one, with which reads can be stale and acknowledged writes can be lost`,

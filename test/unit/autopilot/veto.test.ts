@@ -10,7 +10,8 @@ function decisions(bootstrap, vetoes) {
   const runtime = { monotonic: () => now, randomBytes: (length) => new Uint8Array(length) };
   const discovery = { askedAt: 0 };
   const all = vetoes.map(
-    (veto, i) => new Bootstrapper({ runtime, bootstrap, veto: () => veto }, `${i}`, discovery),
+    (veto, i) =>
+      new Bootstrapper({ runtime, bootstrap, given: {}, veto: () => veto }, `${i}`, discovery),
   );
   let results = [];
   for (; now < 60_000; discovery.askedAt = now += 1000) {

@@ -143,7 +143,7 @@ describe("ringlet dev, ring and status", () => {
   it("have their defaults", () => {
     expect(readInvocation(["dev"], {})).toEqual({
       command: "dev",
-      options: { nodes: 3, port: 8102, logLevel: "warn", demo: "none", isStrict: false },
+      options: { nodes: 3, port: 8102, logLevel: "warn", demo: "none", isStrict: true },
     });
     const stats = { host: "127.0.0.1", port: 22_222 };
     expect(readInvocation(["ring"], {})).toEqual({
@@ -156,11 +156,22 @@ describe("ringlet dev, ring and status", () => {
     });
   });
 
+  it.each([
+    ["--strict", true],
+    ["--strict --nodes 5", true],
+    ["--strict no", false],
+    ["--datacenters 2", false],
+    ["--datacenters 2 --strict", true],
+    ["--demo repair", false],
+  ])("choose the mode for dev %s", (flags, isStrict) => {
+    expect(readInvocation(["dev", ...flags.split(" ")], {}).options).toMatchObject({ isStrict });
+  });
+
   it("read their flags", () => {
     const args = ["dev", "--nodes", "5", "--port=9000", "--log-level", "debug"];
     expect(readInvocation(args, { RINGLET_PORT: "1", RINGLET_NODES: "2" })).toEqual({
       command: "dev",
-      options: { nodes: 5, port: 9000, logLevel: "debug", demo: "none", isStrict: false },
+      options: { nodes: 5, port: 9000, logLevel: "debug", demo: "none", isStrict: true },
     });
     const stats = { host: "::1", port: 5 };
     expect(readInvocation(["ring", "--stats", "[::1]:5"], {})).toMatchObject({

@@ -21,6 +21,9 @@ const EXEMPT = [
 const ALLOWED: Readonly<Record<string, string>> = {
   // A Worker cannot reach these messages, or they have their own wording for objects.
   "node-lifecycle/start/meet-peers.ts": "--join --peers",
+  // An object is always in a ring, so it is never asked for the mode.
+  "node-lifecycle/start/new-cluster.ts":
+    "--counters --members --read-consistency --strict --write-consistency",
   "ring/membership/founding.ts":
     "--cluster-name --datacenter --hash --hash-tag --members --peers --replicas",
   "ring/placement/peer-list.ts":
