@@ -69,7 +69,7 @@ ringlet: # the pool name, which can be any word
   # client_commands_per_second: 0
   # client_bytes_per_second: 0
   # client_burst_ms: 5000
-  # data: "" # the data directory; without it, data is kept only in memory
+  # data: "" # the data directory; by default, ringlet serve uses ./ringlet
   # fsync: everysec # always, everysec, no
   # bucket: "" # s3://name/prefix or file:///path: a backup of data, or without data its home
   # bucket_sync: always # when a home uploads: always, everysec

@@ -24,6 +24,7 @@ const own = () => `127.0.0.1:${worker.port}`;
 async function startServer(options: CreateNodeOptions = { peers: at, replicas: 3 }) {
   const node = await createNode({
     listen: false,
+    data: false,
     log: { ...SILENT },
     peerTransport: "websocket",
     cluster: { listen: at, secret },

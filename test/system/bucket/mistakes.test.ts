@@ -48,16 +48,17 @@ describe.concurrent("a start", () => {
     context.expect(stdout).toMatch(/^Retention +90 days$/m);
   });
 
-  it("with an empty URL warns that it has no bucket", async (context) => {
+  it("with an empty URL warns that it has no backup, and does not start as a home", async (context) => {
     const [site, lines] = [new Site(context), [] as string[]];
-    for (const bucket of ["", undefined, site.url]) await site.node({ bucket }, lines);
+    for (const [at, bucket] of ["", undefined, site.url].entries()) {
+      await site.node({ bucket, data: site.path(`data${at}`) }, lines);
+    }
     const shared = { data: site.path("data"), secret: undefined, dynListen: undefined };
     await site.instance({ ...shared, bucket: "" }, lines);
     const effects = lines.join().match(/(?<=no bucket is used, and the data is )[^.]*/g);
-    context.expect(effects).toEqual(["only in memory", "only in memory", "not backed up"]);
-    const server = site.spawn(["serve", "--listen", FREE], { env: { RINGLET_BUCKET: "" } });
-    await server.find(/no bucket is used/);
-    await server.find(/ready on/);
+    context.expect(effects).toEqual(Array(3).fill("not backed up"));
+    const home = await runInProcess(["serve", "--listen", FREE], { env: { RINGLET_BUCKET: "" } });
+    context.expect(home.stderr).toContain("RINGLET_BUCKET) is empty");
   });
 });
 

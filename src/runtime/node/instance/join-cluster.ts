@@ -16,7 +16,7 @@ export function joinCluster<F extends AnyFormat = "bytes">(
  *
  * With `bucket` and `secret` instead of `discover`, the data has its home in the bucket, and survives
  * the loss of all instances. One instance is the owner. After its crash, commands wait for about 11 s,
- * and the last second of writes can be lost unless `bucketSync` is "always".
+ * and no acknowledged write is lost unless `bucketSync` is "everysec".
  *
  * Under Next.js, later calls return the instance of the first, and a build gets an empty standalone
  * node. See docs/cluster/frameworks.md.
