@@ -1,19 +1,14 @@
 # Build from the root of the repository:
 #   docker build --file deploy/Dockerfile --tag ringlet .
-# Run a cluster member, or omit --peers and --hash for a standalone node:
+# Run a member of a strict cluster, or omit --peers for a standalone node:
 #   docker run --env RINGLET_REQUIREPASS --env RINGLET_CLUSTER_SECRET --volume ringlet:/data \
-#     --network host ringlet serve --peers 10.0.0.1,10.0.0.2,10.0.0.3 --hash slot
-# Add --env RINGLET_MEMBERS=4 before the first start to use four cores and up to 16 GiB.
+#     --network host ringlet serve --peers 10.0.0.1,10.0.0.2,10.0.0.3
+# Before the first start, add --strict no --hash slot for an eventually consistent ring, or
+# --members 4 --strict all to use four cores and up to 16 GiB.
 # See docs/operations/deployment.md.
 #
 # To replace the image of Redis or Valkey instead (docs/operations/redis-image.md):
 #   docker build --file deploy/Dockerfile --target redis --tag ringlet-redis .
-#
-# Choose a cluster's mode before the first start. Changing it later means copying the data.
-#   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
-#           Add --env RINGLET_STRICT=all on every member, and behind a load balancer
-#           also --env RINGLET_ANSWER_AS=plain.
-#   ring    The default. Eventually consistent, and not for BullMQ or locks.
 
 FROM node:24-bookworm-slim AS build
 WORKDIR /src

@@ -4,29 +4,24 @@
 #   docker compose --file deploy/compose.yaml up --build --wait
 # See docs/operations/deployment.md.
 #
-# Choose the mode before the first start. Changing it later means copying the data.
-#   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
-#           Uncomment RINGLET_STRICT below.
-#   ring    The default. Eventually consistent, and not for BullMQ or locks.
+# A new cluster is strict: linearizable, and replicated with Raft. An existing cluster keeps its mode.
 name: ringlet
-
-# For clients that detect the kind of server: plain, cluster, or sentinel, which opens port 28102.
-x-defaults: &defaults
-  RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-any}
 
 x-member: &member
   build:
     context: ..
     dockerfile: deploy/Dockerfile
-  command: ["serve", "--peers", "ringlet1,ringlet2,ringlet3", "--hash", "slot"]
+  command: ["serve", "--peers", "ringlet1,ringlet2,ringlet3"]
   environment:
-    <<: *defaults
-    # Uncomment before the first start for a strict cluster. Otherwise, this is a ring.
-    # RINGLET_STRICT: all
-    # Uncomment with it, so that every member reports itself as a master behind the balancer.
-    # RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-plain}
-    # Optional: the number of member processes in each container. Set it before the first start.
+    # Uncomment both before the first start for an eventually consistent ring.
+    # RINGLET_STRICT: "no"
+    # RINGLET_HASH: slot
+    # Optional: the number of member processes in each container. Set it before the first start,
+    # and then also set RINGLET_STRICT, to all or no.
     RINGLET_MEMBERS: ${RINGLET_MEMBERS:-}
+    # Optional, for clients that expect another kind of server: cluster, or sentinel, which opens
+    # port 28102.
+    RINGLET_ANSWER_AS: ${RINGLET_ANSWER_AS:-}
     # Set it to yes for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
     RINGLET_CLUSTER_REDIRECTS: ${RINGLET_CLUSTER_REDIRECTS:-no}
     # For HAProxy's health checks. The port is not published.

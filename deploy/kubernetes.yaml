@@ -2,10 +2,7 @@
 # "ringlet" with the keys "password" and "cluster". Clients connect to ringlet-balancer:8100.
 # See docs/operations/deployment.md#kubernetes. deploy/helm/ringlet is a Helm chart.
 #
-# Choose the mode before the first start. Changing it later means copying the data.
-#   strict  Recommended. Linearizable (Raft), for replacing Redis, and for BullMQ and locks.
-#           Uncomment RINGLET_STRICT below.
-#   ring    The default. Eventually consistent, and not for BullMQ or locks.
+# A new cluster is strict: linearizable, and replicated with Raft. An existing cluster keeps its mode.
 
 # Gives each pod a stable DNS name, such as ringlet-0.ringlet-peers.
 apiVersion: v1
@@ -58,6 +55,7 @@ kind: StatefulSet
 metadata: { name: ringlet }
 spec:
   serviceName: ringlet-peers
+  # A new cluster with more than three members needs RINGLET_STRICT, with all or "no".
   replicas: 3
   # A member is ready only when a majority is running, so the pods must start together.
   podManagementPolicy: Parallel
@@ -95,16 +93,12 @@ spec:
             - serve
             - --peers
             - ringlet-0.ringlet-peers,ringlet-1.ringlet-peers,ringlet-2.ringlet-peers
-            - --hash
-            - slot
             - --stats-listen
             - 0.0.0.0:22222
           env:
-            # Uncomment before the first start for a strict cluster. Otherwise, this is a ring.
-            # - { name: RINGLET_STRICT, value: all }
-            # Uncomment with it, so that every member reports itself as a master behind the balancer.
-            # Other values are cluster, and sentinel, which opens port 28102 at the names of the pods.
-            # - { name: RINGLET_ANSWER_AS, value: plain }
+            # Uncomment both before the first start for an eventually consistent ring.
+            # - { name: RINGLET_STRICT, value: "no" }
+            # - { name: RINGLET_HASH, value: slot }
             - name: RINGLET_REQUIREPASS
               valueFrom: { secretKeyRef: { name: ringlet, key: password } }
             - name: RINGLET_CLUSTER_SECRET
@@ -118,10 +112,13 @@ spec:
             # The name that Cluster and Sentinel clients get. It resolves in every namespace.
             - name: RINGLET_ADVERTISE
               value: $(POD_NAME).ringlet-peers.$(POD_NAMESPACE).svc
+            # Uncomment for Sentinel clients. It opens port 28102 at the names of the pods.
+            # - { name: RINGLET_ANSWER_AS, value: sentinel }
             # Uncomment for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
             # - { name: RINGLET_CLUSTER_REDIRECTS, value: "yes" }
             # Uncomment before the first start to use four cores and up to 16 GiB in each pod, and
-            # enlarge the volume. Pods then also use ports 8202-8205 and 8302-8304.
+            # enlarge the volume. Pods then also use ports 8202-8205 and 8302-8304. Also set
+            # RINGLET_STRICT, to all or "no".
             # - { name: RINGLET_MEMBERS, value: "4" }
           ports:
             - { name: redis, containerPort: 8102 }

@@ -35,7 +35,7 @@ describe("Docker", () => {
     });
   });
 
-  it("forms a ring of three containers, whose addresses stand in for three machines", async () => {
+  it("forms a cluster of three containers, whose addresses stand in for three machines", async () => {
     await run("docker network create --subnet 10.0.1.0/24 --gateway 10.0.1.254 machines");
     onTestFinished(async () => void (await run("docker network rm machines")));
     const containers: string[] = [];
@@ -75,10 +75,14 @@ describe("Docker Compose", () => {
         await compose("down --volumes");
         await write("deploy/compose.yaml", original);
       });
-      if (mode !== "ring") {
+      if (mode === "ring") {
         await write(
           "deploy/compose.yaml",
-          edited(original, ["# RINGLET_STRICT:", "RINGLET_STRICT:"]),
+          edited(
+            original,
+            ["# RINGLET_STRICT:", "RINGLET_STRICT:"],
+            ["# RINGLET_HASH:", "RINGLET_HASH:"],
+          ),
         );
       }
       await run(guide("Docker Compose")[0]!);

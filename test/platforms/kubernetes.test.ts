@@ -46,9 +46,12 @@ function withFourthMember(manifest: string): string {
   return `${grown}\n---\n${fourth(service!)}`;
 }
 
-it("serves the default ring through replaced pods, a drain and a restart of all members", async () => {
+it("serves a ring through replaced pods, a drain and a restart of all members", async () => {
   const of = "the manifest's ring";
-  const load = await apply();
+  const load = await apply(
+    ["# - { name: RINGLET_STRICT", "- { name: RINGLET_STRICT"],
+    ["# - { name: RINGLET_HASH", "- { name: RINGLET_HASH"],
+  );
   await replaceEachMember(load, of);
   await drain(load, of);
   await restartAllMembers(load, of);
@@ -58,8 +61,6 @@ it("serves the default ring through replaced pods, a drain and a restart of all 
 it("serves a strict cluster through replaced pods, a rollout, a drain, a lost volume and growth", async () => {
   const of = "the manifest's strict cluster";
   const load = await apply(
-    ["# - { name: RINGLET_STRICT", "- { name: RINGLET_STRICT"],
-    ["# - { name: RINGLET_ANSWER_AS", "- { name: RINGLET_ANSWER_AS"],
     // The guide allows this for plain clients, and it makes the rollout harder.
     ["minReadySeconds: 35", ""],
   );

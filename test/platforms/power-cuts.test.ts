@@ -96,8 +96,8 @@ async function lostInPowerCuts(count: number, flags: string): Promise<string[]> 
 
 it.for([
   ["a standalone node with --fsync always", 1, "--fsync always"],
-  ["a strict cluster", 3, `--peers ${HOSTS} --strict all`],
-  ["a ring with --fsync always", 3, `--peers ${HOSTS} --fsync always`],
+  ["a strict cluster", 3, `--peers ${HOSTS}`],
+  ["a ring with --fsync always", 3, `--peers ${HOSTS} --strict no --fsync always`],
 ] as const)("%s loses no acknowledged write", async ([, count, flags]) => {
   expect(await lostInPowerCuts(count, flags)).toEqual([]);
 });

@@ -16,7 +16,6 @@ const ready = (unit: string) =>
 async function settingsOf(unit: string): Promise<string> {
   return edited(
     await run("cat deploy/ringlet.env"),
-    ["#RINGLET_STRICT=", "RINGLET_STRICT="],
     ["RINGLET_BIND=", `RINGLET_BIND=${addressOf(unit)}`],
     ["RINGLET_PEERS=", `RINGLET_PEERS=${UNITS.map(addressOf)}`],
     ["RINGLET_REQUIREPASS=", `RINGLET_REQUIREPASS=${PASSWORD}`],
@@ -92,7 +91,7 @@ it("restarts a standalone node with its data", async () => {
   onTestFinished(async () => void (await run("systemctl stop standalone")));
   const settings = `RINGLET_BIND=127.0.0.1\nRINGLET_REQUIREPASS=${PASSWORD}\n`;
   // biome-ignore lint/suspicious/noTemplateCurlyInString: systemd expands this variable
-  await installCopy("standalone", settings, [" --peers ${RINGLET_PEERS} --hash slot", ""]);
+  await installCopy("standalone", settings, [" --peers ${RINGLET_PEERS}", ""]);
   const load = await Load.start(`redis://:${PASSWORD}@127.0.0.1:8102`);
   await load.servedThrough("the restart of a standalone unit", () =>
     run("systemctl restart standalone"),

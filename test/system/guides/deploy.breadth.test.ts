@@ -1,86 +1,29 @@
-// Runs the commands of the files in deploy/ without a container engine or systemd. A loopback
-// address stands for each member's host, and a temporary directory for its volume.
-import { execFile } from "node:child_process";
+// Runs the commands of the files in deploy/ on loopback addresses.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { promisify } from "node:util";
-import { Redis } from "ioredis";
-import { describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { chartMembers, render } from "../helm/chart.ts";
-import { freePorts } from "../helpers/cluster-harness.ts";
 import {
   composeMembers,
-  type DeployedMember,
   dockerMembers,
   kubernetesMembers,
-  readAsStrict,
+  readAsRing,
   readDeployFile,
   systemdMembers,
 } from "../helpers/deploy-files.ts";
-import { type RingletProcess, runRinglet, startRinglet } from "../helpers/harness.ts";
+import { onLoopback } from "../helpers/deploy-loopback.ts";
+import { runRinglet } from "../helpers/harness.ts";
 import { until } from "../helpers/until.ts";
 
 const SECRETS = { password: "the password", cluster: "the secret of the cluster" };
 
-/** Gives each member an address and a directory, and returns functions that operate it. */
-async function onLoopback(members: readonly DeployedMember[]) {
-  // The files use fixed ports. A reserved port number makes the addresses unique to this test.
-  const [unique] = (await freePorts(1)) as [number];
-  const addressOf = (i: number) => `127.${unique >> 8}.${unique & 255}.${i + 1}`;
-  const root = mkdtempSync(join(tmpdir(), "ringlet-deploy-"));
-  const processes: RingletProcess[] = [];
-  onTestFailed(() => console.error(processes.map(({ stderr }) => stderr).join("\n")));
-  onTestFinished(async () => {
-    for (const { process } of processes) process.kill("SIGKILL");
-    await Promise.all(processes.map(({ ended }) => ended));
-    rmSync(root, { recursive: true });
-  });
-
-  return members.map((member, i) => {
-    const [address, volume] = [addressOf(i), mkdtempSync(join(root, "volume-"))];
-    const local = (text: string) =>
-      members
-        .reduce((result, { host }, j) => result.replaceAll(host, addressOf(j)), text)
-        .replace(/^(0\.0\.0\.0|127\.0\.0\.1)\b/, address)
-        .replace(/^\/tmp\//, `${root}/${i}-`)
-        .replace(member.volume, volume);
-    const env = Object.fromEntries(
-      Object.entries(member.env).map(([name, value]) => [name, local(value)]),
-    );
-    const checks = (member.probes ?? []).map(
-      (probe) => async () => (await fetch(`http://${address}:${probe}`)).ok,
-    );
-    const { healthCheck } = member;
-    if (healthCheck !== undefined) {
-      checks.push(() => promisify(execFile)(process.execPath, healthCheck, { env }).then(Boolean));
-    }
-    return {
-      volume,
-      /** Starts the member, and resolves when its ports are open. */
-      async start() {
-        const started = startRinglet(member.args.map(local), { env, cwd: root });
-        processes.push(started);
-        await until(() => started.stdout !== "" || started.process.exitCode !== null);
-        expect(started.stdout).toContain(`ready on ${address}:${member.clientPort}`);
-        return started;
-      },
-      async isHealthy() {
-        const results = await Promise.all(checks.map((check) => check().catch(() => false)));
-        return results.every(Boolean);
-      },
-      async send(password: string, command: string, ...args: string[]) {
-        const options = { password, enableReadyCheck: false, retryStrategy: null };
-        const client = new Redis(member.clientPort, address, options).on("error", () => {});
-        return client.call(command, ...args).finally(() => client.disconnect());
-      },
-    };
-  });
-}
-
 const withTwoMembers = (membersOf: typeof systemdMembers) => (secrets: typeof SECRETS) =>
-  membersOf(secrets).map((one) => ({ ...one, env: { ...one.env, RINGLET_MEMBERS: "2" } }));
+  membersOf(secrets, readAsRing).map((one) => ({
+    ...one,
+    env: { ...one.env, RINGLET_MEMBERS: "2" },
+  }));
 
 // Only Linux routes all of 127.0.0.0/8 without configuration.
 describe.runIf(process.platform === "linux")("the commands in deploy/", () => {
@@ -89,7 +32,7 @@ describe.runIf(process.platform === "linux")("the commands in deploy/", () => {
     ["compose.yaml", composeMembers, 3],
     ["ringlet.service", systemdMembers, 3],
     ["kubernetes.yaml", kubernetesMembers, 3],
-    ["ringlet.service with RINGLET_MEMBERS", withTwoMembers(systemdMembers), 3],
+    ["ringlet.service as a ring with RINGLET_MEMBERS", withTwoMembers(systemdMembers), 3],
   ])("%s starts durable nodes that need the password", async (_, membersOf, count) => {
     const members = await onLoopback(membersOf(SECRETS));
     expect(members).toHaveLength(count);
@@ -118,14 +61,19 @@ describe.runIf(process.platform === "linux")("the commands in deploy/", () => {
     expect(await last.send(SECRETS.password, "GET", "key")).toBe("value");
   });
 
-  it("kubernetes.yaml with RINGLET_STRICT starts a strict cluster", async () => {
-    const members = await onLoopback(kubernetesMembers(SECRETS, readAsStrict));
+  it.each([
+    ["compose.yaml", composeMembers],
+    ["ringlet.service", systemdMembers],
+    ["kubernetes.yaml", kubernetesMembers],
+  ])("%s starts a strict cluster of plain masters", async (_, membersOf) => {
+    const members = await onLoopback(membersOf(SECRETS));
     await Promise.all(members.map((member) => member.start()));
     for (const member of members) await until(member.isHealthy);
     // A ring refuses a script that uses an undeclared key, as those of BullMQ do.
     const script = "return redis.call('INCR', 'undeclared')";
     for (const [i, member] of members.entries()) {
       expect(await member.send(SECRETS.password, "EVAL", script, "1", "declared")).toBe(i + 1);
+      expect(await member.send(SECRETS.password, "INFO", "replication")).toContain("role:master");
     }
   });
 
@@ -180,13 +128,12 @@ it.each([
   ["compose.yaml", composeMembers],
   ["ringlet.env", systemdMembers],
   ["kubernetes.yaml", kubernetesMembers],
-])("%s selects strict databases only if the operator uncomments those lines", (_, membersOf) => {
-  const ring = membersOf(SECRETS);
-  expect(JSON.stringify(ring)).not.toMatch(/strict/i);
-  expect(JSON.stringify(ring)).not.toContain("plain");
-  const added = { RINGLET_STRICT: "all", RINGLET_ANSWER_AS: "plain" };
-  const strict = ring.map((one) => ({ ...one, env: { ...one.env, ...added } }));
-  expect(membersOf(SECRETS, readAsStrict)).toEqual(strict);
+])("%s sets a mode only if the operator uncomments the lines for a ring", (_, membersOf) => {
+  const strict = membersOf(SECRETS);
+  expect(JSON.stringify(strict)).not.toMatch(/strict|hash|plain/i);
+  const added = { RINGLET_STRICT: "no", RINGLET_HASH: "slot" };
+  const ring = strict.map((one) => ({ ...one, env: { ...one.env, ...added } }));
+  expect(membersOf(SECRETS, readAsRing)).toEqual(ring);
 });
 
 it("kubernetes.yaml announces names that include the namespace", () => {

@@ -36,8 +36,6 @@ it("installs three strict members behind the HAProxy of kubernetes.yaml", async 
   expect(members).toHaveLength(3);
   expect(members[2]!.env).toMatchObject({
     RINGLET_STRICT: "all",
-    RINGLET_ONE_SERVER: "yes",
-    RINGLET_ANSWER_AS: "plain",
     RINGLET_PEERS: "ringlet-0,ringlet-1,ringlet-2",
     RINGLET_REQUIREPASS: SECRETS.password,
     RINGLET_CLUSTER_SECRET: SECRETS.cluster,
@@ -55,6 +53,20 @@ it("installs three strict members behind the HAProxy of kubernetes.yaml", async 
   expect(podOf(objects).spec.containers).toEqual([haproxy]);
   expect(find(objects, "Service").spec.selector).toEqual(podOf(objects).metadata.labels);
   expect(securityContexts(objects)).toMatchObject(securityContexts(manifest));
+});
+
+it("passes the mode of a ring, which could not be founded with five members otherwise", async (context) => {
+  const [member] = chartMembers(await render(context, { mode: "ring", members: 5 }), SECRETS);
+  expect(member!.env.RINGLET_STRICT).toBe("no");
+  expect(member!.args.join(" ")).toContain("--hash slot");
+});
+
+it("stays one server if the user sets the kind of server", async (context) => {
+  const objects = await render(context, { "env.RINGLET_ANSWER_AS": "sentinel" });
+  expect(chartMembers(objects, SECRETS)[0]!.env).toMatchObject({
+    RINGLET_ANSWER_AS: "sentinel",
+    RINGLET_ONE_SERVER: "yes",
+  });
 });
 
 it("grows with one value, which restarts HAProxy and no member", async (context) => {

@@ -32,9 +32,12 @@ const HOSTS = ["machine1", "machine2", "machine3"];
 export const readDeployFile = (name: string): string =>
   readFileSync(new URL(`../../../deploy/${name}`, import.meta.url), "utf8");
 
-/** Reads a file in which the operator has uncommented the lines for a strict cluster. */
-export const readAsStrict = (name: string): string =>
-  readDeployFile(name).replace(/^( *)# ?(?=(- \{ name: )?RINGLET_(STRICT|ANSWER_AS)\b)/gm, "$1");
+/** Reads a file in which the operator has uncommented the lines for a ring. */
+export const readAsRing = (name: string): string =>
+  readDeployFile(name).replace(
+    /^( *)# ?(?=(- \{ name: )?RINGLET_(STRICT|HASH)[:,=] ?\S+( \S+ \})?$)/gm,
+    "$1",
+  );
 
 const variablesOf = ({ password, cluster }: Secrets): Variables => ({
   RINGLET_REQUIREPASS: password,

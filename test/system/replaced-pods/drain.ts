@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { Redis } from "ioredis";
 import { HOSTS, Network } from "../../whole-system/network.ts";
 import { sh } from "../../whole-system/shell.ts";
-import { kubernetesMembers, readAsStrict } from "../helpers/deploy-files.ts";
+import { kubernetesMembers } from "../helpers/deploy-files.ts";
 import { until } from "../helpers/until.ts";
 
 const [main, folder, services] = process.argv.slice(2) as [string, string, "with" | "without"];
@@ -14,7 +14,7 @@ const SECRETS = { password: "the password", cluster: "the secret of the cluster"
 const DOMAIN = "shop.svc.cluster.local";
 
 const network = await Network.create();
-const members = kubernetesMembers(SECRETS, readAsStrict);
+const members = kubernetesMembers(SECRETS);
 const ips: string[] = [...HOSTS];
 // No name server listens in these namespaces. The lines for the other pods stand for its cache.
 writeFileSync(`${folder}/resolv.conf`, `nameserver 127.0.0.1\nsearch ${DOMAIN}\n`);

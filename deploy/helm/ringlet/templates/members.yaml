@@ -15,11 +15,13 @@
 {{- $_ = set $env "RINGLET_CLUSTER_PREVIOUS_SECRET" (dict "secretKeyRef" (dict "name" $secret "key" "previous-cluster" "optional" true)) }}
 {{- $_ = set $env "RINGLET_PEERS" (dict "configMapKeyRef" (dict "name" (print $name "-peers") "key" "peers")) }}
 {{- $_ = set $env "RINGLET_ADVERTISE" (printf "$(POD_NAME).%s.svc" $namespace) }}
-{{- $_ = set $env "RINGLET_ANSWER_AS" "plain" }}
+{{- $_ = set $env "RINGLET_STRICT" (ternary "all" "no" (eq .Values.mode "strict")) }}
 {{- end }}
 {{- if eq .Values.mode "strict" }}
-{{- $_ = set $env "RINGLET_STRICT" "all" }}
-{{- $_ = set $env "RINGLET_ONE_SERVER" "yes" }}
+{{- /* With these variables, the members would no longer act as one server behind the balancer. */}}
+{{- range list "ANSWER_AS" "SENTINEL_PORT" "OPEN_SENTINEL" "CLUSTER_ENABLED" "CLUSTER_REDIRECTS" }}
+{{- if hasKey ($.Values.env | default dict) (print "RINGLET_" .) }}{{ $_ = set $env "RINGLET_ONE_SERVER" "yes" }}{{ end }}
+{{- end }}
 {{- end }}
 {{- if $tls }}
 {{- $_ = set $env "RINGLET_TLS_CERT_FILE" "/tls/tls.crt" }}
@@ -73,9 +75,11 @@ spec:
             # For ringlet commands in the pod, which then need no certificate.
             - --unixsocket
             - /tmp/ringlet.sock
-            {{- if $isCluster }}
+            {{- if eq .Values.mode "ring" }}
             - --hash
             - slot
+            {{- end }}
+            {{- if $isCluster }}
             - --dyn-listen
             - "{{ $wildcard }}:8101"
             - --dyn-advertise
