@@ -9,7 +9,7 @@ export function rejectRequireHashTags(settings: Settings): void {
     if (!isOn) return;
     throw new SettingError(
       "requireHashTags",
-      `standalone nodes and proxy mode do not check hash tags. ${settings.advice?.checkHashTags ?? "To test an application, start a ring with `ringlet dev`, and run CONFIG SET require-hash-tags yes there"}`,
+      `standalone nodes and proxy mode do not check hash tags. ${settings.advice?.checkHashTags ?? "To test an application, start a ring with `ringlet dev --strict no`, and run CONFIG SET require-hash-tags yes there"}`,
     );
   };
   check(settings.get("requireHashTags"));

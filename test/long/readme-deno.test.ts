@@ -1,4 +1,4 @@
-// Runs the README's member on Deno, in a ring with the README's member on Node.js.
+// Runs the README's member on Deno, in a cluster with the README's member on Node.js.
 import { expect, it } from "vitest";
 import { blocksOf, PageShell } from "../system/helpers/page-shell.ts";
 import { until } from "../system/helpers/until.ts";

@@ -6,9 +6,9 @@ import { blocksOf, PageShell } from "../helpers/page-shell.ts";
 import { requireProgram } from "../helpers/programs.ts";
 import { until } from "../helpers/until.ts";
 
-/** Starts `ringlet dev` on the ports of the page, and lets `ringlet status` and `ring` ask it. */
+/** Starts a ring with `ringlet dev` on the ports of the page, and lets `ringlet status` and `ring` ask it. */
 async function startDev(shell: PageShell): Promise<void> {
-  const output = await shell.startDev("--port $PORT");
+  const output = await shell.startDev("--strict no --port $PORT");
   shell.set("RINGLET_STATS", /http:\/\/(127\.0\.0\.1:\d+)/.exec(output())![1]!);
 }
 

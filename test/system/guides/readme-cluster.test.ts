@@ -8,7 +8,7 @@ it("README.md: a strict cluster continues after a member is killed", async () =>
   const [before, after] = blocksOf("README.md", "Try a failover");
   await shell.run("mkfifo terminal");
   const port = await shell.port(8102);
-  const output = await shell.startDev(`--strict --port ${port} <> terminal`);
+  const output = await shell.startDev(`--port ${port} <> terminal`);
   await expect
     .poll(() => shell.run("npx ringlet status --node 127.0.0.1:8102"))
     .toMatch(/^Healthy: all 3 members of the strict cluster/);
