@@ -12,8 +12,6 @@ export const Member = memberObject((env) => ({
     previousSecret: env.PREVIOUS_CLUSTER_SECRET, // only while you replace the secret
   },
   password: env.PASSWORD,
-  readConsistency: "dc_quorum",
-  writeConsistency: "dc_quorum",
   log: console,
 }));
 

@@ -10,6 +10,9 @@ export const Member = memberObject((env) => ({
     secret: env.CLUSTER_SECRET,
   },
   password: "pass",
+  // With two racks, there is no default level.
+  readConsistency: "dc_one",
+  writeConsistency: "dc_one",
   capabilities: [{ name: "colour", supportedValues: ["red", "green", "blue"] }],
 }));
 

@@ -18,7 +18,7 @@ async function newFleet(options?: JoinClusterOptions): Promise<Fleet> {
 }
 
 describe.each([
-  ["a ring", {}],
+  ["a ring", { strict: false }],
   ["strict databases", { strict: "all" }],
 ])("%s", (_, options) => {
   it("shows no error and loses nothing in deployments and scaling", LONG, async () => {

@@ -22,7 +22,7 @@ it("applies the cluster's defaults to commands, tickets and a reloaded file", as
   writeFileSync(conf, `${file}  read_consistency: dc_one\n`);
 
   await startNode({
-    flags: ["--bind", FOUNDER, "--peers", FOUNDER, "--cluster-name", "shop"],
+    flags: ["--bind", FOUNDER, "--peers", FOUNDER, "--strict", "no", "--cluster-name", "shop"],
     env,
   });
   const node = await startNode({

@@ -19,9 +19,9 @@ const STEPS = [
   { RINGLET_CLUSTER_SECRET: NEW },
 ];
 const MODES = {
-  ring: (all, data) => ["--peers", all, "--data", data],
+  ring: (all, data) => ["--peers", all, "--data", data, "--strict", "no"],
   strict: (all, data) => ["--peers", all, "--data", data, "--strict", "all"],
-  members: (all, data) => ["--peers", all, "--data", data, "--members", "2"],
+  members: (all, data) => ["--peers", all, "--data", data, "--members", "2", "--strict", "no"],
   autopilot: (all) => ["--discover", all, "--bootstrap", "3", "--strict", "all"],
   home: (_, data) => ["--bucket", pathToFileURL(join(data, "..", "home")).href],
 } satisfies Record<string, (hosts: string, data: string) => string[]>;

@@ -181,7 +181,15 @@ it("a server with --members survives leaked connections and a blocked log", asyn
 it("a standby refuses leaked connections, and takes over after a shortage", async () => {
   const peers = (await freePorts(4)).map((port) => `${HOST}:${port}`);
   const env = { RINGLET_CLUSTER_SECRET: "a secret of the test" };
-  const common = [...STATS, "--discover", peers.slice(0, 3).join(), "--bootstrap", "3"];
+  const common = [
+    ...STATS,
+    "--discover",
+    peers.slice(0, 3).join(),
+    "--bootstrap",
+    "3",
+    "--strict",
+    "no",
+  ];
   const start = (peer: string) => startFaulty([...common, "--dyn-listen", peer], { env });
   const owners = await Promise.all(peers.slice(0, 3).map(start));
   const standby = await start(peers[3]!);

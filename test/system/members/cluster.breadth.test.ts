@@ -6,6 +6,8 @@ import { type RunningNode, runRinglet } from "../helpers/harness.ts";
 import { clientOf, expectKeys, KEYS, metricOf, untilReady, writeKeys } from "./machine.ts";
 import { network, racksOf } from "./network.ts";
 
+const RING = ["--strict", "no"];
+
 const keysOn = async (machine: RunningNode) =>
   (await metricOf(machine, "ringlet_keys")).reduce((sum, keys) => sum + keys, 0);
 
@@ -13,7 +15,9 @@ const keysOn = async (machine: RunningNode) =>
 describe.runIf(process.platform === "linux")("a cluster of machines with --members", () => {
   it("has one replica on each machine, and grows machine by machine", async () => {
     const { hostOf, peers, start, flagsOf } = await network();
-    const machines = await Promise.all([1, 2, 3].map((machine) => start(machine, 1, peers(3))));
+    const machines = await Promise.all(
+      [1, 2, 3].map((machine) => start(machine, 1, [...peers(3), ...RING])),
+    );
     for (const machine of machines) await untilReady(machine);
     await writeKeys(clientOf(machines[0]!));
 
@@ -35,7 +39,7 @@ describe.runIf(process.platform === "linux")("a cluster of machines with --membe
 
   it("keeps the members of a joining machine in one rack", async () => {
     const { hostOf, peers, start } = await network();
-    const two = ["--replicas", "2"];
+    const two = ["--replicas", "2", ...RING];
     const [first] = await Promise.all([1, 2].map((i) => start(i, 1, [...peers(2), ...two])));
     await untilReady(first!);
     await writeKeys(clientOf(first!));
@@ -53,7 +57,9 @@ describe.runIf(process.platform === "linux")("a cluster of machines with --membe
 
   it("commits a plan and repairs all members through the shared port", async () => {
     const { hostOf, peers, start } = await network();
-    const [first] = await Promise.all([1, 2].map((machine) => start(machine, 2, peers(2))));
+    const [first] = await Promise.all(
+      [1, 2].map((machine) => start(machine, 2, [...peers(2), ...RING])),
+    );
     await untilReady(first!);
     await writeKeys(clientOf(first!));
     // Consecutive connections go to different members.
@@ -100,11 +106,12 @@ describe.runIf(process.platform === "linux")("a cluster of machines with --membe
 
   it("names --members if it differs between the founders", async () => {
     const { peers, start, flagsOf } = await network();
-    await start(1, 1, peers(2));
-    const { code, stderr } = await runRinglet(["serve", ...flagsOf(2, 2), ...peers(2)]);
+    const flags = [...peers(2), ...RING];
+    await start(1, 1, flags);
+    const { code, stderr } = await runRinglet(["serve", ...flagsOf(2, 2), ...flags]);
     expect(stderr).toContain("--members differs between the members: this node has 2");
     expect(code).toBe(2);
     // The directory has stored no number yet.
-    await untilReady(await start(2, 1, peers(2)));
+    await untilReady(await start(2, 1, flags));
   });
 });
