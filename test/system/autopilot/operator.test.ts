@@ -52,6 +52,7 @@ const metricsOf = async ({ host }: { host: string }) =>
 
 const optionsOf = (host: string) => ({
   strict: "0",
+  data: false as const,
   secret: SECRET,
   requirepass: "a password",
   dynListen: `${host}:${port}`,

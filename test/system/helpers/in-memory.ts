@@ -16,6 +16,11 @@ export function inMemory(args: readonly string[]): readonly string[] {
  */
 export function orInMemory<Options extends object>(options: Options): Options {
   const { data, dataFolder, bucket, ...others } = options as Record<string, unknown>;
-  if (data || dataFolder || others.dir || others.confFile) return options;
-  return { ...others, ...(bucket ? { bucket } : {}), data: false } as Options;
+  if (data || dataFolder) return options;
+  const isConfigured = data !== false && Boolean(others.dir || others.confFile);
+  return {
+    ...others,
+    ...(bucket ? { bucket } : {}),
+    ...(!isConfigured && { data: false }),
+  } as Options;
 }
