@@ -18,6 +18,7 @@ import { Discovery } from "./discovery.ts";
 import { type InstanceHealth, readHealth, serveHealth } from "./health.ts";
 import { InstanceLinks } from "./instance-links.ts";
 import { hasMember, LocalMember, memberIdOf } from "./local-member.ts";
+import { LostCluster } from "./lost-cluster.ts";
 import { NO_OWNERS, type OwnerRanking, rankOwners } from "./owner-ranking.ts";
 import {
   type AutopilotParts,
@@ -74,11 +75,12 @@ export class Autopilot<Node extends Owner = Owner> {
   readonly #port: SharedPort;
   readonly #discovery: Discovery;
   readonly #survey: Survey;
-  readonly #bootstrapper: Bootstrapper;
+  #bootstrapper: Bootstrapper;
+  #lostCluster = new LostCluster();
   readonly #log: StateLog;
   readonly #listeners = new Set<() => void>();
   readonly #started: { readonly wallMs: number; readonly monotonicMs: number };
-  /** The newest known document of this instance's cluster. Its origin never changes. */
+  /** The newest known document of this instance's cluster, until that cluster is lost. */
   #document: TopologyDocument | undefined;
   /** The id of the member in the data directory, until that member is started or discarded. */
   #stored: string | undefined;
@@ -278,6 +280,7 @@ export class Autopilot<Node extends Owner = Owner> {
     if (this.#ticks === undefined) return;
     const { reports, revision } = this.#survey;
     const { addresses, failure } = this.#discovery;
+    this.#forgetLostCluster(reports);
     const before = this.#report();
     const conflict = twoClusters(before, reports);
     if (conflict === undefined) this.#document ??= viewsIn(reports)[0]?.document;
@@ -300,6 +303,31 @@ export class Autopilot<Node extends Owner = Owner> {
     const until = this.#parts.runtime.monotonic() + REST_MS;
     this.#rest = isIdle ? { until, revision, addresses } : undefined;
   };
+
+  /** Lets `bootstrap.expect` apply again if all owners have restarted without their data. */
+  #forgetLostCluster(reports: readonly Report[]): void {
+    const { bootstrap, runtime, log } = this.#parts;
+    const document = this.#document;
+    const mayCreate = bootstrap !== false && "expect" in bootstrap;
+    if (document === undefined || !mayCreate || this.#settings.get("dataFolder") !== "") return;
+    const all = [...reports, this.#report()];
+    if (!this.#lostCluster.isConfirmed(document, all, runtime.monotonic())) return;
+    const next =
+      this.#parts.veto === undefined
+        ? "The instances create a new, empty cluster"
+        : "The instances create no new cluster while the bucket has a backup that is not restored";
+    log.warn(
+      `All owners have restarted without a data directory, so their data is lost. ${next}.`,
+      {
+        origin: document.origin,
+      },
+    );
+    this.#document = undefined;
+    this.#difference = undefined;
+    this.#wasReady = false;
+    this.#lostCluster = new LostCluster();
+    this.#bootstrapper = new Bootstrapper(this.#parts, this.id, this.#discovery);
+  }
 
   /** Connects a standby to the members, and every other instance to all that it knows of. */
   #reach(reports: readonly Report[], mates: readonly Report[]): void {

@@ -289,6 +289,41 @@ describe("a crash", () => {
     expect(await deployment.until(() => !isMember(owner!), 6000)).toBe(isReplaced);
   });
 
+  describe("of all owners without disks in turn", () => {
+    /** Restarts two owners, which then learn of the cluster from the third, and kills that one. */
+    async function loseOwners(later: Partial<InstanceOptions>): Promise<SimInstance> {
+      const [last, ...first] = await cluster(3, { bootstrap: { expect: 3 } });
+      deployment.template = { bootstrap: { expect: 3 }, ...later };
+      for (const owner of first) owner.crash("process");
+      for (const { host } of first) deployment.start({ host });
+      await advance(1000);
+      last!.crash("process");
+      return last!;
+    }
+
+    it("leads to an empty cluster, but only when every address answers", async () => {
+      const { host } = await loseOwners({});
+      const stranger = deployment.start();
+      await advance(6000);
+      expect(stranger.pilot.state.code).toBe("NO_OWNER");
+      deployment.start({ host });
+      await settled();
+      expect(await deployment.ask(stranger, 1, [["APPEND", "key", "new"]])).toEqual([3]);
+      expect(warningsOf(deployment.instances[0]!).join()).toContain("their data is lost");
+    });
+
+    it.each<[string, Partial<InstanceOptions>]>([
+      ["with bootstrap: false", { bootstrap: false }],
+      ["beside a backup", { veto: () => ({ code: "BUCKET_DATASET", reason: "a backup exists" }) }],
+    ])("leads to no new cluster %s", async (_, later) => {
+      const { host } = await loseOwners(later);
+      deployment.start({ host });
+      await advance(8000);
+      expect(deployment.origins.size).toBe(1);
+      expect(deployment.instances.some(({ pilot }) => pilot.state.isReady)).toBe(false);
+    });
+  });
+
   it("of an owner with a disk leaves it time to return", async () => {
     deployment.hasVolumes = true;
     const [owner] = await cluster(4);
