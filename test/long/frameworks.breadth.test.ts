@@ -111,7 +111,7 @@ it("Next.js keeps the data through a build and a deployment", LONG, async (conte
     DISCOVER: `127.0.0.1:${peer}`,
     CLUSTER_SECRET: "a secret of the test cluster",
   });
-  await expect.poll(() => unprepared.stderr, PATIENT).toContain("RINGLET_NEXT_SIGNALS");
+  await expect.poll(() => unprepared.stderr, PATIENT).toContain("the instance did not start");
 });
 
 it("next dev needs no cluster, and keeps the data through a reload", LONG, async (context) => {

@@ -25,7 +25,13 @@ async function run() {
     },
     exits: () => process.exit(0),
   };
-  if (shutdown !== "unhandled") node.handleSignals(undefined, limits);
+  if (shutdown === "own handler") {
+    process.on("SIGTERM", async () => {
+      await sleep(100);
+      console.log(`still ready: ${node.status().isReady}`);
+      process.exit(7);
+    });
+  } else if (shutdown !== "unhandled") node.handleSignals(undefined, limits);
   console.log("started");
   await node.ready();
   if (shutdown in shutdowns) node.handleSignals(shutdowns[shutdown]);

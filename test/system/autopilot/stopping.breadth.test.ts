@@ -16,7 +16,14 @@ describe.each<[string, (context: TestContext) => RunOptions]>([
     await expectTakenOver(standby);
   });
 
-  it.for(["exits", "unhandled"] as const)(
+  it("hands over without handleSignals()", async (context) => {
+    const { app, standby } = await startPair({ shutdown: "unhandled" }, runtime(context));
+    app.process.kill("SIGTERM");
+    await app.ended;
+    await expectTakenOver(standby);
+  });
+
+  it.for(["exits", "own handler"] as const)(
     "reports a missing handover (%s)",
     async (shutdown, context) => {
       const { app } = await startPair({ shutdown }, runtime(context));

@@ -88,12 +88,22 @@ describe("handleSignals()", () => {
   });
 });
 
-it("an owner without a handler reports the missing handover, and dies of the signal", async () => {
-  const [options] = await pairOptions();
-  const app = await startApp(options, { shutdown: "unhandled" });
-  app.process.kill("SIGTERM");
-  const stderr = expect.stringContaining("exiting without a handover");
-  expect(await app.ended).toMatchObject({ signal: "SIGTERM", stderr });
+describe("without handleSignals()", () => {
+  it("an owner hands over, and then dies of the signal", async () => {
+    const { app, standby } = await startPair({ shutdown: "unhandled" });
+    app.process.kill("SIGTERM");
+    expect(await app.ended).toMatchObject({ signal: "SIGTERM", stderr: "" });
+    await expectTakenOver(standby);
+  });
+
+  it("an owner leaves the signal to the application's handler, and reports an early exit", async () => {
+    const app = await startApp((await pairOptions())[0], { shutdown: "own handler" });
+    app.process.kill("SIGTERM");
+    const [stdout, stderr] = ["still ready: true", "exiting without a handover"].map((text) =>
+      expect.stringContaining(text),
+    );
+    expect(await app.ended).toMatchObject({ code: 7, stdout, stderr });
+  });
 });
 
 describe("close() in processes that share a data directory", () => {

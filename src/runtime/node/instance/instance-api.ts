@@ -101,6 +101,9 @@ export interface ClusterInstance<F extends AnyFormat = "bytes">
    * ignored. Call it before `ready()`, because an instance can own data before it is ready. Later
    * calls add functions, which run concurrently.
    *
+   * Without this call, a signal that the application does not handle also starts the handover, but
+   * requests in progress then fail, and the process exits with the signal.
+   *
    * The exit code is 0 if the data is safe, 1 if the handover has failed, and 2 if all instances
    * have stopped and the data was only in memory. Throws RingletError BAD_ARGUMENT.
    *

@@ -18,6 +18,7 @@ import { warnOfEmptyStorage } from "../empty-storage.ts";
 import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
 import { listenUnix } from "../net/unix-socket.ts";
+import { isNext } from "../next-process.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { withReadyTimeout } from "../ready-timeout.ts";
 import { performance, sleep } from "../real-time.ts";
@@ -59,6 +60,9 @@ export async function startInstance(
 ): Promise<ClusterInstance> {
   const options = readInstanceOptions(given);
   warnOfEmptyStorage(given, options.node);
+  if (!isCommand && isNext() && (options.autopilot ?? options.home) !== undefined) {
+    (await import("./next-signals.ts")).requireNextHandover();
+  }
   return start({ ...options, node: { ...options.node, isCommand } });
 }
 
@@ -125,12 +129,7 @@ class Instance implements Stoppable {
       failed: (error) => this.#fail(error),
     });
     this.#source = source;
-    if (this.#options.autopilot !== undefined) {
-      this.#unwatchExit = watchExit(() => this.holdsData && this.#report(EXITS_AS_OWNER));
-    } else if (this.#options.home !== undefined) {
-      const report = () => this.holdsData && this.#report(EXITS_WITH_HOME);
-      this.#unwatchExit = watchExit(report, () => this.close());
-    }
+    this.#watchExit();
     const { client } = this.#clients;
     // This connection brings the cached scripts along at a promotion, even without other clients.
     client.execute(["PING"]).catch(() => {});
@@ -177,6 +176,21 @@ class Instance implements Stoppable {
     // #close() reports the error.
     await this.close({ timeoutMs }).catch(() => {});
     return this.#exitCode!;
+  }
+
+  /** Hands over on a signal that the application does not handle, and reports any other exit. */
+  #watchExit(): void {
+    const { autopilot, home } = this.#options;
+    const warning = (autopilot && EXITS_AS_OWNER) ?? (home && EXITS_WITH_HOME);
+    // Nothing can take over a standalone node in memory.
+    if (warning === undefined && this.#settings.get("dataFolder") === "") return;
+    this.#unwatchExit = watchExit(
+      () => warning !== undefined && this.holdsData && this.#report(warning),
+      () => {
+        this.prepareExit();
+        return this.close();
+      },
+    );
   }
 
   get #status(): InstanceStatus {
@@ -345,7 +359,7 @@ class Instance implements Stoppable {
 }
 
 const EXITS_AS_OWNER =
-  "This owner is exiting without a handover. The cluster treats this as a crash, and can lose data if other owners exit before this one has been replaced. To hand over, call handleSignals() after joinCluster(), and let it end the process.";
+  "This owner is exiting without a handover. The cluster treats this as a crash, and can lose data if other owners exit before this one has been replaced. To hand over, await close() before the process exits, or call handleSignals() instead of handling the signal yourself.";
 const EXITS_WITH_HOME =
   "This owner is exiting without releasing its bucket. Writes that it has not uploaded are lost, and the next owner must wait for the lease to expire. Call handleSignals() after joinCluster(), or await close().";
 const LAST_ON_DISK =

@@ -2,6 +2,7 @@
 import { subscribe } from "node:diagnostics_channel";
 import type { Server, ServerResponse } from "node:http";
 import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
+import { RingletError } from "../../../base/errors.ts";
 import { SILENT } from "../../../base/logger.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { warnVisibly } from "../visible-warning.ts";
@@ -11,6 +12,15 @@ import { frameworkServers } from "./exit-watch.ts";
 export function prepareNextStop(warning: string | undefined): void {
   if (!hasSignalHandler()) frameworkServers().drain ??= watchServers();
   else if (warning !== undefined) warnVisibly(SILENT, "RINGLET_NEXT_SIGNALS", warning);
+}
+
+/** Throws RingletError NEXT_SIGNALS in a production server that would exit before the handover. */
+export function requireNextHandover(): void {
+  if (process.env.NODE_ENV === "development" || !hasSignalHandler()) return;
+  throw new RingletError(
+    "NEXT_SIGNALS",
+    "the instance did not start, because Next.js would exit on SIGTERM without waiting for the handover, and a deployment could lose data. Set NEXT_MANUAL_SIG_HANDLE=true in the environment of the process (not in a .env file): see docs/cluster/frameworks.md",
+  );
 }
 
 /** Next.js installs its handler before it reads the .env files, which may set the variable too. */
