@@ -109,6 +109,7 @@ part_simulator() {
   simulate degraded  4  12   tools/sim.mjs --shrink 0 --degraded
   simulate groups    2  24   tools/histories.mjs
   simulate strict    6  120  tools/histories.mjs --strict
+  simulate restarts  10 200  tools/histories.mjs --restarts
   simulate shards    14 120  tools/histories.mjs --shards
   simulate clocks    2  16   tools/histories.mjs --strict --clock-steps
   simulate operators 2  10   tools/histories.mjs --operators

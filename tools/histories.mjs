@@ -12,6 +12,8 @@
 // clocks and fills members; --mode and --action (repeatable) replace the choices of the seed, and
 // --log prints the members' logs. Exits with code 1 if a history was not linearizable, lost data, or
 // did not finish cleanly. --clock-steps adds steps of all clocks to --strict and --shards.
+// With --restarts, strict members without disks are killed, stopped and restarted in random orders;
+// --log prints their logs.
 import { parseArgs } from "node:util";
 import { runAutopilot } from "../build/sim/autopilot/autopilot-run.js";
 import { runBootstrap } from "../build/sim/autopilot/bootstrap-run.js";
@@ -25,6 +27,7 @@ import {
   SEEDS_PER_ROUND,
 } from "../build/sim/operators/operators-run.js";
 import { shardsRunner } from "../build/sim/shards/shards-run.js";
+import { runRestarts } from "../build/sim/strict/restarts-run.js";
 import { runStrict, SHORT_MS } from "../build/sim/strict/strict-run.js";
 import { runUsers } from "../build/sim/users/users-run.js";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
@@ -52,6 +55,7 @@ const { values } = parseArgs({
     operators: { type: "boolean", default: false },
     mode: { type: "string" },
     action: { type: "string", multiple: true },
+    restarts: { type: "boolean", default: false },
     shards: { type: "boolean", default: false },
     strict: { type: "boolean", default: false },
     users: { type: "boolean", default: false },
@@ -172,6 +176,10 @@ async function historiesOf(seed) {
   if (values.autopilot || values.bootstrap) return [await autopilotHistory(seed)];
   if (values.bucket) return [await bucketHistory(seed)];
   if (values.operators) return [await operatorsHistory(seed)];
+  if (values.restarts) {
+    const print = values.log ? console.log : undefined;
+    return [await runRestarts({ seed, makeKernel: loadTypes, print })];
+  }
   if (values.shards) return [await shardsHistory(seed)];
   if (values.users) return [await usersHistory(seed)];
   if (values.offline) return [await offlineHistory(seed)];

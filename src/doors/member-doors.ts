@@ -8,7 +8,7 @@ import { RingSearch } from "../ring/search/ring-search.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";
 import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { handOver, stepDown } from "./hand-over.ts";
+import { handOver, passOnLogs, reportLastCopies, stepDown } from "./hand-over.ts";
 import { watchHealth } from "./member-health.ts";
 import { serveSummary } from "./member-summaries.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
@@ -35,6 +35,8 @@ export const memberDoors = {
   watchMember: watchMember as typeof watchMember | undefined,
   handOver,
   stepDown,
+  passOnLogs,
+  reportLastCopies,
   addMetrics(metrics: MetricRegistry, view: RingView, { crossTag }: RingKeyspace): void {
     addRingMetrics(metrics, view);
     addMemberMetrics(metrics, view);

@@ -167,7 +167,8 @@ export class ServedNode {
   readonly #loadEmbeddedWeb: ServedNodeParts["loadEmbeddedWeb"];
   #embeddedWeb: Promise<EmbeddedWeb> | undefined;
   #isDraining = false;
-  #hasHandedOver = false;
+  /** The Runtime.monotonic() time at which the latest drain() times out. */
+  #stopsAt: number | undefined;
   #refusesSockets = false;
   #closed: Promise<void> | undefined;
 
@@ -524,16 +525,17 @@ export class ServedNode {
    * Hands this member's roles over, stops accepting clients, answers the commands already received,
    * and closes each connection once its replies are sent. A command that gets no reply has not run.
    * Resolves when all clients are gone or after `drainTimeoutMs`, to the number of clients that
-   * remain.
+   * remain. Within that time, it also waits while other members need a log that is only in memory.
    */
   async drain(): Promise<number> {
     this.#isDraining = true;
-    this.#hasHandedOver = true;
     const { runtime, settings } = this.node;
     let timeoutMs = settings.get("drainTimeoutMs");
     const handingOver = this.#member?.handOver(this, timeoutMs * HAND_OVER_SHARE);
+    const deadline = runtime.monotonic() + timeoutMs;
+    this.#stopsAt = deadline;
+    const passingOn = this.#member?.passOnLogs(this, deadline);
     if (handingOver !== undefined) {
-      const deadline = runtime.monotonic() + timeoutMs;
       await handingOver;
       timeoutMs = Math.max(0, Math.floor(deadline - runtime.monotonic()));
     }
@@ -550,18 +552,28 @@ export class ServedNode {
       });
     });
     halting.cancel();
+    if (passingOn !== undefined) await passingOn;
     return this.clientCount;
   }
 
   /**
-   * Gives up the leadership of all Raft groups, for a member that closes without drain(). Returns
+   * The last step before a member closes its Raft groups, with or without drain(). It gives up their
+   * leadership, passes on the logs that are only in memory, and reports those that are lost. Returns
    * undefined if there is nothing to wait for.
    */
   stepDown(): Promise<unknown> | undefined {
-    if (this.#hasHandedOver) return undefined;
     this.#isDraining = true;
-    const timeoutMs = this.node.settings.get("drainTimeoutMs") * HAND_OVER_SHARE;
-    return this.#member?.stepDown(this, timeoutMs);
+    const member = this.#member;
+    if (member === undefined) return undefined;
+    const { runtime, settings } = this.node;
+    const timeoutMs = settings.get("drainTimeoutMs");
+    const hasHandedOver = this.#stopsAt !== undefined;
+    const waits = [
+      hasHandedOver ? undefined : member.stepDown(this, timeoutMs * HAND_OVER_SHARE),
+      member.passOnLogs(this, this.#stopsAt ?? runtime.monotonic() + timeoutMs),
+    ];
+    const report = () => member.reportLastCopies(this);
+    return waits.every((wait) => wait === undefined) ? report() : Promise.all(waits).then(report);
   }
 
   /** Closes all connections and refuses new ones. The table stays readable until close(). */

@@ -50,6 +50,8 @@ export interface GroupView {
   /** Undefined until a leader has compared the time with the clocks. */
   readonly timeOffset?: TimeOffset | undefined;
   readonly logVersion?: LogVersionState;
+  /** See DescribedGroup.restartedEmptyAt. */
+  readonly restartedEmptyAt?: number | undefined;
   /** `reason` is logged if the leader changes. By default, it names an operator. */
   manage(
     action: "add" | "remove" | "lead",

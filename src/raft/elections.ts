@@ -24,12 +24,15 @@ import {
 } from "./position.ts";
 import type { HardState } from "./ready.ts";
 
-/** Describes a new log that replaces a log that all members have lost. */
+/** Describes the log with which a group continues after too many voters have lost theirs. */
 export interface NewLog {
   /** All members that might still have part of the old log. */
   readonly witnesses: readonly NodeId[];
-  /** The index after which the new log starts. It is beyond every index of the old log. */
-  readonly after: LogIndex;
+  /**
+   * The index after which an empty log starts. It is beyond every index of the old log. Undefined if
+   * the group continues with the candidate's log.
+   */
+  readonly after: LogIndex | undefined;
   readonly configuration: Configuration;
 }
 

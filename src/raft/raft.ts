@@ -12,13 +12,7 @@
  * This file holds the interface for the host, and the logic that spans several of these parts.
  */
 import type { Invariant } from "../base/invariant.ts";
-import {
-  agreedByTwo,
-  type Configuration,
-  isAgreed,
-  type Membership,
-  membersOf,
-} from "./configuration.ts";
+import { agreedByTwo, type Configuration, type Membership, membersOf } from "./configuration.ts";
 import { Elections, type NewLog } from "./elections.ts";
 import type { Entry, Snapshot } from "./entry.ts";
 import { RaftError } from "./error.ts";
@@ -222,30 +216,28 @@ export class Raft {
   /**
    * Makes this member the only voter, after an operator has declared a majority permanently lost.
    * Committed entries that this member does not have are lost. If the other voters are in fact
-   * still running, the group splits in two. `voters` may name further voters besides this member.
+   * still running, the group splits in two.
    */
-  recover(voters: readonly NodeId[] = [this.id]): void {
+  recover(): void {
     if (this.role === "leader") return;
     // Start a new term: no leader may continue in a term in which this member edits its own log.
     this.#elections.follow(this.term + 1, undefined);
     const { configuration, last } = this.log;
-    const learners = membersOf(configuration).filter((member) => !voters.includes(member));
-    // A configuration takes effect when appended, so the votes of the new voters are now a quorum.
-    const forced = { voters, outgoing: [], learners };
+    const learners = membersOf(configuration).filter((member) => member !== this.id);
+    // A configuration takes effect when appended, so this member's own vote is now a quorum.
+    const alone = { voters: [this.id], outgoing: [], learners };
     const at = { index: last.index + 1, term: this.term };
-    this.log.append([{ ...at, kind: "configuration", configuration: forced }]);
+    this.log.append([{ ...at, kind: "configuration", configuration: alone }]);
     this.#elections.stand(false);
   }
 
   /**
-   * Campaigns with an empty log, and needs the vote of every witness. A witness that grants its
-   * vote also has an empty log, and rejects entries of earlier terms from then on. A unanimous vote
-   * therefore proves that the old log is gone, and this member starts a new log.
+   * Campaigns for a new log, and needs the vote of every witness. A witness that grants its vote has
+   * no newer log, and rejects entries of earlier terms from then on. A unanimous vote therefore
+   * proves that this member has all that is left of the old log, which may be nothing.
    */
   startNewLog(newLog: NewLog): void {
-    // The remaining voters may still be able to elect a leader.
-    const isAlive = isAgreed(this.configuration, (id) => newLog.witnesses.includes(id));
-    if (this.leader !== undefined || this.holdsLog || isAlive) return;
+    if (this.leader !== undefined || this.holdsLog !== (newLog.after === undefined)) return;
     this.#elections.standFor(newLog);
   }
 
@@ -412,12 +404,15 @@ export class Raft {
   }
 
   #lead(newLog: NewLog | undefined): Leadership {
-    if (newLog !== undefined) {
+    if (newLog?.after !== undefined) {
       // The old log is lost. The new log starts after it, with an empty state.
       const at = { index: newLog.after, term: this.term };
       this.#snapshot = { at, configuration: newLog.configuration };
       this.#outbox.install(this.#snapshot);
       this.log.restore(this.#snapshot);
+    } else if (newLog !== undefined) {
+      const at = { index: this.log.last.index + 1, term: this.term };
+      this.log.append([{ ...at, kind: "configuration", configuration: newLog.configuration }]);
     }
     return new Leadership(this);
   }

@@ -35,7 +35,7 @@ export function describeStrict(
   const { status } = strict.group;
   if (status === undefined) return undefined;
   const { group, staleMs } = strict;
-  const { log } = group;
+  const { log, restartedEmptyAt } = group;
   const numbers = Array.from({ length: DATABASES }, (_, index) => index).filter((index) =>
     strict.covers(index),
   );
@@ -73,6 +73,7 @@ export function describeStrict(
     staleMs: staleMs ?? null,
     timeOffset: group.timeOffset,
     logVersion: group.logVersion,
+    ...(restartedEmptyAt !== undefined && !backup && { restartedEmptyAt }),
     ...(backup && { backup }),
   };
 }

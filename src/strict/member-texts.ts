@@ -1,9 +1,12 @@
 /** Messages of a member of the strict databases. `name` is the display name of the group. */
-export const memberTexts = (name: string) => ({
-  begins: (founders: readonly string[]) =>
-    founders.length === 1
-      ? `Founded the ${name} with this node as the only member.`
-      : `Founded the ${name} with members ${founders.join(", ")}.`,
+export const memberTexts = (name: string, hasDisk: boolean) => ({
+  begins(founders: readonly string[]) {
+    const who =
+      founders.length === 1 ? "this node as the only member" : `members ${founders.join(", ")}`;
+    // Members that have all restarted without disks cannot tell that from a first start.
+    const empty = hasDisk ? "" : " They start empty, because this node has no data directory.";
+    return `Founded the ${name} with ${who}.${empty}`;
+  },
   foreign: (node: string) =>
     `This node ignores ${node}, which has the strict databases of another cluster. Either two clusters were joined, or one of the two nodes still has data from another cluster.`,
 });

@@ -35,6 +35,11 @@ export function recoverStrict(group: StrictMember, word: string | undefined, isC
   }
   const { committed, votes, members, self } = status;
   const others = members.map(({ node }) => node).filter((node) => node !== self);
+  if (!status.knowsVoters) {
+    throw new CommandError(
+      `MAYLOSE nothing was changed: this member has no log, so it would continue as the only voter with empty databases. If ${others.map(labelOf).join(" or ")} may still have the data, start that member, and run this command there. If all data is permanently lost, run: ringlet group recover --group strict --accept-data-loss`,
+    );
+  }
   throw new CommandError(
     `MAYLOSE nothing was changed: ${votes.present} of ${votes.all} voters are connected, and ${votes.needed} are needed. This member would continue as the only voter with its own log, which is known to be committed up to entry ${committed}. Acknowledged writes that only ${others.map(labelOf).join(" and ")} have would be lost, and those members must not be restarted with their old data afterwards. If they still have their data, start them instead. If it is permanently lost, run this on the member with the highest entry: ringlet group recover --group strict --accept-data-loss`,
   );

@@ -34,15 +34,22 @@ export function strictText(
     paint,
     paintCell: (head, cell) => (head === "ROLE" && cell === "leader" ? paint("green", cell) : cell),
   });
-  return `\n${table}${problemsText(group, paint)}\n${wrap(summaryOf(group, now))}\n${versionText(group, ring)}`;
+  return `\n${table}${problemsText(group, paint)}${lossText(group)}\n${wrap(summaryOf(group, now))}\n${versionText(group, ring)}`;
 }
 
-/** Returns the warnings of the section: why there is no leader, and what delays an upgrade. */
+/** Returns the warnings of the section: an outage, lost data, and what delays an upgrade. */
 export function strictWarningsText(ring: RingDescription, paint: Paint): string {
   const group = ring.strict;
   if (group === undefined) return "";
-  const outage = group.leader === null ? problemsText(group, paint) : "";
-  return group.logVersion?.blockers.length ? `${outage}\n${versionText(group, ring)}` : outage;
+  const isOut = group.leader === null || group.waits !== "";
+  const text = (isOut ? problemsText(group, paint) : "") + lossText(group);
+  return group.logVersion?.blockers.length ? `${text}\n${versionText(group, ring)}` : text;
+}
+
+function lossText({ restartedEmptyAt }: DescribedGroup): string {
+  if (restartedEmptyAt === undefined) return "";
+  const at = new Date(restartedEmptyAt).toISOString();
+  return `\n${wrap(`The strict databases restarted empty at ${at}, because no member had their Raft log. The earlier data is lost.`)}\n`;
 }
 
 /**
@@ -72,9 +79,10 @@ function versionText(group: DescribedGroup, ring: RingDescription | undefined): 
 
 function problemsText(group: DescribedGroup, paint: Paint): string {
   const { leader, voters, votersPresent, votersNeeded, waits } = group;
-  if (leader !== null && votersPresent > votersNeeded) return "";
+  const isOut = leader === null || waits !== "";
+  if (!isOut && votersPresent > votersNeeded) return "";
   const there = `${votersPresent} of ${voters} voters are connected, and ${votersNeeded} are needed.`;
-  if (leader === null) {
+  if (isOut) {
     const what = "Strict databases are unavailable on this member.";
     const text = wrap(
       `${what} ${waits === "" ? `There is no known leader. ${there}` : `${capital(waits)}.`}`,

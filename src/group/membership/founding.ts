@@ -6,8 +6,8 @@
  * other nodes adopt it. This prevents two groups from starting, and a group from forming out of
  * whichever nodes happen to be reachable.
  *
- * The founders also wait a limited time for the non-voting members, because one of them may still
- * have the log of a group whose voters have all lost it.
+ * The founders also wait for the non-voting members, because one of them may still have the log of
+ * a group whose voters have all lost it. Unless `needsAll` is set, that wait is limited.
  */
 import type { Configuration } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/position.ts";
@@ -26,6 +26,8 @@ export interface FoundingParts {
    * Returns true if this node may take part in starting a new group. If undefined, it always may.
    */
   readonly mayBegin?: (() => boolean) | undefined;
+  /** True if the group must not start while any member is unreachable. */
+  readonly needsAll?: boolean | undefined;
   /** Called when this node starts the group. */
   begins(): void;
   send(to: string, packet: Packet): void;
@@ -134,7 +136,7 @@ export class Founding {
 
   #decided(): Configuration | undefined {
     for (const { founders } of this.#heard.values()) if (founders !== undefined) return founders;
-    const { self, who, now, mayBegin } = this.#parts;
+    const { self, who, now, mayBegin, needsAll } = this.#parts;
     const { founders, members, isChanging, isDoubted } = who();
     const expected = firstVoters(who());
     // During a membership change, nodes that know of the change and nodes that do not could start
@@ -149,7 +151,9 @@ export class Founding {
       voters.push(id);
     }
     this.#completeAt ??= now();
-    const isWhole = members.every((name) => name === self || this.#heard.has(name));
+    const silent = members.filter((name) => name !== self && !this.#heard.has(name));
+    if (needsAll === true && silent.some((name) => !this.abstaining.has(name))) return undefined;
+    const isWhole = silent.length === 0;
     if (!isWhole && now() - this.#completeAt < OTHERS_MS) return undefined;
     // The members that refuse this node may have the log.
     if (!isWhole && voters.length === 1 && isDoubted?.() === true) return undefined;

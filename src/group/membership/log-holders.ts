@@ -83,16 +83,14 @@ export class LogHolders {
     }
   }
 
+  /** Returns undefined if a member has not reported the end of its log lately. */
+  reportOf(id: NodeId): Pick<Report, "end"> | undefined {
+    return this.#reports.get(id);
+  }
+
   /** Returns true if all other connected members have reported that they have no leader. */
   isConfirmed({ id }: Raft, present: readonly NodeId[]): boolean {
     return present.every((member) => member === id || this.#reports.has(member));
-  }
-
-  /** Returns true if this member has a log, and all connected members have reported no newer one. */
-  isNewest(raft: Raft, present: readonly NodeId[]): boolean {
-    const ends = [...this.#reports.values()].flatMap(({ end }) => end ?? []);
-    const isBehind = ends.some((end) => !isAtLeast(raft.log.last, end));
-    return raft.holdsLog && this.isConfirmed(raft, present) && !isBehind;
   }
 
   /** Returns the names of the connected members that have a log, the newest log first. */

@@ -5,11 +5,12 @@
  * Raft.startNewLog()).
  */
 
+import { type Configuration, isAgreed } from "../../raft/configuration.ts";
 import type { NewLog } from "../../raft/elections.ts";
 import type { NodeId } from "../../raft/position.ts";
 import { beginningAfterLoss } from "./beginning.ts";
 import { nodeOf } from "./member-id.ts";
-import { firstVoters, type WhoNow } from "./who.ts";
+import { firstVoters, type GroupMembership, type WhoNow } from "./who.ts";
 
 export interface LostLogParts {
   /** The name of this node. */
@@ -29,6 +30,15 @@ const TIMEOUT_MS = 3000;
 /** The delay between the turns of two members, in ms. */
 const TURN_MS = 1000;
 
+/** Returns true if every member is connected, and no change of the founders is in progress. */
+export function areAllPresent(
+  { members, isChanging }: GroupMembership,
+  present: readonly NodeId[],
+): boolean {
+  const names = present.map(nodeOf);
+  return !isChanging && members.every((name) => names.includes(name));
+}
+
 export class LostLog {
   readonly #parts: LostLogParts;
   /** When this node will request votes. Undefined while a member is not connected. */
@@ -38,7 +48,7 @@ export class LostLog {
     this.#parts = parts;
   }
 
-  /** Resets the timer, because there is a leader or this node has part of the log. */
+  /** Resets the timer, because there is a leader or this node may have part of the log. */
   isFound(): void {
     this.#askAt = undefined;
   }
@@ -48,11 +58,12 @@ export class LostLog {
    * `present` lists the ids of the connected members. Call either this method or isFound() on every
    * tick.
    */
-  consider(present: readonly NodeId[]): NewLog | undefined {
+  consider(configuration: Configuration, present: readonly NodeId[]): NewLog | undefined {
     const { self, who, monotonic, now } = this.#parts;
-    const { founders, members, isChanging } = who();
-    const names = present.map(nodeOf);
-    if (isChanging || !members.every((name) => names.includes(name))) {
+    const { founders, members, isPiloted } = who();
+    // A learner would step down at once, and take the new log with it. Under the autopilot, only
+    // `bootstrap` decides whether a cluster may start empty.
+    if (!founders.includes(self) || isPiloted === true || !areAllPresent(who(), present)) {
       this.#askAt = undefined;
       return undefined;
     }
@@ -61,6 +72,8 @@ export class LostLog {
     if (monotonic() < this.#askAt) return undefined;
     // Retry in the next round in case a vote is lost, but never during another member's turn.
     this.#askAt += turns.length * TURN_MS;
+    // The remaining voters may still be able to elect a leader.
+    if (isAgreed(configuration, (id) => present.includes(id))) return undefined;
     const isToVote = (id: NodeId): boolean => firstVoters(who()).includes(nodeOf(id));
     return {
       witnesses: present,

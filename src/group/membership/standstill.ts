@@ -1,12 +1,12 @@
 /**
- * Monitors a group that has no leader. It logs the reason if the outage lasts, and restarts the
- * group if every member has lost the log.
+ * Monitors a group that cannot commit. It logs the reason if the outage lasts, and restarts the
+ * group if voters have lost the log (see LostLog and StrandedLog).
  */
 import { capitalised } from "../../base/capitalised.ts";
-import type { Logger } from "../../base/logger.ts";
+import { isAgreed } from "../../raft/configuration.ts";
 import type { NewLog } from "../../raft/elections.ts";
 import type { Message } from "../../raft/message.ts";
-import type { LogIndex } from "../../raft/position.ts";
+import { type LogIndex, START } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
 import { type GroupStatus, statusOf } from "../status/status.ts";
 import {
@@ -15,17 +15,16 @@ import {
   lacksVoters,
   needsRecovery,
   unavailableReasonOf,
+  uncopiedReasonOf,
 } from "../status/unavailable-reason.ts";
 import type { Founding } from "./founding.ts";
 import { LogHolders } from "./log-holders.ts";
 import { LostLog, type LostLogParts } from "./lost-log.ts";
-import { nodeOf } from "./member-id.ts";
+import { StrandedLog, type StrandedLogParts } from "./stranded-log.ts";
 import type { MemberLabel } from "./who.ts";
 
-export interface StandstillParts extends LostLogParts {
-  readonly name: string;
+export interface StandstillParts extends LostLogParts, StrandedLogParts {
   readonly labelOf: MemberLabel;
-  readonly log: Logger;
   readonly founding: Founding;
   /** Returns undefined if this node does not know that the group has started. */
   raft(): Raft | undefined;
@@ -45,7 +44,10 @@ const LOG_AFTER_MS = 3000;
 export class Standstill {
   readonly #parts: StandstillParts;
   readonly #lostLog: LostLog;
-  readonly #holders: LogHolders;
+  readonly #strandedLog: StrandedLog;
+  readonly holders: LogHolders;
+  /** The monotonic time since which this node leads voters that have not copied its log, in ms. */
+  #uncopiedSince: number | undefined;
   /** The monotonic time since which there has been no leader, in ms. */
   #since: number | undefined;
   #loggedReason: string | undefined;
@@ -56,12 +58,24 @@ export class Standstill {
   constructor(parts: StandstillParts) {
     this.#parts = parts;
     this.#lostLog = new LostLog(parts);
-    this.#holders = new LogHolders((message) => parts.send(message));
+    this.#strandedLog = new StrandedLog(parts);
+    this.holders = new LogHolders((message) => parts.send(message));
   }
 
-  /** The reason why the group is unavailable, with advice. Undefined if there is a leader. */
+  /** The reason why the group is unavailable, with advice. Undefined if it is available. */
   get unavailableReason(): string | undefined {
-    return this.#failure ?? unavailableReasonOf(this.#view);
+    return this.#failure ?? this.#uncopiedReason ?? unavailableReasonOf(this.#view);
+  }
+
+  get #uncopiedReason(): string | undefined {
+    const since = this.#uncopiedSince;
+    const lasts = since !== undefined && this.#parts.monotonic() - since >= LOG_AFTER_MS;
+    return lasts ? uncopiedReasonOf(this.#view) : undefined;
+  }
+
+  /** The names of the connected members that are known to have a log, the newest log first. */
+  get holderNames(): readonly string[] {
+    return this.#view.holders;
   }
 
   /** The reason why this node has left the group after an error. Undefined if it has not. */
@@ -85,9 +99,9 @@ export class Standstill {
       present: presentNames,
       absent: who().members.filter((member) => !presentNames.includes(member)),
       status: raft && statusOf(raft, raft.log.applied, present),
-      holders: raft === undefined ? [] : this.#holders.among(raft, present),
-      isConfirmed: raft !== undefined && this.#holders.isConfirmed(raft, present),
-      othersLackVoters: this.#holders.lackVoters,
+      holders: raft === undefined ? [] : this.holders.among(raft, present),
+      isConfirmed: raft !== undefined && this.holders.isConfirmed(raft, present),
+      othersLackVoters: this.holders.lackVoters,
       hasSetAsideLog: this.#parts.hasSetAsideLog?.(),
       abstaining: [...founding.abstaining],
       followsMembers: who().followsMembers,
@@ -118,8 +132,17 @@ export class Standstill {
     this.#failure = undefined;
   }
 
-  heard(message: Message): void {
-    this.#holders.heard(message, this.#parts.monotonic());
+  /** Notes an election message. Returns false if the Raft member must not answer it. */
+  heard(message: Message): boolean {
+    this.holders.heard(message, this.#parts.monotonic());
+    // A log that was set aside can still be used, so this node does not confirm that all is lost.
+    const isForEmptyLog = message.type === "ask-vote" && message.last.term === START.term;
+    return !isForEmptyLog || this.#parts.hasSetAsideLog?.() !== true;
+  }
+
+  /** Call when the Raft member has counted a vote. */
+  voted(raft: Raft): void {
+    this.#strandedLog.voted(raft);
   }
 
   /**
@@ -128,10 +151,18 @@ export class Standstill {
   tick(): NewLog | undefined {
     const { name, log, founding, monotonic } = this.#parts;
     const raft = this.#parts.raft();
+    const isUncopied =
+      raft?.role === "leader" && !isAgreed(raft.configuration, (id) => Boolean(raft.matchOf(id)));
+    this.#uncopiedSince = isUncopied ? (this.#uncopiedSince ?? monotonic()) : undefined;
     if (raft?.leader !== undefined) {
       this.#lostLog.isFound();
-      this.#holders.clear();
+      this.#strandedLog.hasLeader();
+      this.holders.clear();
       this.#since = undefined;
+      if (this.#uncopiedReason !== undefined) {
+        this.#logReason();
+        return undefined;
+      }
       if (this.#loggedReason !== undefined) log.info(`The group ${name} has a leader.`);
       this.#loggedReason = undefined;
       return undefined;
@@ -145,32 +176,11 @@ export class Standstill {
     if (lasts >= LOG_AFTER_MS) this.#logReason();
     if (raft === undefined) return undefined;
     const { present } = founding;
-    if (lasts >= REPORT_AFTER_MS) this.#holders.tick(raft, present, lacksVoters(this.#view), now);
-    if (!raft.holdsLog) return this.#lostLog.consider(present);
+    if (lasts >= REPORT_AFTER_MS) this.holders.tick(raft, present, lacksVoters(this.#view), now);
+    const mayHaveLog = raft.holdsLog || this.#parts.hasSetAsideLog?.() === true;
+    if (!mayHaveLog) return this.#lostLog.consider(raft.configuration, present);
     this.#lostLog.isFound();
-    return undefined;
-  }
-
-  /**
-   * Gives the vote back to the other of two voters, if it has restarted without its log. Two voters
-   * commit no entry without each other, so this member has every committed entry. Call on every tick.
-   */
-  replacePartner(): void {
-    const { name, log, who, founding, labelOf } = this.#parts;
-    const raft = this.#parts.raft();
-    if (raft === undefined || raft.leader !== undefined) return;
-    const { voters, outgoing } = raft.configuration;
-    if (voters.length !== 2 || outgoing.length > 0 || !voters.includes(raft.id)) return;
-    const former = voters.find((id) => id !== raft.id)!;
-    const returned = founding.idOf(nodeOf(former));
-    if (returned === undefined || returned === former) return;
-    // This member's directory may be an old copy, whose voters have changed since.
-    const isWhole = who().members.every((member) => founding.presentNames.includes(member));
-    if (!isWhole || !this.#holders.isNewest(raft, founding.present)) return;
-    log.warn(
-      `${labelOf(nodeOf(former))} has restarted without the log of the group ${name}. It regains its vote, and copies the data from this member.`,
-    );
-    raft.recover([raft.id, returned]);
+    return raft.holdsLog ? this.#strandedLog.consider(raft, present) : undefined;
   }
 
   /** Logs the reason for the outage, unless it is the same as last time. */

@@ -48,6 +48,11 @@ export interface DescribedGroup {
   readonly staleMs: number | null;
   /** Omitted until a leader has compared the time with the clocks, and by older releases. */
   readonly timeOffset?: TimeOffset | undefined;
+  /**
+   * The time at which the databases restarted empty because no member had their log, in ms since the
+   * epoch. Omitted unless that has happened since this member started.
+   */
+  readonly restartedEmptyAt?: number | undefined;
   /** Omitted by older releases. */
   readonly logVersion?: LogVersionState | undefined;
   /** Omitted if no connected member has a bucket, and by older releases. */

@@ -69,6 +69,15 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
     : reason;
 }
 
+/** Explains a leader that cannot commit, because too few voters have copied its data. */
+export function uncopiedReasonOf({ name, status, labelOf }: GroupView): string | undefined {
+  if (status === undefined || status.leader !== status.self) return undefined;
+  const waiting = status.members.filter((one) => one.role !== "learns" && !one.matches);
+  if (waiting.length === 0) return undefined;
+  const names = listOf(waiting.map(({ node }) => labelOf(node)));
+  return `the leader of ${titleOf(name)} cannot commit writes, because ${names} ${waiting.length === 1 ? "has" : "have"} not copied its data yet. If the copy does not finish, check the logs and the free memory there`;
+}
+
 function leaderlessReason(view: GroupView): string | undefined {
   const { name, status, awaited, labelOf } = view;
   if (status === undefined) {
@@ -105,7 +114,7 @@ export function needsRecovery(view: GroupView): boolean {
   return absent.length === 0 && isElsewhere && hasLostMajority(view) && !isReturningPair(view);
 }
 
-/** Returns true if Standstill.replacePartner() can be expected to give the group a leader. */
+/** Returns true if StrandedLog can be expected to give the group a leader. */
 const isReturningPair = ({ status, absent, holders }: GroupView): boolean =>
   status?.votes.all === 2 && absent.length === 0 && holders.length > 0;
 
@@ -172,6 +181,10 @@ function recoveryAdvice(view: GroupView): string {
   }
   const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${shellWord(commandNameOf(name))}`}\``;
   if (newest === undefined) {
+    if (absent.length === 0 && view.hasSetAsideLog) return "No member has a complete log";
+    if (absent.length === 0 && isPiloted) {
+      return `No owner has the log. To start again empty, run ${recover} at any owner`;
+    }
     return absent.length === 0
       ? "No member has the log. The group will start again empty in a moment"
       : `${sentences((names) => `Start ${names}, which may have the log`)}. Only if the log is permanently lost, run ${recover} at any other member: the group then starts again empty`;
@@ -190,7 +203,7 @@ export const HAS_LEFT = "this node has left";
 
 /** Explains why a member has left its group after an error, and what to do. */
 export function failureOf(name: string, error: unknown, mayRejoin = false): string {
-  const group = name === STRICT_NAME ? `the ${name}` : `the group ${name}`;
+  const group = titleOf(name);
   const code = (error as { readonly code?: unknown } | undefined)?.code;
   if (code === "RAFT_COMMIT_BEYOND_LOG") {
     return `${HAS_LEFT} ${group} because its data directory has gone back in time: unless the node replaces its data by itself, start it with an empty directory`;
@@ -205,6 +218,10 @@ export function failureOf(name: string, error: unknown, mayRejoin = false): stri
 }
 
 const STRICT_NAME = "strict databases";
+
+/** Returns the name of a group as it is written in a sentence. */
+export const titleOf = (name: string): string =>
+  name === STRICT_NAME ? `the ${name}` : `the group ${name}`;
 
 /** Returns the name of a group as it is written on the command line. */
 export const commandNameOf = (name: string): string => (name === STRICT_NAME ? "strict" : name);

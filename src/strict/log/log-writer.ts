@@ -4,6 +4,7 @@
  */
 import { LOG_VERSION, SHARD_LOG_VERSION } from "../../base/log-version.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { LogIndex } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 import type { MemberParts } from "../member-parts.ts";
@@ -59,6 +60,18 @@ export class LogWriter {
     return raft.propose([batch]).outcome === "appended";
   }
 
+  /**
+   * Creates the state of a log that restarts empty after `index`. The other members must copy a table
+   * before any entry can be committed, so this cannot wait for the "begin" entry.
+   */
+  beginEmpty(index: LogIndex): void {
+    const { machine, runtime, versions } = this.#parts;
+    const slots = this.#parts.firstSlots?.();
+    const logVersion = Math.max(versions.common, slots ? SHARD_LOG_VERSION : LOG_VERSION.initial);
+    machine.beginAt(index);
+    machine.createTable(runtime.randomBytes(SECRET_BYTES), logVersion, slots);
+  }
+
   /** Returns the batches that have waited for the clock, and forgets them. */
   takeWaiting(): readonly Uint8Array[] | undefined {
     const batches = this.#waiting?.batches;
@@ -109,10 +122,10 @@ export class LogWriter {
     return true;
   }
 
-  /** Proposes the "begin" entry if there is no state yet. It must precede the first batch. */
+  /** Proposes the "begin" entry if the state has not had one. It must precede the first batch. */
   #begin(raft: Raft): void {
     const { clock, machine, runtime } = this.#parts;
-    if (machine.store !== undefined || this.#begunIn === raft.term) return;
+    if (machine.hasBegun || this.#begunIn === raft.term) return;
     this.#begunIn = raft.term;
     const slots = this.#parts.firstSlots?.();
     const shard = slots && { slots, logVersion: SHARD_LOG_VERSION };

@@ -206,6 +206,14 @@ export class StateStream implements States {
       this.#askNext(this.#receiving);
   }
 
+  /**
+   * Stops fetching the state that an earlier leader has offered, because this member now leads. That
+   * state may no longer exist, and a member gives no state while it fetches one.
+   */
+  cancelOffer(): void {
+    if (!this.isRepairing) this.#receiving = undefined;
+  }
+
   /** Cancels all transfers, because this node is leaving the group. */
   reset(): void {
     this.#endSending();

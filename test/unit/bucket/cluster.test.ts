@@ -236,6 +236,24 @@ describe("a cluster that has lost its disks", () => {
     await cluster.untilSummary(/^Unavailable: .*`ringlet bucket restore s3:\/\/bucket\/b --to /);
   });
 
+  it("also waits beside its backup if the members lose their disks in turn", async () => {
+    const cluster = await BackedUpCluster.start();
+    await expectBackedUp(cluster, "old");
+    const [last, ...first] = cluster.nodes;
+    for (const nodes of [first, [last!]]) {
+      for (const node of nodes) node.empty();
+      await cluster.restart(...nodes);
+      await cluster.ring.settle(1500);
+    }
+    await cluster.untilSummary(/^Unavailable: .*`ringlet bucket restore s3:\/\/bucket\/a --to /);
+    for (const node of cluster.nodes) {
+      expect(await cluster.client(node).run("GET", "key")).toMatchObject({
+        error: expect.stringMatching(/^LOADING /),
+      });
+    }
+    expect(await (await cluster.dataOf("a")).run("GET", "key")).toBe("old");
+  });
+
   it("admits no client until an import has survived crashes of all members", async () => {
     const { cluster, data } = await filled(15);
     await cluster.startEmpty("b", "b", "b");

@@ -51,6 +51,8 @@ export const group: SessionCommand = subcommand(
     if (isChange) return manage(found, action as Management, args.text(3));
     if (action === "recover") {
       if (strict !== undefined) requireChosenShard(host, call.session);
+      const objection = found.own.objectionToRecovery;
+      if (objection !== undefined) throw new CommandError(`ERR ${objection}`);
       if (strict === undefined) found.recover();
       else host.strict?.recover(args.length === most ? args.word(most - 1) : undefined);
       reply.simple("OK");

@@ -62,6 +62,25 @@ describe("an in-memory group whose voters restart", () => {
     expect(await done(group, add(two, 1))).toBe(2);
   });
 
+  it("continues by itself if one of two voters restarts, because the other has every write", async () => {
+    const { group } = await beginInMemory({ nodes: 2, voters: 2 });
+    for (const node of group.nodes) {
+      await restart(group, [node]);
+      expect(await group.world.until(() => isOnline(group), 10_000)).toBe(true);
+    }
+    expect(await done(group, add(group.node(0), 1))).toBe(6);
+  });
+
+  it("gets the last log from a member that stops in order", async () => {
+    const { group } = await beginInMemory();
+    const [last, ...restarted] = group.nodes as [GroupNode, GroupNode, GroupNode];
+    await restart(group, restarted, 5000);
+    const request = { timeoutMs: 10_000, absentMs: 1000, standingOf: () => "serving" as const };
+    await done(group, last.group!.own.lastCopy.wait(request)!);
+    last.crash();
+    expect(await done(group, add(restarted[0], 1))).toBe(6);
+  });
+
   it("continues from the last remaining log after recover()", async () => {
     const { group } = await beginInMemory();
     await restart(group, [group.node(1), group.node(2)], 10_000);
