@@ -1,4 +1,4 @@
-// Three members with disks behind deploy/haproxy.cfg.
+// Three members behind deploy/haproxy.cfg.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -20,6 +20,7 @@ export interface ClusterSetup extends MemberSetup {
 
 export class Cluster {
   readonly mode: Mode;
+  readonly hasDisks: boolean;
   readonly root: string;
   readonly network: Network;
   readonly members: readonly Member[];
@@ -31,6 +32,7 @@ export class Cluster {
     this.#setup = setup;
     this.#balancerLog = join(setup.folder, "haproxy.log");
     this.mode = setup.mode;
+    this.hasDisks = setup.hasDisks;
     this.root = setup.root;
     this.network = network;
     this.members = network.prefixes.map((prefix, index) => new Member(setup, index, prefix));

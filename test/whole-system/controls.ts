@@ -17,7 +17,8 @@ export async function findPlantedBugs(setup: RunnerSetup, name: string) {
     for (const [file, text] of plantedFiles(checkout, bugs)) writeFileSync(file, text);
     const runner = new Runner({ ...setup, checkout });
     const faults = [{ ...fault, afterMs: 0, severity: 0 }];
-    const { result, violations } = await runner.run({ seed: 0, mode: "strict", faults });
+    const plan = { seed: 0, mode: "strict", hasDisks: true, faults } as const;
+    const { result, violations } = await runner.run(plan);
     await runner.close();
     const isFound = ({ rules }: PlantedBug) =>
       rules.every((rule) => violations.some((violation) => violation.rule === rule));

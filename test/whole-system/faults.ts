@@ -11,6 +11,8 @@ import type { Plan, PlannedFault } from "./plan.ts";
 
 /** Twice the default of --drain-timeout-ms. */
 const STOP_TIMEOUT_MS = 20_000;
+const START_TIMEOUT_MS = 30_000;
+const START_POLL_MS = 10;
 const [MIN_LINK_KBIT, MAX_LINK_KBIT] = [64, 400];
 /** A link is saturated while its queue needs this long to drain. */
 const SATURATED_MS = 1500;
@@ -37,6 +39,7 @@ export async function causeFault(stage: Stage, planned: PlannedFault): Promise<v
   const member = stage.byRole[planned.role]!;
   const peers = planned.peers.map((role) => stage.byRole[role]!);
   await sleep(afterMs);
+  if (kind === "restart" && !stage.plan.hasDisks) return restartAll(stage, planned);
   const timedBegin = async () => {
     const announced = performance.now();
     const repair = await begin(stage, planned, member, peers);
@@ -60,12 +63,41 @@ export async function causeFault(stage: Stage, planned: PlannedFault): Promise<v
   await repair();
 }
 
+/**
+ * Restarts all members in turn. A strict member is stopped as soon as the previous one answers at all,
+ * and must then wait for it by itself. In a ring, the operator has to wait for readiness.
+ */
+async function restartAll(stage: Stage, { kind, role }: PlannedFault): Promise<void> {
+  const { byRole, history, plan } = stage;
+  const began = performance.now();
+  for (const member of [...byRole.slice(role), ...byRole.slice(0, role)]) {
+    await stop(stage, member);
+    member.start();
+    const path = plan.mode === "strict" ? "/healthz" : "/readyz";
+    const deadline = performance.now() + START_TIMEOUT_MS;
+    while ((await member.request(path, START_TIMEOUT_MS))?.status !== 200) {
+      if (performance.now() > deadline) throw new Error(`member ${member.index + 1} did not start`);
+      await sleep(START_POLL_MS);
+    }
+  }
+  const times = { announced: began, began, ended: performance.now(), costly: [] };
+  history.faults.push({ kind, ...times, member: byRole[role]!.index, peers: [], isolates: true });
+}
+
+async function stop({ history, plan }: Stage, member: Member): Promise<void> {
+  // Another fault, such as a hung disk, may rightly keep the member from finishing.
+  if ((await member.stop(STOP_TIMEOUT_MS)) || plan.faults.length > 1) return;
+  const text = `did not exit within ${STOP_TIMEOUT_MS / 1000} s after SIGTERM`;
+  history.members[member.index]!.incidents.push({ at: performance.now(), text });
+}
+
 async function begin(
-  { cluster: { network }, history, plan }: Stage,
+  stage: Stage,
   planned: PlannedFault,
   member: Member,
   peers: readonly Member[],
 ): Promise<Repair> {
+  const { network } = stage.cluster;
   const { host, volume, index } = member;
   const fromPeers = peers.map((peer) => ({ from: peer.host, to: host }));
   switch (planned.kind) {
@@ -73,11 +105,7 @@ async function begin(
       await member.kill();
       return () => member.start();
     case "restart":
-      // Another fault, such as a hung disk, may rightly keep the member from finishing.
-      if (!(await member.stop(STOP_TIMEOUT_MS)) && plan.faults.length === 1) {
-        const text = `did not exit within ${STOP_TIMEOUT_MS / 1000} s after SIGTERM`;
-        history.members[index]!.incidents.push({ at: performance.now(), text });
-      }
+      await stop(stage, member);
       return () => member.start();
     case "freeze":
       member.signal("SIGSTOP");

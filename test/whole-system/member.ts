@@ -16,6 +16,7 @@ export const LIMITS = { maxMemoryMiB: 128, inFlightBudgetMiB: 32 } as const;
 
 export interface MemberSetup {
   readonly mode: Mode;
+  readonly hasDisks: boolean;
   /** The checkout that has this test. */
   readonly root: string;
   /** The `ringlet` program of the build that is tested. */
@@ -48,12 +49,12 @@ export class Member {
   /** Does nothing if the process runs. */
   start(): void {
     if (this.#child !== undefined) return;
-    const { mode, root, main } = this.#setup;
+    const { mode, hasDisks, root, main } = this.#setup;
     const [program, ...args] = [
       ...this.#prefix,
       ...[process.execPath, "--require", join(root, "test/whole-system/faulty-disk.cjs"), main],
-      ...["serve", ...(mode === "strict" ? ["--strict", "all"] : [])],
-      ...["--data", this.volume.dataFolder, "--peers", HOSTS.join()],
+      ...["serve", "--peers", HOSTS.join(), ...(mode === "ring" ? ["--strict", "no"] : [])],
+      ...(hasDisks ? ["--data", this.volume.dataFolder] : ["--save", ""]),
       ...["--bind", "0.0.0.0", "--stats-listen", `0.0.0.0:${STATS_PORT}`],
       ...["--maxmemory", `${LIMITS.maxMemoryMiB}mb`],
       ...["--in-flight-budget", `${LIMITS.inFlightBudgetMiB}mb`],

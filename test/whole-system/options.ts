@@ -1,7 +1,7 @@
 // The command line of `npm run whole-system`, and the plans that it selects.
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { FAULT_KINDS, MODES, type Plan, planOf } from "./plan.ts";
+import { FAULT_KINDS, isRestart, MODES, type Plan, planOf } from "./plan.ts";
 
 const USAGE = `usage: npm run whole-system -- [options]
 
@@ -11,6 +11,7 @@ const USAGE = `usage: npm run whole-system -- [options]
   --mode MODE     skip the seeds of the other mode: ${MODES.join(" or ")}
   --fault KIND    skip the seeds without this fault (repeatable):
                   ${FAULT_KINDS.join(", ")}
+  --no-disks      skip the seeds whose members have disks
   --checkout DIR  test the build and the HAProxy configuration of another checkout
   --plant NAME    run a control of planted-bugs.ts, or "all", and require that its bugs are found
   --list          print the plans without running them
@@ -28,12 +29,15 @@ export function readOptions(args: string[]) {
     options: {
       ...{ seed: text, runs: text, minutes: text, mode: text, checkout: text, plant: text },
       fault: { type: "string", multiple: true, default: [] },
-      ...{ list: flag, verbose: flag, help: flag },
+      ...{ "no-disks": flag, list: flag, verbose: flag, help: flag },
     },
   });
   const { mode, fault: kinds, list, verbose, plant } = values;
   if (mode !== undefined) requireOneOf("--mode", mode, MODES);
   for (const kind of kinds) requireOneOf("--fault", kind, FAULT_KINDS);
+  if (values["no-disks"] && kinds.length > 0 && !kinds.some(isRestart)) {
+    throw new Error("--no-disks needs the fault kill or restart");
+  }
   const seeds = values.seed?.split(",").map((seed) => wholeNumber("--seed", seed));
   const minutes =
     values.minutes === undefined ? undefined : wholeNumber("--minutes", values.minutes);
@@ -41,6 +45,7 @@ export function readOptions(args: string[]) {
   const runs = values.runs === undefined ? defaultRuns : wholeNumber("--runs", values.runs);
   const isWanted = (plan: Plan) =>
     (mode ?? plan.mode) === plan.mode &&
+    !(values["no-disks"] && plan.hasDisks) &&
     (kinds.length === 0 || plan.faults.some(({ kind }) => kinds.includes(kind)));
 
   function* plans(): Generator<Plan> {

@@ -28,6 +28,8 @@ const KINDS = {
 export type FaultKind = keyof typeof KINDS;
 export const FAULT_KINDS = Object.keys(KINDS) as FaultKind[];
 
+export const isRestart = (kind: string): boolean => kind === "kill" || kind === "restart";
+
 export interface PlannedFault {
   readonly kind: FaultKind;
   /** The role of the member at the start of the round: 0 is the leader of a strict cluster. */
@@ -44,6 +46,8 @@ export interface PlannedFault {
 export interface Plan {
   readonly seed: number;
   readonly mode: Mode;
+  /** Without disks, a round has one kill or one restart, which then takes all members in turn. */
+  readonly hasDisks: boolean;
   readonly faults: readonly PlannedFault[];
 }
 
@@ -52,15 +56,19 @@ const MAX_SECOND_FAULT_DELAY_MS = 5000;
 
 /**
  * Consecutive seeds take their first faults from a shuffled deck, so that a short run meets every
- * kind. The mode changes with each deck, because a change needs a new cluster.
+ * kind. The mode changes with each deck, because a change needs a new cluster. In every other pair of
+ * decks, the rounds that begin with a kill or a restart have no disks.
  */
 export function planOf(seed: number): Plan {
   const deck = Math.floor(seed / FAULT_KINDS.length);
   const kind = shuffled(FAULT_KINDS, new RandomSource(~deck))[seed % FAULT_KINDS.length]!;
   const random = new RandomSource(Math.imul(seed, 0x9e3779b1));
   const first = planFault(kind, 0, random);
-  const faults = random.chance(SECOND_FAULT_CHANCE) ? [first, secondFault(first, random)] : [first];
-  return { seed, mode: MODES[deck % MODES.length]!, faults };
+  const hasDisks = !isRestart(kind) || Math.floor(deck / MODES.length) % 2 === 0;
+  // Without disks, a second fault could rightly cost the cluster its data.
+  const hasSecond = hasDisks && random.chance(SECOND_FAULT_CHANCE);
+  const faults = hasSecond ? [first, secondFault(first, random)] : [first];
+  return { seed, mode: MODES[deck % MODES.length]!, hasDisks, faults };
 }
 
 /** Returns a fault that neither undoes the first one nor needs the same part of a machine. */
@@ -91,13 +99,14 @@ function shuffled<Item>(items: readonly Item[], random: RandomSource): Item[] {
 }
 
 /** Returns the plan as one line. */
-export function describePlan({ seed, mode, faults }: Plan): string {
+export function describePlan({ seed, mode, hasDisks, faults }: Plan): string {
   const names = mode === "strict" ? ["the leader", "follower 1", "follower 2"] : ["A", "B", "C"];
   const texts = faults.map(({ kind, role, peers, afterMs, durationMs }) => {
     const links = peers.length === 0 ? "" : ` with ${peers.map((at) => names[at]).join(" and ")}`;
     const delay = afterMs === 0 ? "" : `after ${(afterMs / 1000).toFixed(1)} s `;
     const duration = durationMs === 0 ? "" : ` for ${durationMs / 1000} s`;
+    if (!hasDisks && kind === "restart") return `rolling restart from ${names[role]}`;
     return `${delay}${kind} at ${names[role]}${links}${duration}`;
   });
-  return `seed ${seed}, ${mode}: ${texts.join(", and ")}`;
+  return `seed ${seed}, ${mode}${hasDisks ? "" : " without disks"}: ${texts.join(", and ")}`;
 }

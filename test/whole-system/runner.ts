@@ -79,12 +79,12 @@ export class Runner {
     return { result: result === "failed" && isKnown ? "known failure" : result, violations };
   }
 
-  async #clusterFor({ mode }: Plan): Promise<Cluster> {
-    if (this.#cluster?.mode === mode) return this.#cluster;
+  async #clusterFor({ mode, hasDisks }: Plan): Promise<Cluster> {
+    if (this.#cluster?.mode === mode && this.#cluster.hasDisks === hasDisks) return this.#cluster;
     await this.close();
     const { root, checkout, folder, network } = this.#setup;
     const main = join(checkout, "dist/cli/main.js");
-    const setup = { mode, root, checkout, main, folder: join(folder, "cluster") };
+    const setup = { mode, hasDisks, root, checkout, main, folder: join(folder, "cluster") };
     this.#cluster = new Cluster(setup, network);
     await this.#cluster.start();
     return this.#cluster;

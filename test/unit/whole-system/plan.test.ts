@@ -10,6 +10,14 @@ it("two decks of consecutive seeds begin with every kind of fault in every mode"
   expect(new Set(plans.map(({ mode, faults }) => `${mode} ${faults[0]!.kind}`)).size).toBe(count);
 });
 
+it("four decks kill and restart the members of every mode with and without disks", () => {
+  const plans = Array.from({ length: 4 * FAULT_KINDS.length }, (_, seed) => planOf(seed));
+  const without = plans.filter(({ hasDisks }) => !hasDisks);
+  const names = without.map(({ mode, faults }) => `${mode} ${faults.map(({ kind }) => kind)}`);
+  expect(names.sort()).toEqual(["ring kill", "ring restart", "strict kill", "strict restart"]);
+  expect(seedsOf("--seed 0 --runs 4 --no-disks")).toEqual(without.map(({ seed }) => seed));
+});
+
 it("a second fault begins while the first lasts, and only a third of the rounds have one", () => {
   const pairs = Array.from({ length: 900 }, (_, seed) => planOf(seed).faults).filter(
     ({ length }) => length === 2,
