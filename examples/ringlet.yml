@@ -22,9 +22,9 @@ ringlet: # the pool name, which can be any word
   # advertise: "" # the host or host:port that clients use, if it differs from listen
   # members: "" # the number of member processes on this machine, or auto
   # member_port: 0 # with members: the first of their own client ports; 0 is the client port plus 100
-  # answer_as: any # plain, cluster or sentinel: the only kind of server that clients detect
+  # answer_as: plain # cluster, sentinel or any: the kind of server that clients detect
   # redis_version: 7.4.0 # the version that INFO and HELLO report
-  # one_server: no # yes: a strict cluster behind a load balancer acts as one server
+  # one_server: no # CLIENT and CONFIG SET cover all members; yes in a strict cluster with answer_as plain
   # sentinel_port: 0 # with answer_as sentinel: the Sentinel's port; 0 is the client port plus 20000
   # open_sentinel: "" # a master name: the Sentinel lists only this name, and needs no password
   # cluster_enabled: no # yes: answer as a Redis Cluster node, for clients that add up the replies of all masters

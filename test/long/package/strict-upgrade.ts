@@ -9,6 +9,7 @@ import { type ClusterMember, places, startCluster } from "../../system/helpers/c
 import { newDirectory } from "../../system/helpers/killed-under-load.ts";
 import { runInProcess } from "../../system/helpers/run-in-process.ts";
 import { until } from "../../system/helpers/until.ts";
+import { leads } from "../../system/strict/leads.ts";
 import { PREVIOUS, REFUSES_DIRECTORY, releasedMain } from "./released.ts";
 import { CURRENT } from "./upgraded-ring.ts";
 
@@ -87,7 +88,7 @@ export function testStrictUpgrade({ postpones = false } = {}): void {
       until(async () => {
         const name = `dc1/r${members.indexOf(member) + 1}/0`;
         await member.send(["RINGLET", "GROUP", "LEAD", name, "strict"]);
-        return (await member.send(["ROLE"]))[0]!.includes("master");
+        return leads(member);
       });
 
     const [loaded] = await first.send(["SCRIPT", "LOAD", NOTE]);

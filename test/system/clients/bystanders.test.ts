@@ -81,6 +81,7 @@ async function expectSlowReaders(client: Redis, readers: number, mostBytes: numb
 
 describe.each(["strict", "ring"] as const)("at a %s member,", (mode) => {
   const connect = useMode(mode, {
+    answerAs: "any",
     inFlightBudget: BUDGET_BYTES,
     stalledRequestMs: STALLED_MS,
   });

@@ -73,6 +73,13 @@ async function probeOf(kind: "plain" | "cluster" | "sentinel") {
   return probe((node.sentinelAddress ?? node.address).port);
 }
 
+/** READONLY selects local reads at a plain member. */
+const probeOfMember = async () => ({
+  ...(await probeOf("plain")),
+  READONLY: "OK",
+  READWRITE: "OK",
+});
+
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "ringlet-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -125,13 +132,15 @@ describe("a standalone node", () => {
     expect(await probeOf(kind)).toEqual(await probe(port));
   });
 
-  it("is not taken for a Sentinel by RedisInsight, unless it has the default setting", async () => {
+  it("is not taken for a Sentinel by RedisInsight, and names the flag that changes that", async () => {
     const asRedisInsight = async (...flags: string[]) => {
-      const { port } = await serveInProcess({ flags });
-      return (await send(port, "CLIENT SETNAME redisinsight-common-1", "SENTINEL MASTERS"))[1];
+      const node = await serveInProcess({ flags });
+      const requests = ["CLIENT SETNAME redisinsight-common-1", "SENTINEL MASTERS"];
+      return (await send(node.port, ...requests, "SENTINEL MASTER a")).join() + node.log();
     };
-    expect(await asRedisInsight("--answer-as", "Plain")).toMatch(/^-ERR unknown command/);
-    expect(await asRedisInsight()).toContain("mymaster");
+    expect(await asRedisInsight()).toMatch(/(-ERR unknown command.*){2}--answer-as sentinel/s);
+    expect(await asRedisInsight("--answer-as", "Any")).toContain("mymaster");
+    expect(await asRedisInsight("--cluster-enabled", "yes")).toContain("mymaster");
   });
 
   it("reads the settings from redis.conf, and maps the Sentinel port like the client port", async () => {
@@ -199,10 +208,10 @@ describe("contradictory settings", () => {
 
 describe("a cluster", () => {
   it("of plain strict members is a master without CLUSTER to rueidis and StackExchange.Redis", async () => {
-    const flags = ["--strict", "all", "--answer-as", "plain"];
+    const flags = ["--strict", "all"];
     const cluster = await startInProcess({ places: places(3), flags });
     await cluster.ready();
-    const plain = await probeOf("plain");
+    const plain = await probeOfMember();
     const disabled = "-ERR This instance has cluster support disabled\r\n";
     for (const { port } of cluster.members) {
       expect(await probe(port)).toEqual(plain);
@@ -212,6 +221,9 @@ describe("a cluster", () => {
       expect(
         await send(port, "CLIENT SETINFO LIB-NAME SE.Redis", "CLUSTER NODES", "SELECT 1"),
       ).toEqual(["+OK\r\n", disabled, "+OK\r\n"]);
+    }
+    for (const flag of ["--answer-as cluster", "--answer-as sentinel"]) {
+      expect(cluster.members[0]!.log.split(flag)).toHaveLength(2);
     }
     // `ringlet snapshot` finds the members to fail over to in this way.
     const [, others] = await send(
@@ -282,7 +294,7 @@ describe("a server with --members", () => {
   it("is plain on the shared port, and a Cluster node on the ports of its members", async () => {
     const server = await start("--answer-as plain --cluster-redirects yes");
     const [port] = memberPortsOf(server) as [number];
-    expect(await probe(server.port)).toEqual(await probeOf("plain"));
+    expect(await probe(server.port)).toEqual(await probeOfMember());
     expect(await probe(port)).toEqual(await probeOf("cluster"));
     await writeKeys(connect({ host, port: server.port }));
     const client = new Cluster([{ host, port }]);
@@ -302,9 +314,8 @@ describe("a server with --members", () => {
     await writeKeys(client);
     expect(await client.dbsize()).toBe(KEYS.length);
     const [plain, sentinel] = [await probeOf("plain"), await probeOf("sentinel")];
-    for (const each of [server.port, ...memberPortsOf(server)]) {
-      expect(await probe(each)).toEqual(plain);
-    }
+    expect(await probe(server.port)).toEqual(await probeOfMember());
+    for (const each of memberPortsOf(server)) expect(await probe(each)).toEqual(plain);
     for (const each of [port, port + 1]) expect(await probe(each)).toEqual(sentinel);
     await expect.poll(() => listed(port, "SENTINELS", "port")).toEqual([`${port + 1}`]);
     expect(await listed(port, "REPLICAS", "port")).toEqual([]);
@@ -329,8 +340,7 @@ describe("an instance", () => {
     await Promise.all(instances.map((instance) => instance.ready()));
     const roles = instances.map((instance) => instance.status().role);
     expect(roles.sort()).toEqual(["owner", "owner", "owner", "standby"]);
-    // READONLY selects local reads there.
-    const plain = { ...(await probeOf("plain")), READONLY: "OK", READWRITE: "OK" };
+    const plain = await probeOfMember();
     for (const instance of instances) {
       expect(await probe(instance.address.port)).toEqual(plain);
       const client = new Redis(instance.url);
@@ -357,8 +367,7 @@ describe("an instance", () => {
     onTestFinished(() => instance.close());
     await instance.ready();
     expect(warnings).toEqual([expect.stringContaining("clusterRedirects has no effect")]);
-    const plain = { ...(await probeOf("plain")), READONLY: "OK", READWRITE: "OK" };
-    expect(await probe(instance.address.port)).toEqual(plain);
+    expect(await probe(instance.address.port)).toEqual(await probeOfMember());
     expect(await instance.execute(["CLUSTER", "KEYSLOT", "foo"])).toBe(12182);
   });
 });

@@ -68,6 +68,7 @@ it("refuses createNode() and an announced member in a strict cluster with ticket
   const cluster = await startInProcess({
     places: places(1),
     flags: ["--strict", "all", "--ticket-keys", ticketKeys, "--requirepass", "operator"],
+    flagsOf: () => ["--one-server", "no"],
   });
   await cluster.ready();
   const contacted = cluster.members[0]!;

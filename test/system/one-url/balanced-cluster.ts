@@ -40,7 +40,8 @@ export async function startBalancedCluster(
   });
   const cluster = await startCluster({
     places: places(3),
-    flags: ["--strict", "all", "--requirepass", PASSWORD],
+    // The Sentinel client of redis-py sends SENTINEL MASTERS, which a plain port refuses.
+    flags: ["--strict", "all", "--requirepass", PASSWORD, "--answer-as", "any"],
     flagsOf: (i) => ["--data", join(folder, `${i}`)],
     // A random stall would be a fault that the checker does not know of.
     runOf: () => ({ withoutStalls: true }),
