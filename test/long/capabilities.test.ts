@@ -1,5 +1,6 @@
 // Tests that applications on other runtimes negotiate capabilities with one on Node.js, using the
 // installed package.
+
 import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,6 +9,7 @@ import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { breadth } from "../breadth.ts";
 import { freePorts } from "../system/helpers/cluster-harness.ts";
 import { type RingletProcess, startRinglet } from "../system/helpers/harness.ts";
+import { AT_ONE } from "../system/helpers/levels.ts";
 import { until } from "../system/helpers/until.ts";
 import { type InstalledPackage, installPackage } from "./package/installed.ts";
 import { inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
@@ -32,6 +34,7 @@ async function nodeOf(peerTransport: "tcp" | "websocket", secret?: string) {
     data: false,
     listen: "127.0.0.1:0",
     peerTransport,
+    ...AT_ONE,
     cluster: secret === undefined ? cluster : { ...cluster, secret },
     capabilities: [{ name: "colour", supportedValues: ["red", "green"] }],
   });

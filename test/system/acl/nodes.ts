@@ -1,10 +1,12 @@
 // Starts nodes in every mode, and connects to them as ACL users.
+
 import { Redis } from "ioredis";
 import { onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 
 const HOST = "127.0.0.1";
@@ -21,7 +23,7 @@ export async function threeMembers(common: CreateNodeOptions = {}, isSharded = f
   const place = (at: number) =>
     isSharded ? { rack: "r0", tokens: String(at * 1431655765) } : { rack: `r${at}`, tokens: "0" };
   const dynSeeds = peers.map((peer, at) => `${peer}:${place(at).rack}:localdc:${place(at).tokens}`);
-  const options = { ...ELECTION, reconnectMaxMs: 200, dynSeeds, ...common };
+  const options = { ...ELECTION, ...AT_ONE, reconnectMaxMs: 200, dynSeeds, ...common };
   return (at: number, own: CreateNodeOptions = {}) =>
     startOne({ ...options, ...place(at), dynListen: peers[at], ...own });
 }

@@ -1,8 +1,10 @@
 // Tests capability negotiation on the wire, between a node and a peer written only from the
 // protocol description.
+
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { until } from "../helpers/until.ts";
 import {
   advertisement,
@@ -38,6 +40,7 @@ beforeEach(async () => {
     data: false,
     listen: "127.0.0.1:0",
     cluster: { rack: "r1", tokens: "0", listen: { port }, seeds: [`${there}:r2:localdc:0`] },
+    ...AT_ONE,
     capabilities: [number("aae", 1), number("framing", 1, 2, 3)],
     log: { debug() {}, info() {}, warn, error: warn },
   });

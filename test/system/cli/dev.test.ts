@@ -1,5 +1,6 @@
 // Tests `ringlet dev`, `ringlet ring` and `ringlet status` with three real nodes that are killed
 // and restarted.
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
@@ -12,6 +13,7 @@ import { RawClient } from "../differential/raw-client.ts";
 import { claimBlocks, withDevPorts } from "../helpers/free-ports.ts";
 import { runRinglet, startNode } from "../helpers/harness.ts";
 import { serveInProcess } from "../helpers/in-process.ts";
+import { AT_ONE_FLAGS } from "../helpers/levels.ts";
 import { freePort } from "../helpers/other-servers.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
@@ -275,7 +277,7 @@ describe("ringlet ring and ringlet status", () => {
     const node = await serveInProcess({
       flags: [
         ...["--stats-listen", "127.0.0.1:0", "--tokens", "5", "--dyn-listen", "127.0.0.1:0"],
-        ...["--dyn-seeds", `${down}:other:localdc:77`],
+        ...["--dyn-seeds", `${down}:other:localdc:77`, ...AT_ONE_FLAGS],
       ],
     });
     const stats = ["--stats", node.statsUrl.replace("http://", "")];

@@ -8,6 +8,7 @@ import { Authority, testDirectory } from "../helpers/certificates.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";
 import { serveInProcess } from "../helpers/in-process.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 import { requireProgram } from "../helpers/programs.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
@@ -36,6 +37,7 @@ it("operates a strict cluster that has a password and no HTTP endpoints", async 
           seeds,
           listen: { host: HOST, port },
         },
+        ...AT_ONE,
       }),
     ),
   );

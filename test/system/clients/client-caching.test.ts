@@ -1,10 +1,12 @@
 // Tests node-redis's client-side cache in every mode, with writes at other members.
+
 import { createConnection } from "node:net";
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 import { startNodes } from "../strict/targets.ts";
 
@@ -15,7 +17,7 @@ async function startSharded(): Promise<Node[]> {
   const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const tokens = ["0", "1431655765", "2863311530"];
   const dynSeeds = peers.map((peer, at) => `${peer}:r0:localdc:${tokens[at]}`);
-  const options = { ...ELECTION, listen: "127.0.0.1:0", rack: "r0", dynSeeds };
+  const options = { ...ELECTION, ...AT_ONE, listen: "127.0.0.1:0", rack: "r0", dynSeeds };
   const nodes = await Promise.all(
     peers.map((dynListen, at) =>
       createNode(orInMemory({ ...options, dynListen, tokens: tokens[at] })),

@@ -13,6 +13,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { unfriendlyBytes } from "../../unfriendly-data.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
@@ -95,6 +96,7 @@ it("a ring member disconnects slow subscribers to messages from another member",
         tokens: "0",
         dynListen: `${HOST}:${port}`,
         dynSeeds: [seeds[1 - at]!],
+        ...AT_ONE,
       }),
     ),
   );

@@ -24,7 +24,7 @@ async function reboot(zones: string[], lines: string[], meanwhile?: (node: Node)
   const peers = addresses.map((address, at) => `${address}@${zones[at]}`);
   const start = async (dynListen: string) => {
     const data = join(folder, `${addresses.indexOf(dynListen)}`);
-    const node = await createNode({ peers, dynListen, data, listen: false });
+    const node = await createNode({ peers, dynListen, data, listen: false, strict: false });
     onTestFinished(() => node.close());
     return node;
   };

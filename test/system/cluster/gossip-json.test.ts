@@ -2,6 +2,7 @@
  * Tests the cluster-wide map of real processes with a gossip JSON client on a socket: the replies,
  * resistance to bad input, and convergence of all members.
  */
+
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
@@ -13,6 +14,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import { type ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
 import { startNode } from "../helpers/harness.ts";
 import { type ServedNode, serveInProcess } from "../helpers/in-process.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 
@@ -320,7 +322,9 @@ it("the map is shared by applications that embed nodes and by JSON gossip client
       listen: { host, port },
     };
     const free = { host, port: 0 };
-    nodes.push(await createNode({ data: false, listen: free, gossipJsonListen: free, cluster }));
+    nodes.push(
+      await createNode({ data: false, listen: free, gossipJsonListen: free, cluster, ...AT_ONE }),
+    );
   }
   const [one, other] = nodes.map(({ map }) => map);
   const heard: unknown[] = [];

@@ -35,7 +35,7 @@ it("status, ring plan and the joining member report the capacity and the command
       flags: [
         ...["--listen", `${HOST}:${ports[n]}`, "--stats-listen", `${HOST}:0`],
         ...["--dyn-listen", peers[n]!, "--peers", peers.slice(0, listed).join()],
-        ...["--maxmemory", "256mb"],
+        ...["--maxmemory", "256mb", "--strict", "no"],
       ],
     });
   const members = [memberOf(0, 3), memberOf(1, 3), memberOf(2, 3)] as const;

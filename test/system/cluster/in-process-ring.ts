@@ -1,9 +1,11 @@
 /** Starts rings whose members run in the test's process, and can be restarted. */
+
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { freePorts, type Place } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 import { until } from "../helpers/until.ts";
 
@@ -34,6 +36,7 @@ export class InProcessRing {
       dynListen: `127.0.0.1:${ports[i]}`,
       dynSeeds: seeds.filter((_, other) => other !== i),
       hashTag: "{}",
+      ...AT_ONE,
       ...optionsOf(i),
     }));
     const ring = new InProcessRing(

@@ -14,8 +14,8 @@ async function clusterOf(count: number, all: CreateNodeOptions = {}) {
 }
 
 it("grows from one founder to three copies, and keeps the data as the members leave", async () => {
-  const { start, join, logOf } = await clusterOf(4, { strictDatabases: "1" });
-  const first = await start(0, [0], { replicas: 3 });
+  const { start, join, logOf } = await clusterOf(4, { strict: "1" });
+  const first = await start(0, [0]);
   await first.ready();
   await writeKeys(first);
   const second = await join(1, 0, { leaveOnStop: true });
@@ -40,7 +40,7 @@ it("grows from one founder to three copies, and keeps the data as the members le
 
 it("warns of a single copy, and returns from ringlet leave when the data has moved", async () => {
   const { start, join, logOf, addresses } = await clusterOf(2);
-  const first = await start(0, [0]);
+  const first = await start(0, [], { peers: undefined, tokens: "0" });
   const second = await join(1, 0);
   await settled([first, second]);
   expect(logOf(1)).toContain("keeps only one copy of each key");

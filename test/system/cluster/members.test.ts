@@ -28,6 +28,7 @@ import { loadKernel } from "../../../src/runtime/node/wasm/kernel.ts";
 import type { Persistence } from "../../../src/store/persistence.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
 import { ClusterMember, freePorts, places, startCluster } from "../helpers/cluster-harness.ts";
+import { AT_ONE, AT_ONE_FLAGS } from "../helpers/levels.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 import { MixedMember, restartHere, startInProcess } from "./in-process.ts";
@@ -161,6 +162,7 @@ async function memberBesideAnother() {
       ...["--listen", `${HOST}:${clients}`, "--stats-listen", `${HOST}:${stats}`],
       ...["--cluster-name", "tested", "--datacenter", "dc1", "--rack", "r1", "--tokens", "0"],
       ...["--dyn-listen", `${HOST}:${peers}`, "--dyn-seeds", seeds.join(",")],
+      ...AT_ONE_FLAGS,
     ],
   });
   await served.start();
@@ -236,6 +238,7 @@ it("onMember() reports a paused member as dead, and as alive when it resumes", a
       seeds,
       listen: { host: HOST, port: foreign },
     },
+    ...AT_ONE,
   });
   onTestFinished(() => node.close());
   const heard: string[] = [];

@@ -10,7 +10,7 @@ import { expectKeys, peersCluster, settled, writeKeys } from "./peers-cluster.ts
 
 it("a member on an old directory stops without a majority, and replaces its files with one", async () => {
   const root = testDirectory();
-  const cluster = await peersCluster(3, false, { ...ELECTION, strictDatabases: "0" });
+  const cluster = await peersCluster(3, false, { ...ELECTION, strict: "0" });
   const start = (n: number) => cluster.start(n, [0, 1, 2], { data: join(root, String(n)) });
   let [a, b, c] = await Promise.all([start(0), start(1), start(2)]);
   await settled([a, b, c]);
@@ -53,7 +53,7 @@ it("a member on an old directory stops without a majority, and replaces its file
 it("members that are all restored from distant copies take the newest state", async () => {
   const root = testDirectory();
   const quick = { repairSettleMs: 2000, maxStampAheadMs: 500 };
-  const cluster = await peersCluster(3, false, { ...ELECTION, ...quick, strictDatabases: "1" });
+  const cluster = await peersCluster(3, false, { ...ELECTION, ...quick, strict: "1" });
   const start = (n: number) => cluster.start(n, [0, 1, 2], { data: join(root, String(n)) });
   const startAll = async () => {
     const nodes = await Promise.all([start(0), start(1), start(2)]);

@@ -129,7 +129,7 @@ it("reads peers and replicas from a YAML file, in the CLI and in createNode()", 
     stderr: expect.stringMatching(/0\.yml:4:1: error: peers: .*duplicate entry for a:8101/),
   });
 
-  const asText = fileWith(0, `replicas: 1\npeers: ${addresses.join(", ")}`);
+  const asText = fileWith(0, `replicas: 1\nstrict: no\npeers: ${addresses.join(", ")}`);
   await serveInProcess({ flags: ["--conf-file", asText] });
   const asList = fileWith(1, `replicas: 1\npeers:\n  - ${addresses.join("\n  - ")}`);
   const node = await createNode({ confFile: asList, data: false });

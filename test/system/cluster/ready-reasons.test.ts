@@ -1,9 +1,11 @@
 // ready() says why a node is not ready, also without a logger.
+
 import { it, type TestContext } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { until } from "../helpers/until.ts";
 
 const HOST = "127.0.0.1";
@@ -19,6 +21,7 @@ async function threeMembers({ onTestFinished }: TestContext, common: CreateNodeO
         rack: `r${index}`,
         dynListen: addresses[index],
         dynSeeds: addresses.map((address, rack) => `${address}:r${rack}:localdc:0`),
+        ...AT_ONE,
         ...common,
         ...more,
       }),

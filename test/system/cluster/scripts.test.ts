@@ -1,10 +1,12 @@
 /**
  * Tests that scripts in a ring run on the owners of their keys, whichever member the client uses.
  */
+
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 import { restClock } from "../helpers/resting-clock.mjs";
 import { until } from "../helpers/until.ts";
@@ -28,6 +30,7 @@ beforeAll(async () => {
       dynListen: `127.0.0.1:${port}`,
       hashTag: "{}",
       busyReplyThreshold: 1,
+      ...AT_ONE,
       dynSeeds: places.filter((other) => other.seed !== seed).map((other) => other.seed),
     });
   nodes = await Promise.all(places.map(start));

@@ -8,7 +8,7 @@ import { linked } from "../helpers/linked.ts";
 
 it.each([
   ["a ring", {}],
-  ["a strict cluster", { strict: "all" }],
+  ["a strict cluster", { strict: "all", oneServer: false }],
 ])(
   "a shared setting changes on all members of %s, including one that was down",
   async (_, options) => {

@@ -70,6 +70,7 @@ const start = (index: number) =>
     data: false,
     listen: `${host}:0`,
     dynListen: addresses[index],
+    strict: false,
     peers: addresses.filter((_, i) => i < 3 || i === index),
     hash: "slot",
     clusterEnabled: true,

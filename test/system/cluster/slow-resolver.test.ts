@@ -27,6 +27,7 @@ it("members find themselves in --peers, and dial each other by name over TLS", a
   const authority = new Authority(testDirectory(), "ca");
   const { cert, key } = authority.issue("member");
   const common = [
+    ...["--strict", "no"],
     ...["--peers", ports.map((port, index) => `member${index}.test:${port}`).join()],
     ...["--peer-tls-cert-file", cert, "--peer-tls-key-file", key],
     ...["--peer-tls-ca-cert-file", authority.file],

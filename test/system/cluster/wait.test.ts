@@ -1,6 +1,7 @@
 /**
  * Tests WAIT and WAITAOF in a cluster, which count the other replicas that hold a client's writes.
  */
+
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { createNode, type Node } from "../../../src/runtime/node/create-node.ts"
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 
 /** Racks of so many members, which share the keys evenly. */
@@ -33,6 +35,7 @@ async function startNodes(racks: number, perRack: number, options: CreateNodeOpt
         data: join(folder, String(port)),
         dynSeeds: places.filter((other) => other.seed !== seed).map((other) => other.seed),
         ...ELECTION,
+        ...AT_ONE,
         ...options,
       }),
     ),

@@ -2,6 +2,7 @@
  * Tests dedicated Raft groups for collections: membership, voters, admission, and independence from
  * other groups.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,6 +21,7 @@ import { issuerOf, SECRET } from "../../unit/server/tickets/issuer.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 import { until } from "../helpers/until.ts";
 
@@ -42,6 +44,7 @@ async function cluster(count: number, optionsOf: (i: number) => CreateNodeOption
           seeds,
           listen: { host, port: ports[i]! },
         },
+        ...AT_ONE,
         ...optionsOf(i),
       }),
     );

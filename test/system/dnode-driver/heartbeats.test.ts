@@ -1,7 +1,9 @@
 // Tests that heartbeats with an address notify a node that a peer is alive or leaving.
+
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { until } from "../helpers/until.ts";
 import {
   Asker,
@@ -26,6 +28,7 @@ async function startNode(): Promise<{ node: Node; own: number; other: number; he
     rack: "r1",
     dynListen: { port: own },
     dynSeeds: `127.0.0.1:${other}:r2:localdc:0`,
+    ...AT_ONE,
   });
   onTestFinished(() => node.close());
   const heard: string[] = [];

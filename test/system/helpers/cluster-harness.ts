@@ -1,5 +1,6 @@
 // Starts clusters of `ringlet serve` processes, and kills, pauses and restarts their members. Every
 // process is stopped when its test finishes.
+
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
@@ -12,6 +13,7 @@ import {
   type RunOptions,
   startNode,
 } from "./harness.ts";
+import { AT_ONE_FLAGS } from "./levels.ts";
 import { unsettled } from "./settled.ts";
 import { until } from "./until.ts";
 
@@ -25,9 +27,6 @@ const HOST = "127.0.0.1";
 const ELECTION_MS = process.env.RINGLET_TEST_ELECTION_MS;
 /** The same timeout as options of createNode(), for members that run in this process. */
 export const ELECTION = ELECTION_MS === undefined ? {} : { groupElectionMs: Number(ELECTION_MS) };
-
-/** The levels of a ring whose test sets none. Such a ring serves without a quorum. */
-const AT_ONE = ["--read-consistency", "dc_one", "--write-consistency", "dc_one"];
 
 /** The position of a member in its cluster. */
 export interface Place {
@@ -109,7 +108,7 @@ export async function planMembers(options: ClusterOptions) {
       ...["--tokens", place.tokens, "--dyn-listen", `${HOST}:${peers}`],
       ...["--dyn-seeds", seedsFor(i)],
       ...(advertised[i] === peers ? [] : ["--dyn-advertise", `${HOST}:${advertised[i]}`]),
-      ...AT_ONE,
+      ...AT_ONE_FLAGS,
       ...(options.flags ?? []),
       ...(options.flagsOf?.(i) ?? []),
     ];
