@@ -125,6 +125,6 @@ it("ends the pushes of a strict member that has lost the majority", async () => 
   const device = new Device("key:");
   await until(async () => (await device.connect(nodes[0]!.address)) === undefined);
   await Promise.all(nodes.slice(1).map((node) => node.close()));
-  await expect(device.commit()).rejects.toThrow(/^CLUSTERDOWN .*no majority/);
+  await expect(device.commit()).rejects.toThrow(/^LOADING CLUSTERDOWN .*no majority/);
   expect(device.kinds.at(-1)).toBe("resync");
 });
