@@ -77,7 +77,7 @@ function placeAt({ host, session }: SessionCall, wanted: Address): string {
   );
   if (found === undefined) {
     throw new CommandError(
-      "ERR FAILOVER target HOST and PORT is not a replica. Use an address that INFO replication lists",
+      "ERR FAILOVER target HOST and PORT is not a replica. Use the client address of a follower in ringlet status",
     );
   }
   if (!found.isUp) throw new CommandError("ERR FAILOVER target replica is not online.");
