@@ -15,8 +15,9 @@ import type {
 import { count } from "./member-cells.ts";
 
 /** Describes a membership change in progress. `now` is in ms since the epoch. */
-export function changeNote(change: ChangeUnderWay, now: number): string {
-  const { what, step, since, copiedRecords, leftMs, waitsFor } = change;
+export function changeNote(change: ChangeUnderWay, now: number, isRing = true): string {
+  const what = isRing ? change.what : change.what.replace(/ rack \S+ of [^\s,]+/g, " the cluster");
+  const { step, since, copiedRecords, leftMs, waitsFor } = change;
   const copied =
     copiedRecords === 0 ? "" : `, ${count(copiedRecords, "record")} copied to this node`;
   const left = leftMs === undefined ? "" : ` About ${age(leftMs)} remaining.`;

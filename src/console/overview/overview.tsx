@@ -19,7 +19,7 @@ export function OverviewView({ overview, isStale }: { overview: Overview; isStal
   const isRing = ring !== undefined && hasRingDatabases(ring);
   return (
     <div class={isStale ? "stack stale" : "stack"}>
-      {ring?.change && <MembershipChange change={ring.change} now={now} />}
+      {ring?.change && <MembershipChange change={ring.change} now={now} isRing={isRing} />}
       {isRing && ring.datacenters && <Datacenters ring={ring} />}
       {ring === undefined ? (
         <Standalone overview={overview} />

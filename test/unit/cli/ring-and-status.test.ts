@@ -324,6 +324,17 @@ Add --verbose for the full report.
     expect(statusText(ring, NOW).replace(/ +/g, " ")).toContain(`\n10.0.0.3:8102 ${inReport}\n`);
   });
 
+  it("names no rack in an outage or a membership change of a strict cluster", () => {
+    const waits = "start or reconnect p2 (10.0.0.3:8102)";
+    const what = "10.0.0.9:8101 joins rack r4 of dc1, 10.0.0.3:8101 leaves rack r3 of dc1";
+    const change = { id: "1", what, step: "copying", since: NOW, copiedRecords: 0 } as const;
+    const ring = { ...strict({ state: "down" }, { leader: null, waits }), change };
+    for (const text of [summary(ring), statusText(ring, NOW)]) {
+      expect(text).toContain("10.0.0.9:8101 joins the cluster");
+      expect(text).not.toMatch(/\b(ring|racks?|share|ranges?)\b/i);
+    }
+  });
+
   it("shows the shares of a ring, and the lag to other datacenters", () => {
     const members = [member(0), member(1, { datacenter: "west", share: 0.5 })];
     const datacenters = [{ datacenter: "west", state: "live", lagSeconds: 0.12 }] as const;
