@@ -85,7 +85,7 @@ function problemsText(group: DescribedGroup, paint: Paint): string {
   if (isOut) {
     const what = "Strict databases are unavailable on this member.";
     const text = wrap(
-      `${what} ${waits === "" ? `There is no known leader. ${there}` : `${capital(waits)}.`}`,
+      `${what} ${waits === "" ? `There is no known leader. ${there}` : `${capital(withoutPlaces(waits, group))}.`}`,
     );
     return `\n${text.replace(what, paint("red", what))}\n`;
   }
@@ -93,6 +93,12 @@ function problemsText(group: DescribedGroup, paint: Paint): string {
     ? ""
     : `\n${wrap(`${there} If one more voter fails, strict databases become unavailable.`)}\n`;
 }
+
+/** Shortens names such as "dc1/rack2/0 (10.0.0.2:8102)" to the address, as in the tables. */
+const withoutPlaces = (text: string, { members }: DescribedGroup): string =>
+  text.replace(/(\S+) \((\S+:\d+)\)/g, (whole, name: string, address: string) =>
+    members.some(({ place }) => place === name) ? address : whole,
+  );
 
 function summaryOf(group: DescribedGroup, now: number): string {
   const { databases, logEntries, logBytes, snapshotAt, staleMs } = group;

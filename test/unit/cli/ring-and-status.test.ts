@@ -330,6 +330,7 @@ Add --verbose for the full report.
     const change = { id: "1", what, step: "copying", since: NOW, copiedRecords: 0 } as const;
     const ring = { ...strict({ state: "down" }, { leader: null, waits }), change };
     for (const text of [summary(ring), statusText(ring, NOW)]) {
+      expect(text.replace(/\s+/g, " ")).toContain("Start or reconnect 10.0.0.3:8102.");
       expect(text).toContain("10.0.0.9:8101 joins the cluster");
       expect(text).not.toMatch(/\b(ring|racks?|share|ranges?)\b/i);
     }
