@@ -134,7 +134,7 @@ describe("ringlet dev", () => {
   let killShared = () => {};
   /** Returns the cluster of the tests that type commands. The last of these tests ends it. */
   const sharedDev = () =>
-    (shared ??= startDev(["--port", String(FIRST_PORT + 100)], "pipe", (kill) => {
+    (shared ??= startDev(["--strict", "no", "--port", String(FIRST_PORT + 100)], "pipe", (kill) => {
       killShared = kill;
     }));
   afterAll(() => killShared());
@@ -178,11 +178,10 @@ describe("ringlet dev", () => {
     await dev.says(/\[2\] restarted as process \d+/);
     await ready(second.stats);
     const one = ["RINGLET", "CONSISTENCY", "DC_ONE", "DC_ONE"];
-    expect(await ask(second.clients, one, ["GET", "before"], ["GET", "during"])).toEqual([
-      "+OK\r\n",
-      "$1\r\n1\r\n",
-      "$1\r\n2\r\n",
-    ]);
+    // A ring member that restarts with its data is ready before it has caught up.
+    await expect
+      .poll(() => ask(second.clients, one, ["GET", "before"], ["GET", "during"]))
+      .toEqual(["+OK\r\n", "$1\r\n1\r\n", "$1\r\n2\r\n"]);
     dev.type("ring");
     await dev.says(/rack3 +127\.0\.0\.1:\d+ +2863311530 +100\.0 % +up/);
     dev.type("start 2");
