@@ -9,21 +9,21 @@ import { type Change, isOfChecker, Mutants } from "../unit/mutant.ts";
 /** Rules that are broken on purpose, each with a seed that shows it, and the expected finding. */
 const BROKEN: Record<string, Change & { readonly seed: number; readonly finding: RegExp }> = {
   "a majority is enough to restart empty": {
-    seed: 0,
+    seed: 3,
     file: "raft/configuration.ts",
     from: 'if (all.some((id) => votes.get(id) === false)) return "lost";\n  return all.every(',
     to: "const ayes = all.filter((id) => votes.get(id) === true).length;\n  return ayes >= majority(all.length) || all.every(",
     finding: /started empty at .* had a log/,
   },
   "members restart empty although one is unreachable": {
-    seed: 12,
+    seed: 3,
     file: "group/membership/lost-log.ts",
     from: "return !isChanging && members.every((name) => names.includes(name));",
     to: "return true;",
     finding: /started empty at .* had a log/,
   },
   "the voters found a new group without a learner": {
-    seed: 0,
+    seed: 47,
     file: "strict/member.ts",
     from: "needsAll: store === undefined,",
     to: "",
@@ -33,6 +33,13 @@ const BROKEN: Record<string, Change & { readonly seed: number; readonly finding:
     seed: 2,
     file: "strict/log/log-writer.ts",
     from: "machine.createTable(runtime.randomBytes(SECRET_BYTES), logVersion, slots);",
+    to: "",
+    finding: /does not serve/,
+  },
+  "a new leader still fetches the snapshot of the old one": {
+    seed: 55,
+    file: "strict/member.ts",
+    from: "if (leader === raft.id) this.#stream.cancelOffer();",
     to: "",
     finding: /does not serve/,
   },

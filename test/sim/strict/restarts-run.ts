@@ -273,6 +273,8 @@ class RestartsRun {
     const mayNeedOperator = this.#killed > 1;
     await world.advance(500);
     await world.until(() => isWell() || (mayNeedOperator && advised() !== undefined), HEALING_MS);
+    // A slow operator gives the members time to restart empty by mistake.
+    if (!isWell() && this.#random.chance(0.3)) await world.advance(ABSENCE_MS);
     const holder = mayNeedOperator ? advised() : undefined;
     if (holder !== undefined) await this.#recover(holder);
     if (!(await world.until(isWell, holder === undefined ? 0 : HEALING_MS))) {

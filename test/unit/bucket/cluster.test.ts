@@ -242,6 +242,8 @@ describe("a cluster that has lost its disks", () => {
     const [last, ...first] = cluster.nodes;
     for (const nodes of [first, [last!]]) {
       for (const node of nodes) node.empty();
+      // A leader that has not stepped down yet would pass its log on.
+      await cluster.ring.settle(1000);
       await cluster.restart(...nodes);
       await cluster.ring.settle(1500);
     }

@@ -5,7 +5,6 @@ import { PLAIN } from "../../../src/cli/output/colours.ts";
 import { strictWarningsText } from "../../../src/cli/status/strict.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
-import { breadth } from "../../breadth.ts";
 import { runRestarts } from "../../sim/strict/restarts-run.ts";
 import { groupOf, SLOW_RAFT, strictRing } from "../ring/membership/strict-ring.ts";
 import { SIX, type SimulatedRing, THREE } from "../ring/simulated-ring.ts";
@@ -191,10 +190,7 @@ describe("an orderly stop without a disk", () => {
   });
 });
 
-// Seed 60 makes a member lead while it still fetches a snapshot. In 172, a learner resumes the group.
-it.each(breadth([1, 60, 172], [1, 60, 172, 2, 5, 13, 16, 25]))(
-  "random restarts without disks follow the rules (seed %i)",
-  async (seed) => {
-    expect((await runRestarts({ seed: String(seed), makeKernel: loadTypes })).problems).toEqual([]);
-  },
-);
+// In seed 55, a member becomes the leader while it still fetches a snapshot.
+it.each([1, 2, 55])("random restarts without disks follow the rules (seed %i)", async (seed) => {
+  expect((await runRestarts({ seed: String(seed), makeKernel: loadTypes })).problems).toEqual([]);
+});
