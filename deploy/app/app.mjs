@@ -13,7 +13,6 @@ const node = await joinCluster({
   secret: env.CLUSTER_SECRET,
   // Set BOOTSTRAP only for the first deployment, to the number of instances.
   bootstrap: env.BOOTSTRAP ? { expect: Number(env.BOOTSTRAP) } : false,
-  strict: "all",
   data: env.DATA || false, // without a directory, the data is lost when all instances stop
   listen: "127.0.0.1:0", // a local port for node-redis
   dynListen: env.PEER_LISTEN, // default: 0.0.0.0:8101
