@@ -51,7 +51,7 @@ async function startNode(): Promise<(keys: number) => Promise<void>> {
           ...common,
           listen: `${HOST}:0`,
           peers,
-          ...(mode === "strict" && { strict: "all" }),
+          strict: mode === "strict",
         });
   await node.ready();
   return async (keys) => {

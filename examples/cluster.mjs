@@ -15,8 +15,6 @@ try {
         data: false,
         listen: { host, port: 0 }, // for Redis clients; node.address has the chosen port
         cluster: { rack, tokens: "0", listen: { host, port: port + i }, seeds },
-        readConsistency: "dc_quorum",
-        writeConsistency: "dc_quorum",
       }),
     );
   }

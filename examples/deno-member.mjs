@@ -10,8 +10,6 @@ const node = await createNode({
   data: false,
   listen: { host, port: 0 }, // for Redis clients; node.address has the chosen port
   cluster: { rack, tokens: "0", listen: { host, port: Number(port) }, seeds: seeds.split(",") },
-  readConsistency: "dc_quorum",
-  writeConsistency: "dc_quorum",
 });
 await node.ready();
 

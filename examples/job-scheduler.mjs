@@ -96,9 +96,9 @@ const schedulers = [];
 try {
   for (const [i, rack] of racks.entries()) {
     const cluster = { rack, tokens: "0", listen: { host, port: port + i }, seeds };
-    schedulers.push(
-      new Scheduler(await createNode({ data: false, listen: { host, port: 0 }, cluster }), rack),
-    );
+    // This log level hides the warning that the jobs, which are only in memory, are lost at the end.
+    const options = { data: false, logLevel: "error", listen: { host, port: 0 }, cluster };
+    schedulers.push(new Scheduler(await createNode(options), rack));
   }
   // Jobs go only to members that are up, so wait until all three can take their share.
   const seesAll = ({ node }) => node.members().every(({ state }) => state === "up");

@@ -82,7 +82,7 @@ ringlet: # the pool name, which can be any word
   # rewrite_min: 64mb
   # disk_reserve: 16mb
   # databases: 16 # up to 256, on a standalone node or with strict: all
-  # strict: "" # the databases to replicate with Raft: all, or a list such as 0,1
+  # strict: "" # the databases to replicate with Raft: all, no, or a list such as 0,1. Omit it, and a new cluster from peers is strict
   # strict_shards: no # yes: divide the strict databases into shards, when the cluster is created
   # strict_clock: slew # step: follow a clock step on which a majority agrees
   # accept_data_loss: no # set to yes for one start to skip damaged or missing data

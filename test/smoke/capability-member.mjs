@@ -7,5 +7,8 @@ await createNode({
   listen: "127.0.0.1:0",
   peerTransport,
   cluster: { rack: "rack2", tokens: "0", listen: { port: Number(port) }, seeds },
+  // With two racks, there is no default level.
+  readConsistency: "dc_one",
+  writeConsistency: "dc_one",
   capabilities: [{ name: "colour", supportedValues: ["red", "green", "blue"] }],
 });

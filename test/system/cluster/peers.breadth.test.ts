@@ -5,6 +5,7 @@ import { startNode } from "../helpers/harness.ts";
 import { until } from "../helpers/until.ts";
 import { expectKeys, peersCluster, rackSizes, settled, stop, writeKeys } from "./peers-cluster.ts";
 
+const AT_ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" } as const;
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i);
 
 describe.each([false, true])("with strict: %s", (strict) => {
@@ -98,7 +99,7 @@ it("moves a cluster from seeds to --peers, and keeps its layout", async () => {
   const cluster = await peersCluster(2, true);
   const dynSeeds = cluster.addresses.map((address, n) => `${address}:r${n}:localdc:7`);
   const withSeeds = (n: number) =>
-    cluster.start(n, [], { peers: undefined, dynSeeds, rack: `r${n}`, tokens: "7" });
+    cluster.start(n, [], { peers: undefined, dynSeeds, ...AT_ONE, rack: `r${n}`, tokens: "7" });
   const nodes = [await withSeeds(0), await withSeeds(1)];
   await settled(nodes);
   await writeKeys(nodes[1]!);
@@ -125,6 +126,7 @@ it("names a peer that does not resolve, and keeps waiting", async () => {
     listen: false,
     peers: `${addresses[0]},missing.invalid`,
     bind: "127.0.0.1",
+    strict: false,
   });
   try {
     await until(() => /missing\.invalid:8101 \((?!no answer)/.test(node.served.ring!.refusal!));
@@ -139,7 +141,16 @@ it("lets a process that had to restart for its join leave the cluster and exit",
   await stop(await cluster.startAll([0]));
   const [founder, own] = cluster.addresses as [string, string];
   const added = await startNode({
-    flags: ["--peers", `${founder},${own}`, "--dyn-listen", own, "--replicas", "1"],
+    flags: [
+      "--peers",
+      `${founder},${own}`,
+      "--dyn-listen",
+      own,
+      "--replicas",
+      "1",
+      "--strict",
+      "no",
+    ],
   });
   const node = await cluster.start(0, [0, 1]);
   const { keeper } = node.served.node.ring!;

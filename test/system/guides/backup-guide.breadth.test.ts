@@ -19,7 +19,7 @@ const START_COMMANDS = {
   "Standalone node":
     "npx ringlet serve --listen 127.0.0.1:7001 --stats-listen 127.0.0.1:7201 --data data &\n",
   "Strict databases": cluster("--strict all"),
-  Ring: cluster("--read-consistency dc_quorum --write-consistency dc_quorum"),
+  Ring: cluster(""),
 };
 
 /** Starts the nodes of a mode and waits until they are ready. Returns a function that stops them. */
