@@ -388,7 +388,7 @@ export const CLIENT_SETTINGS = {
     flag: "drain-timeout-ms",
     atRunTime: true,
     description:
-      "How long the node waits for pending replies to be sent during shutdown before it closes the connections.",
+      "How long the node waits for pending replies to be sent during shutdown before it closes the connections. A cluster member without a data directory also waits this long for the other members to copy its data.",
   },
   statsToken: {
     type: "text",
