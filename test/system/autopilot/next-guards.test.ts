@@ -35,16 +35,28 @@ it.for<[string, Record<string, string>, object]>([
   expect(existsSync(data)).toBe(false);
 });
 
-it("a reload gets the same instance, which warns once without NEXT_MANUAL_SIG_HANDLE", async () => {
+const MANUAL = { ...SERVER, NEXT_MANUAL_SIG_HANDLE: "true" };
+
+it("a reload gets the same instance", async () => {
   const code = `const [node, again] = await Promise.all([1, 2].map(() => joinCluster({ ...options })));
     console.log(node === again, await joinCluster({ ...options, replicas: 5 }).catch(String));
     await node.close();`;
-  const { stdout, stderr } = await run(code, (await pairOptions())[1], SERVER);
+  const { stdout } = await run(code, (await pairOptions())[1], MANUAL);
   expect(stdout).toMatch(/^true .*replicas.*restart Next.js/);
-  expect(stderr.match(/Set NEXT_MANUAL_SIG_HANDLE=true/g)).toHaveLength(1);
 });
 
-const MANUAL = { ...SERVER, NEXT_MANUAL_SIG_HANDLE: "true" };
+it("without NEXT_MANUAL_SIG_HANDLE, only a production server with a handover is refused", async () => {
+  const code = `const start = (one) =>
+      joinCluster(one).then((node) => node.close()).then(() => "started", ({ code }) => code);
+    for (const one of options) console.log(await start(one));
+    process.env.NODE_ENV = "development";
+    console.log(await start({ ...options[0], dynListen: "127.0.0.1:0" }));`;
+  const [, cluster] = await pairOptions();
+  const home = { bucket: pathToFileURL(newFolder()).href, secret: cluster.secret };
+  const { stdout } = await run(code, [cluster, home, { data: newFolder() }], SERVER);
+  expect(stdout).toBe("NEXT_SIGNALS\nNEXT_SIGNALS\nstarted\nstarted\n");
+});
+
 /** Gets SIGTERM during a request, which then writes to `node`. */
 const STOPPED_REQUEST = `import { createServer } from "node:http";
     import { setTimeout as sleep } from "node:timers/promises";

@@ -18,7 +18,7 @@ const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = a
 export const APP = join(import.meta.dirname, "stopping-app.mjs");
 
 export interface AppSpec {
-  readonly shutdown?: "finishes" | "throws" | "hangs" | "exits" | "unhandled";
+  readonly shutdown?: "finishes" | "throws" | "hangs" | "exits" | "unhandled" | "own handler";
   readonly limits?: HandleSignalsOptions;
   /** Runs the instance in a worker of node:cluster. */
   readonly isPrimary?: boolean;

@@ -46,7 +46,7 @@ describe("handleSignals()", () => {
     [0, "on disk", "The data is in its data directory"],
   ] as const)("exits with %i from the last instance with data %s", async ([code, where, text]) => {
     const [options] = await pairOptions();
-    const data = where === "on disk" ? newFolder() : undefined;
+    const data = where === "on disk" ? newFolder() : false;
     const app = await startApp({ ...options, data }, {});
     const stderr = expect.stringContaining(text);
     expect(await keepSignalling(app)).toMatchObject({ code, stderr });

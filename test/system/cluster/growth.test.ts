@@ -126,7 +126,7 @@ it("requireHashTags refuses commands of the in-process API and of clients, excep
 });
 
 it("a standalone node refuses requireHashTags, because it would not check the keys", async () => {
-  const advice = /standalone nodes .* `ringlet dev`/;
+  const advice = /standalone nodes .* `ringlet dev --strict no`/;
   await expect(createNode({ listen: false, requireHashTags: true })).rejects.toThrow(advice);
   const node = await createNode({ listen: false });
   onTestFinished(() => node.close());

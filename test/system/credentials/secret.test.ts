@@ -53,7 +53,7 @@ it("forms a cluster from a peer list whose members share only the previous secre
   const peers = await addresses(2);
   const start = async (secrets: object, index: number) => {
     const cluster = { ...secrets, peers, listen: peers[index]! };
-    const node = await createNode({ data: false, listen: false, cluster });
+    const node = await createNode({ data: false, listen: false, strict: false, cluster });
     onTestFinished(() => node.close());
     await node.ready();
     return node;

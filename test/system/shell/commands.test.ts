@@ -247,6 +247,7 @@ describe("connections", () => {
     const flagsOf = (at: number) => [
       ...["--listen", `127.0.0.1:${ports[at]}`, "--dyn-listen", addresses[at]!, "--replicas", "1"],
       ...["--peers", addresses.join(), "--hash", "slot", "--cluster-redirects", "yes"],
+      ...["--strict", "no"],
     ];
     await Promise.all([0, 1].map((at) => serveInProcess({ flags: flagsOf(at) })));
     const script = "SET a 1\nSET b 2\nGET a\nGET b\nDBSIZE\n";

@@ -2,12 +2,14 @@
  * Starts in-process targets whose replies must be the same: a standalone node, and strict clusters
  * of one and three members.
  */
+
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { SharedTarget, SocketTarget, type Target } from "../differential/targets.ts";
 import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 
 export interface StrictTarget {
@@ -50,6 +52,7 @@ export async function startNodes(members: number, options: StrictOptions): Promi
     createNode(
       orInMemory({
         ...ELECTION,
+        ...AT_ONE,
         ...options,
         listen: LISTEN,
         clusterName: "strict",

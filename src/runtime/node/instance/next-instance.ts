@@ -19,7 +19,8 @@ export function joinInNext(options: JoinClusterOptions): Promise<ClusterInstance
 }
 
 async function start(options: JoinClusterOptions): Promise<ClusterInstance> {
-  const isLocal = process.env.NODE_ENV === "development" && options.discover === undefined;
+  const isDevelopment = process.env.NODE_ENV === "development";
+  const isLocal = isDevelopment && options.discover === undefined;
   // In development, the variables that name the cluster or the bucket are usually not set.
   const lacksBucket = "bucket" in options && !(options.bucket || options.data || options.dir);
   if (isNextHelper() || (isLocal && (options.bootstrap !== undefined || lacksBucket))) {
@@ -28,7 +29,8 @@ async function start(options: JoinClusterOptions): Promise<ClusterInstance> {
     // It has nothing to hand over, so Next.js stays in charge of the signals.
     return Object.assign(standIn, { handleSignals() {} });
   }
-  prepareNextStop(isLocal ? undefined : EXITS_AT_ONCE);
+  // startInstance() refuses a production server instead.
+  prepareNextStop(isDevelopment && !isLocal ? EXITS_AT_ONCE : undefined);
   return startInstance(options);
 }
 
