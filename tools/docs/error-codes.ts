@@ -199,6 +199,10 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
       "The instance is not ready for a moment.",
     ],
     [
+      "NEXT_SIGNALS",
+      "A production server of Next.js would exit before the handover. Set [`NEXT_MANUAL_SIG_HANDLE=true`](../cluster/frameworks.md#nextjs) in its environment.",
+    ],
+    [
       "NO_CLUSTER TOO_FEW_INSTANCES CLAIM_REFUSED CLAIM_FAILED FOUNDER_LOST CLUSTER_CONFLICT",
       "The instance finds no cluster, or two. Check [`bootstrap`](../cluster/autopilot.md#creating-exactly-one-cluster).",
     ],
@@ -262,6 +266,10 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     [
       "REDIS_FILES_UNREADABLE REDIS_FILES_MISMATCH REDIS_FILES_IN_CLUSTER REDIS_IMPORT_UNFINISHED",
       "The [first start](../interop/from-redis.md#the-first-start) cannot import Redis's files.",
+    ],
+    [
+      "REDIS_FILES_CHANGED",
+      "Another program has changed or replaced Redis's files since the node got its own data. Move either the files or the data directory away.",
     ],
     [
       "MIGRATION_BAD_SOURCE MIGRATION_BAD_STREAM MIGRATION_BAD_TARGET MIGRATION_COMMAND_REFUSED MIGRATION_EVICTED MIGRATION_INTERRUPTED MIGRATION_MARKER_LOST MIGRATION_SOURCE_LOST MIGRATION_SOURCE_REFUSED MIGRATION_TARGET_LOST MIGRATION_TARGET_NOT_EMPTY MIGRATION_TOO_SLOW",
@@ -579,7 +587,10 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
       "RINGLET_JOIN RINGLET_GROWTH RINGLET_ONE_COPY RINGLET_LEAVE",
       "Joining or leaving a cluster has an unexpected effect.",
     ],
-    ["RINGLET_DATA", "The path in `data` is empty, so nothing is stored. Set the path."],
+    [
+      "RINGLET_DATA",
+      "The path in `data` is empty under `next dev` or `next build`, so nothing is stored. A production server refuses to start.",
+    ],
     ["RINGLET_BUCKET RINGLET_CERTIFICATE", "The bucket or a certificate needs attention."],
     [
       "RINGLET_NEXT_SIGNALS",
