@@ -15,7 +15,7 @@ import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 import type { ArgumentReader } from "../store/arguments.ts";
 import { CommandError } from "../store/command.ts";
-import { type ClientState, DEFAULT_USER } from "./client-state.ts";
+import { type ClientState, DEFAULT_USER, type User } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
 import { looksLikeTicket, type Ticket, type Tickets } from "./tickets/tickets.ts";
 import { AclLog, type DeniedAccess } from "./users/acl-log.ts";
@@ -139,6 +139,27 @@ export class Access {
     const handle = this.#parts.clients.get(session.facts.id);
     if (handle !== undefined) this.#holders.add(handle);
     return welcome;
+  }
+
+  /**
+   * Checks a password, "user:password" or a ticket without a connection. Resolves to undefined if it
+   * is wrong, or proves nothing because its user needs no password.
+   */
+  async verify(secret: Uint8Array): Promise<Pick<User, "permissions"> | undefined> {
+    const text = latin1(secret);
+    if (this.#parts.tickets !== undefined && looksLikeTicket(text)) {
+      try {
+        return { permissions: (await this.#parts.tickets.read(text, this.#now)).grant };
+      } catch (error) {
+        if (!(error instanceof RingletError)) throw error;
+        return undefined;
+      }
+    }
+    const name = this.#identify(DEFAULT_USER, secret);
+    if (name === undefined) return undefined;
+    const user = this.users?.get(name);
+    const isUnproven = name === DEFAULT_USER ? this.#hasNoPassword : user!.needsNoPassword;
+    return isUnproven ? undefined : { permissions: user?.permissions };
   }
 
   /**

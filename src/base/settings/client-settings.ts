@@ -334,7 +334,8 @@ export const CLIENT_SETTINGS = {
     flag: "protected-mode",
     redisNames: ["protected-mode"],
     atRunTime: true,
-    description: "Reject clients from other machines unless a password or --ticket-keys is set.",
+    description:
+      "Reject clients from other machines unless a password or --ticket-keys is set. With no, a member without --peers also needs no cluster secret.",
   },
   tlsCertFile: {
     type: "text",
@@ -397,7 +398,7 @@ export const CLIENT_SETTINGS = {
     flag: "stats-token",
     atRunTime: true,
     description:
-      "Token (Authorization: Bearer …) that administrative HTTP requests from other machines must send. If empty, only requests from this machine can change the node.",
+      "Token (Authorization: Bearer …) for the HTTP requests that change the node or read /map. The password is accepted too. Without either, only requests from this machine can change the node.",
   },
   consoleData: {
     type: "boolean",
