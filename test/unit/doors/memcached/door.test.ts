@@ -355,7 +355,7 @@ describe("limits", () => {
 
   it("close a connection whose line never ends", () => {
     const client = new MemcachedNode().memcached();
-    client.sendBytes(`get ${"k".repeat(70_000)}`);
+    client.sendBytes(`set ${"k".repeat(70_000)}`);
     expect([client.take(), client.closed]).toEqual(["CLIENT_ERROR line too long\r\n", true]);
   });
 });
