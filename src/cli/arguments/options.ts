@@ -45,6 +45,7 @@ import {
   readNumber,
   UsageError,
 } from "./given.ts";
+import { refuseMisspelledProtection } from "./misspelled-protection.ts";
 
 /** A command with its options. */
 export type Invocation =
@@ -129,6 +130,7 @@ export function readInvocation(
   switch (command) {
     case "serve": {
       const options = readServe(given, readFile);
+      refuseMisspelledProtection(environment, options.settings);
       if (!flags.has("test-conf")) return { command, options };
       const { confFile } = options;
       if (confFile !== undefined) return { command: "test-conf", confFile, options };

@@ -8,6 +8,7 @@ import { readTextFile, whyNot } from "../../runtime/node/files/named-file.ts";
 import { readCommandLine } from "../arguments/command-line.ts";
 import { GivenFlags, UsageError } from "../arguments/given.ts";
 import { commandHelp } from "../arguments/help.ts";
+import { refuseMisspelledProtection } from "../arguments/misspelled-protection.ts";
 import { CannotServeError } from "../refusals.ts";
 import { exitAfterOutput } from "../serve/output.ts";
 import { DIRECTIVES } from "../serve/redis-flags.ts";
@@ -77,6 +78,7 @@ function readOptions(args: readonly string[], notes: string[]): ServeOptions | s
       "redis-server only runs a standalone node. For a cluster, --members or --test-conf, run ringlet serve in the default image",
     );
   }
+  refuseMisspelledProtection(process.env, options.settings);
   const foreign = FOREIGN_VARIABLES.find((name) => process.env[name]);
   if (foreign !== undefined && !options.settings.password) {
     notes.push(
