@@ -1,6 +1,7 @@
-/** Refuses an embedded node that would hold its data only in memory without the user's choice. */
+/** Refuses an embedded node that would lose its data without the user's choice. */
 import { SettingError } from "../../base/settings/setting-error.ts";
-import { isNextDevOrBuild } from "./next-process.ts";
+import { refuseFolderInBuildOutput } from "./next-output.ts";
+import { isNext, isNextDevOrBuild } from "./next-process.ts";
 import { type NodeOptions, usesBucket } from "./node-options.ts";
 
 /**
@@ -9,6 +10,7 @@ import { type NodeOptions, usesBucket } from "./node-options.ts";
  */
 export function requireStorageChoice(given: object, options: NodeOptions): void {
   const { settings, backend, cluster, declinesFolder } = options;
+  if (settings.dataFolder && isNext()) refuseFolderInBuildOutput(settings.dataFolder);
   if (settings.dataFolder || usesBucket(settings) || backend !== undefined) return;
   const hasEmptyBucket = "bucket" in given || settings.bucket !== undefined;
   if (declinesFolder && !hasEmptyBucket) return;
@@ -16,6 +18,9 @@ export function requireStorageChoice(given: object, options: NodeOptions): void 
     PATH_OPTIONS.find((name) => name in given) ?? (settings.dataFolder === "" ? "data" : undefined);
   if (!hasEmptyBucket && emptyPath === undefined) {
     if (cluster !== undefined) throw new SettingError("data", NO_CHOICE);
+    // A stock redis.conf has appendfsync too, so only the options count.
+    const syncing = SYNC_OPTIONS.find((name) => (given as Record<string, unknown>)[name]);
+    if (syncing !== undefined && settings.fsync !== "no") throw new SettingError(syncing, NO_DISK);
     return;
   }
   // The variables that name the storage are usually set only for the production server.
@@ -26,9 +31,12 @@ export function requireStorageChoice(given: object, options: NodeOptions): void 
 }
 
 const PATH_OPTIONS = ["data", "dataFolder", "dir"];
+const SYNC_OPTIONS = ["fsync", "appendfsync"];
 
 const NO_CHOICE =
   "a cluster member needs to know where to store its data: set data to the path of a directory, or set data: false to hold the data only in memory, where it is lost when all members stop";
+const NO_DISK =
+  "the node has no data directory to sync, so the data would be lost when the process exits: set data to the path of a directory, or set data: false to hold the data only in memory";
 const EMPTY_PATH =
   "the path is empty or undefined, so the data would be lost when the process exits: set the path of a directory, or set data: false to hold the data only in memory";
 const EMPTY_BUCKET =

@@ -172,6 +172,14 @@ describe("a setting without effect", () => {
     expect((await open(options)).warnings).toEqual([expect.stringMatching(message)]);
   });
 
+  it.each(["fsync", "appendfsync"])("%s stops a node that has not chosen memory", async (name) => {
+    await expect(createNode({ listen: false, [name]: "always" })).rejects.toThrow(
+      `${name}: the node has no data directory to sync`,
+    );
+    await (await createNode({ listen: false, [name]: "no" })).close();
+    await open({ [name]: "always", data: false });
+  });
+
   it("causes a process warning without a logger", async () => {
     const emit = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     onTestFinished(() => emit.mockRestore());
