@@ -112,10 +112,13 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
   directives.summarize();
 
   const { values } = directives;
+  if (values.enableDebugCommand === false) {
+    Object.assign(values, disabledByAny(values, { disabledCommands: "debug" }));
+  }
   const { dbfilename, appendonly, appenddirname, appendfilename, save } = values;
   const usesFiles =
     hasRedisDefaults(sources) || Boolean(values.dir || dbfilename || appendonly || save);
-  const persists = isPersistent(values, isRedisServer);
+  const persists = isPersistent(values, isRedisServer) || savesOnSignal(reader.directives);
   const names = Object.entries({ dbfilename, appendonly, appenddirname, appendfilename, save });
   return {
     listeners,
@@ -140,6 +143,14 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
  */
 function isPersistent({ save, appendonly, dir }: DirectiveValues, isRedisServer: boolean): boolean {
   return save !== false || (appendonly ?? (dir !== undefined && !isRedisServer));
+}
+
+/** Returns true if Redis would save at SIGTERM or SIGINT, even without `save` rules. */
+function savesOnSignal(directives: readonly Directive[]): boolean {
+  return ["shutdown-on-sigterm", "shutdown-on-sigint"].some((signal) => {
+    const last = directives.findLast(({ name }) => name === signal);
+    return /\bsave\b/i.test(last?.values.join(" ") ?? "");
+  });
 }
 
 function hasRedisDefaults({ file, isRedisServer = false }: Sources): boolean {

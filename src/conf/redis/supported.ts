@@ -42,6 +42,7 @@ export interface OtherValues {
   readonly appendfilename: string;
   /** The pairs of seconds and changes. False after `save ""`. */
   readonly save: string | false;
+  readonly enableDebugCommand: boolean;
 }
 
 export type DirectiveValues = Partial<OtherValues & SettingValues>;
@@ -177,6 +178,14 @@ const renameCommand: DirectiveRule = (values) => {
   );
 };
 
+const enableDebugCommand: DirectiveRule = (values, remarks) => {
+  const choice = word(values, { yes: "yes", no: "no", local: "local" });
+  if (choice === "local") {
+    remarks.warn("local disables DEBUG for local clients too: set yes if they need it");
+  }
+  return { enableDebugCommand: choice === "yes" };
+};
+
 const loadModule: DirectiveRule = (values, remarks) => {
   const isOneValue = values.length === 1 && /\.so\s/.test(values[0]!);
   const [path, ...options] = isOneValue ? splitAll(values) : values;
@@ -252,6 +261,7 @@ export const SUPPORTED: Readonly<Record<string, DirectiveRule>> = {
   },
   "rename-command": renameCommand,
   "disable-commands": (values) => ({ disabledCommands: values.join(",") }),
+  "enable-debug-command": enableDebugCommand,
   loadmodule: loadModule,
   "maxmemory-policy": evictionPolicy,
   "notify-keyspace-events": keyspaceEvents,

@@ -111,11 +111,6 @@ export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
     harmless: NO,
     advice: "Ringlet does not notify a service manager. With systemd, use Type=exec",
   },
-  "enable-debug-command": {
-    severity: "warning",
-    harmless: /^yes$/i,
-    advice: "DEBUG is always available, and has no subcommands that crash or stop the node",
-  },
   "bf-error-rate": filterDefault(/^0?\.010*$/),
   "bf-initial-size": filterDefault(/^100$/),
   "bf-expansion-factor": filterDefault(/^2$/),

@@ -228,6 +228,26 @@ describe("a redis.conf", () => {
     ]);
   });
 
+  it.each([
+    ["", undefined],
+    ["enable-debug-command no", "debug"],
+    ["enable-debug-command LOCAL", "debug"],
+    ["enable-debug-command no\nenable-debug-command yes", undefined],
+    ['rename-command KEYS ""\nenable-debug-command no', "KEYS,debug"],
+  ])("with %j, the disabled commands are %s", (text, disabled) => {
+    expect(read(`port 7000\n${text}`).settings.disabledCommands).toBe(disabled);
+  });
+
+  it.each([
+    ["shutdown-on-sigterm save", true],
+    ['shutdown-on-sigint "SAVE now"', true],
+    ["shutdown-on-sigterm nosave", false],
+    ["shutdown-on-sigterm save\nshutdown-on-sigterm default", false],
+  ])("with %j and no other persistence, the data is stored: %s", (text, isStored) => {
+    const { dataFolder } = read(`save ""\nappendonly no\n${text}`).settings;
+    expect(dataFolder).toBe(isStored ? resolve("ringlet") : undefined);
+  });
+
   it("accepts the values with which those directives are off", () => {
     const text = 'replicaof a 1\nreplicaof NO ONE\nslaveof ""\naclfile ""\nmin-replicas-to-write 0';
     expect(warnings(`${text}\ncluster-enabled no\ntls-protocols "TLSv1.2 TLSv1.3"`)).toEqual([]);
