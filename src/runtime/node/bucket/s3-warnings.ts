@@ -2,10 +2,14 @@
 // existing deployment to another store. Their values may contain secrets, and are never repeated.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { RingletError } from "../../../base/errors.ts";
 import type { S3Location } from "./bucket-options.ts";
 import { type Environment, optionalVariable, type S3Address } from "./s3-access.ts";
 
-/** Returns one message for each ignored setting that would have had an effect. */
+/**
+ * Returns one message for each ignored setting that would have had an effect. Rejects with
+ * RingletError BAD_SETTING if the data would not go to the FIPS endpoint that a setting demands.
+ */
 export async function ignoredSettings(
   location: S3Location,
   { base, region, isAws }: S3Address,
@@ -31,7 +35,9 @@ export async function ignoredSettings(
     for (const key of ["use_fips_endpoint", "use_dualstack_endpoint"]) {
       const name = `AWS_${key.toUpperCase()}`;
       if ((read(name) ?? profile?.get(key))?.toLowerCase() !== "true") continue;
-      ignore(read(name) ? name : `${key} in the AWS profile`, SET_ENDPOINT);
+      const setting = read(name) ? name : `${key} in the AWS profile`;
+      if (key === "use_fips_endpoint") throw notFips(setting, region);
+      ignore(setting, SET_ENDPOINT);
     }
     if (location.sse?.startsWith("aws:kms") && location["sse-kms-key-id"] === undefined) {
       warnings.push(
@@ -60,6 +66,12 @@ export async function ignoredSettings(
   }
   return warnings;
 }
+
+const notFips = (setting: string, region: string): RingletError =>
+  new RingletError(
+    "BAD_SETTING",
+    `${setting} demands a FIPS endpoint, but the bucket URL names none. Nothing was sent. Add endpoint=https://s3-fips.${region}.amazonaws.com&style=virtual to the bucket URL, or another endpoint of your choice.`,
+  );
 
 const ENDPOINT_VARIABLES = [
   "AWS_ENDPOINT",

@@ -6,6 +6,7 @@ import {
   parseBucketUrl,
   type S3Location,
 } from "../../../../../src/runtime/node/bucket/bucket-options.ts";
+import { openBucket } from "../../../../../src/runtime/node/bucket/open-bucket.ts";
 import { chooseProxy } from "../../../../../src/runtime/node/bucket/proxy-choice.ts";
 import { addressOf } from "../../../../../src/runtime/node/bucket/s3-access.ts";
 import { S3Timeouts } from "../../../../../src/runtime/node/bucket/s3-timeouts.ts";
@@ -58,7 +59,8 @@ it.for([
   ["s3://shop?sse=aws:kms&sse-kms-key-id=alias/shop", {}, []],
   ["s3://shop", { AWS_ENDPOINT: "http://other" }, ["AWS_ENDPOINT"]],
   ["s3://shop?endpoint=http://other", { AWS_ENDPOINT: "http://other" }, []],
-  ["s3://shop", { AWS_USE_FIPS_ENDPOINT: "true", AWS_USE_DUALSTACK_ENDPOINT: "false" }, ["FIPS"]],
+  ["s3://shop", { AWS_USE_FIPS_ENDPOINT: "false", AWS_USE_DUALSTACK_ENDPOINT: "true" }, ["DUAL"]],
+  ["s3://shop?endpoint=https://fips.test", { AWS_USE_FIPS_ENDPOINT: "true" }, []],
   ["s3://shop?credentials=aws", { AWS_PROFILE: "b" }, ["endpoint_url in", "region in"]],
   ["s3://minio.example.com/shop", {}, ["If it is a host"]],
   ["s3://backup.example.com?region=us-east-1", {}, []],
@@ -73,6 +75,17 @@ it.for([
   expect(address).toEqual(addressOf(at(url), {}));
   expect(await ignoredSettings(at(url), address, environment)).toEqual(
     texts.map((text) => expect.stringContaining(text)),
+  );
+});
+
+it("refuses the usual endpoint of AWS if a FIPS endpoint is demanded", async () => {
+  const environment = {
+    AWS_ACCESS_KEY_ID: "id",
+    AWS_SECRET_ACCESS_KEY: "key",
+    AWS_USE_FIPS_ENDPOINT: "TRUE",
+  };
+  await expect(openBucket({ url: "s3://shop?region=us-west-2", environment })).rejects.toThrow(
+    "endpoint=https://s3-fips.us-west-2.amazonaws.com",
   );
 });
 
