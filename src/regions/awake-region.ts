@@ -7,6 +7,7 @@
  * left to the alarm. A region that only serves reads never works.
  */
 import { RING_FORMAT } from "../base/ring-format.ts";
+import { SettingError } from "../base/settings/setting-error.ts";
 import { sleep } from "../base/sleep.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
@@ -57,6 +58,9 @@ const SUBSCRIBES = /^[ps]?subscribe$/;
 const NO_USERS =
   "is a region, which must authenticate clients while the others sleep. Use the options password and ticketKeys";
 
+const FIXED_PASSWORD =
+  "it would apply to only one region, and only until that region sleeps. Deploy the Worker with a new password option. Nothing was changed";
+
 export class AwakeRegion {
   /** True while the links to the other regions should be opened. */
   mayDial = false;
@@ -98,6 +102,10 @@ export class AwakeRegion {
     this.#ring.keeper.onChange(() => ledger.notePending());
     this.#ring.describeRegions = () => this.#describe();
     dispatcher.access.users!.veto = NO_USERS;
+    const password = node.settings.get("password");
+    node.settings.onChange("password", (wanted) => {
+      if (wanted !== password) throw new SettingError("requirepass", FIXED_PASSWORD);
+    });
     dispatcher.untilLinked = (command) => this.#untilLinked(command);
     // Commands in runs would bypass #untilSwitched(). The format switch allows them again.
     if (this.#ring.format?.awaitsUnseen) runKernelOf(node.store).allowRunCommands(false, false);
