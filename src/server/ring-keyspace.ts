@@ -75,6 +75,7 @@ import type { LocalKeyspaceParts } from "./local-keyspace.ts";
 import { LocalKeyspace } from "./local-keyspace.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "./messages/event-classes.ts";
+import { isHidden } from "./own-connections.ts";
 import { RingPipeline } from "./ring-pipeline.ts";
 import { SharedSettings, type SharedSettingsParts } from "./shared-settings.ts";
 import { runTracked, type TrackedRun } from "./tracking/tracked-run.ts";
@@ -203,9 +204,11 @@ export class RingKeyspace extends LocalKeyspace {
     ring.slowMembers?.onChange(() => this.waiters.rearrange());
     ring.onRetry = (retry) => this.#runAgain(retry);
     ring.onPeerCommand = (args, isForwarded) => this.commands.runForPeer(args, isForwarded);
-    parts.clients.onAdd(({ session }) => {
+    parts.clients.onAdd(({ session, role }) => {
       session.setLevels(this.defaultLevels);
-      session.isOrderedByKey = settings.get("pipelineOrder") === "key";
+      // Imports and saves need no order across keys, which costs a round trip for most commands.
+      const copiesKeys = isHidden(role) && settings.get("members") !== "";
+      session.isOrderedByKey = copiesKeys || settings.get("pipelineOrder") === "key";
       session.setExecutorsNotify(this.#executorsNotify);
     });
   }

@@ -42,7 +42,8 @@ const LAST_PORT = 65_535;
 
 /** The settings that `--members` implies, unless the user sets them. */
 export const impliedBy = ({ settings }: ServeOptions): Partial<SettingValues> => ({
-  pipelineOrder: "key",
+  // A member that has joined stores its cluster's order, which the user may not have chosen.
+  pipelineOrder: "all",
   ...(canonicalStrict(settings.strictDatabases ?? "") && { strictShards: true }),
 });
 

@@ -59,6 +59,12 @@ describe("a server with --members", () => {
       [8192, 16_383, second],
     ]);
     await expectKeys(connect({ path: socket }));
+    // A job's hash must exist before a later command of its pipeline queues the job.
+    const tool = clientOf(machine);
+    expect(await tool.call("RINGLET", "PIPELINE-ORDER")).toBe("all");
+    await tool.call("RINGLET", "FORWARD");
+    expect(await tool.call("RINGLET", "PIPELINE-ORDER")).toBe("key");
+    tool.disconnect();
     const web = /web on (\S+),/.exec(machine.stdout)![1]!;
     const reply = await fetch(web, { method: "POST", body: JSON.stringify(["GET", KEYS[0]]) });
     expect(await reply.json()).toEqual({ result: KEYS[0] });

@@ -17,6 +17,8 @@ export const forward: SessionCommand = subcommand(
   },
   ({ host, session, reply }) => {
     host.clustering.resetRouting(session, "forward");
+    // With --members, applications have the shared port, and only the tools that copy keys send this.
+    if (host.settings.get("members") !== "") session.isOrderedByKey = true;
     reply.ok();
   },
 );
