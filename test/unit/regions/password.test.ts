@@ -9,7 +9,7 @@ it("refuses CONFIG SET requirepass, and changes no other setting of the command"
   const [node] = ring.nodes;
   wake(node!);
   const [reply] = await ring.ask(node!, ["CONFIG", "SET", "timeout", "9", "requirepass", "new"]);
-  expect(reply).toMatch(/^-ERR CONFIG SET failed .* only one region/);
+  expect(reply).toEqual({ error: expect.stringContaining("only one region") });
   const { settings } = node!.served!.node;
   expect([settings.get("password"), settings.get("idleTimeoutSeconds")]).toEqual(["", 0]);
 });
