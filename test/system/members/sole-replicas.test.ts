@@ -135,7 +135,7 @@ it("evicts keys with an eviction policy, and frees the memory of deleted keys", 
 it("runs BullMQ queues with hash tags, for plain and for Cluster clients", async (context) => {
   const load = createRequire(`${requirePackages(context, "redis-libraries")}/package.json`);
   const { Queue, Worker } = load("bullmq");
-  const { port } = await start();
+  const { port } = await start("--answer-as", "any");
   const cluster = new (load("ioredis").Cluster)([{ host, port }]);
   const closing: { close(): Promise<void> }[] = [];
   onTestFinished(async () => {
