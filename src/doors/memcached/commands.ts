@@ -35,6 +35,8 @@ export interface MemcachedCommandsParts {
   readonly statistics: MemcachedStatistics;
   readonly measure: () => Measured;
   readonly port: () => number;
+  /** False if flush_all is refused, because --disable-commands has FLUSHALL or FLUSHDB. */
+  readonly mayFlush: boolean;
 }
 
 export class MemcachedCommands {
@@ -293,6 +295,11 @@ export class MemcachedCommands {
   ): Ran | Promise<Ran> {
     const { items, runtime, statistics, measure, log } = this.#parts;
     statistics.count("cmd_flush");
+    if (!this.#parts.mayFlush) {
+      // memcached gives this reply if it runs with --disable-flush-all.
+      if (!noreply) replies.line("CLIENT_ERROR flush_all not allowed");
+      return "answered";
+    }
     this.#flushTimer?.cancel();
     this.#flushTimer = undefined;
     const now = measure().store.now;

@@ -68,18 +68,21 @@ export class MemcachedDoor implements MemcachedOwner {
       codec,
       () => strictItems(dispatcher),
     );
-    const commandsOn = (items: Items) =>
+    const commandsOn = (items: Items, mayFlush = true) =>
       new MemcachedCommands({
         items,
         runtime,
         log,
         statistics: this.statistics,
         port: parts.port,
+        mayFlush,
         pause: dispatcher.pause,
         state: dispatcher.state,
         measure: () => this.#measure(),
       });
-    this.commands = commandsOn(this.#items);
+    // As for Redis clients, the member that receives a request decides.
+    const mayFlush = !/\bflush(all|db)\b/i.test(node.settings.get("disabledCommands"));
+    this.commands = commandsOn(this.#items, mayFlush);
     if (node.ring !== undefined && ring !== undefined) {
       const ofPeers = new PeerItems({ node, clients: ring, codec, commandsOn });
       node.ring.onPeerItem = (request, isForwarded) => ofPeers.run(request, isForwarded);

@@ -55,6 +55,14 @@ const ANSWERS = [
 describe("requests", () => {
   const text = CONVERSATION.slice(0, 2).join("");
 
+  it.each(["keys,FLUSHALL", "flushdb"])("cannot flush if %s are disabled", (disabledCommands) => {
+    const client = new MemcachedNode({ disabledCommands }).memcached();
+    const flushes = "flush_all\r\nflush_all 5\r\nflush_all noreply\r\n";
+    expect(ask(client, `set a 0 0 1\r\nb\r\n${flushes}get a\r\n`)).toBe(
+      `STORED\r\n${"CLIENT_ERROR flush_all not allowed\r\n".repeat(2)}VALUE a 0 1\r\nb\r\nEND\r\n`,
+    );
+  });
+
   it("are answered in one chunk", () => {
     expect(ask(new MemcachedNode().memcached(), text)).toBe(ANSWERS.join(""));
   });
