@@ -85,7 +85,7 @@ export const CLIENT_SETTINGS = {
     flag: "members",
     atRunTime: false,
     description:
-      "Number of member processes on this machine, from 1 to 64, or auto. Each has a core and up to 4 GiB, and they share the client port, --data and --maxmemory. auto is the number stored in --data, or else one per core. Implies --hash slot and --pipeline-order key, and with --strict also --strict-shards.",
+      "Number of member processes on this machine, from 1 to 64, or auto. Each has a core and up to 4 GiB, and they share the client port, --data and --maxmemory. auto is the number stored in --data, or else one per core. Implies --hash slot, and with --strict also --strict-shards.",
   },
   memberPort: {
     type: "integer",
