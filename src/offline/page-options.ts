@@ -31,9 +31,10 @@ export interface OfflinePageOptions {
   readonly password?: string | (() => string | Promise<string>) | undefined;
   /**
    * The name of the page's local storage. Tabs with the same name share their data and one
-   * connection. Use a different name for each user and each server. Default: "ringlet".
+   * connection. Use a different name for each user and each server, because a page can read
+   * its storage without a ticket.
    */
-  readonly name?: string | undefined;
+  readonly name: string;
   /** The database number on the server. Default: 0. */
   readonly database?: number | undefined;
   /** The maximum memory that the keys under the prefixes may use. Default: "32mb". */
@@ -87,12 +88,18 @@ export function readPageOptions(options: unknown, others: OptionTable = {}): Pag
     const advice = `use ${JSON.stringify(pattern.replace(/\*+$/, ""))}`;
     throw new SettingError("prefixes", `a prefix is not a pattern, so omit the *: ${advice}`);
   }
+  if (!read.name?.trim()) {
+    throw new SettingError(
+      "name",
+      'the name of the storage is required. Use one for each user, as in "todo-ada", so that the next user of the browser cannot read the data. Pages that were opened without a name have their data and unsent writes under the name "ringlet"',
+    );
+  }
   const distinct = [...new Set(prefixes)].sort();
   return {
     addresses,
     prefixes: distinct.filter((a) => !distinct.some((b) => a !== b && a.startsWith(b))),
     password: read.password ?? (() => ""),
-    name: read.name ?? "ringlet",
+    name: read.name,
     database: read.database ?? 0,
     maxBytes: read.maxBytes ?? 32 * MIB,
     maxPendingWrites: read.maxPendingWrites ?? 10_000,

@@ -30,7 +30,9 @@ const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 it("can be imported on a server, where openPage() explains that it needs a browser", async () => {
   const { openPage } = await import(OFFLINE_FILE.href);
-  await expect(openPage({ connect: "ws://127.0.0.1", prefixes: "a" })).rejects.toMatchObject({
+  await expect(
+    openPage({ connect: "ws://127.0.0.1", prefixes: "a", name: "a" }),
+  ).rejects.toMatchObject({
     name: "RingletError",
     code: "NO_BROWSER",
   });
@@ -218,6 +220,6 @@ it("explains that an insecure origin is not supported", async (context) => {
     ),
   );
   const tab = await profile.visit("http://insecure.test/");
-  const open = 'await ringlet.openPage({ connect: "ws://127.0.0.1", prefixes: "a" })';
+  const open = 'await ringlet.openPage({ connect: "ws://127.0.0.1", prefixes: "a", name: "a" })';
   expect(await run(tab, open)).toBe("INSECURE_ORIGIN");
 });

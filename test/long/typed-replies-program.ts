@@ -184,7 +184,7 @@ for (const each of [
   createClient({ url: key, ...plain }), await openLocal(plain), objectClient(anything, plain), storeClient(key, plain),
   shardedClient(anything, { shards: 2, ...plain }).shard(key), Regional.nearest(anything, {}, plain), Regional.primary({}, plain),
 ]) typeOf(await each.execute(["HGETALL", key])).is<Record<string, string>>();
-typeOf((await openPage({ connect: key, prefixes: key, as: "text" })).read(["GET", key])).is<string | null>();
+typeOf((await openPage({ connect: key, prefixes: key, name: key, as: "text" })).read(["GET", key])).is<string | null>();
 useRead(await openLocal(text), ["GET", key]);
 ioredisOptions(texts);
 defineCell({ name: key, type: key }).writer(texts);

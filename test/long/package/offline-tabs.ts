@@ -167,7 +167,7 @@ export async function openIn(tab: Page, options: object): Promise<void> {
 export async function optionsFor(connect: string | string[], sub: string): Promise<object> {
   const ringlet = { read: ["app:*"], write: ["app:open:*"] };
   const password = await (await issuerOf("HS256")).sign({ sub, exp: 4e9, ringlet });
-  return { connect, password, prefixes: ["app:"] };
+  return { connect, password, prefixes: ["app:"], name: "ringlet" };
 }
 
 /** Returns the flags of a node that accepts the tabs and their tickets. */

@@ -104,6 +104,7 @@ export class Device {
     const options = readPageOptions({
       connect: this.#random.shuffled(cluster.nodes).map(({ host }) => `ws://${host}`),
       prefixes: this.#rooms,
+      name: "ringlet",
       password: () => this.ticket(),
     });
     const reopen = () => process.after(this.#random.between(0, 1000), () => this.open(slot));

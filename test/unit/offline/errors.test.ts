@@ -446,7 +446,7 @@ describe("another user's ticket", () => {
 });
 
 describe("options", () => {
-  const valid = { connect: "wss://server", prefixes: "a:" };
+  const valid = { connect: "wss://server", prefixes: "a:", name: "ada" };
 
   it.each([
     [{ connect: undefined }, /connect.*required/],
@@ -454,6 +454,8 @@ describe("options", () => {
     [{ prefixes: [] }, /at least one key prefix/],
     [{ prefixes: "todo:*" }, /use "todo:"/],
     [{ prefix: "a:" }, /use prefixes/],
+    [{ name: undefined }, /name.*required.*unsent writes under the name "ringlet"/],
+    [{ name: " " }, /name.*required/],
     [{ maxBytes: "many" }, /maxBytes/],
   ])("%j are refused", (options, message) => {
     expect(() => readPageOptions({ ...valid, ...options })).toThrow(message);

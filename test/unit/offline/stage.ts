@@ -109,7 +109,13 @@ export class Stage {
       return transport.dial(ADDRESS, 5000);
     };
     const platform = { ...browser.open(process), codec, kernel: openKernel("types"), dial };
-    const given = { connect: "ws://server", prefixes: "a:", password: PASSWORD, ...options };
+    const given = {
+      connect: "ws://server",
+      prefixes: "a:",
+      name: "ringlet",
+      password: PASSWORD,
+      ...options,
+    };
     return { page: await this.run(openOfflinePage(platform, readPageOptions(given))), process };
   }
 

@@ -28,7 +28,7 @@ export function openPage<F extends AnyFormat = "bytes">(
  * - STORE_BLOCKED, STORE_TOO_NEW, STORE_FULL, STORE_FAILED: IndexedDB could not be opened.
  *
  * @example
- * const page = await openPage({ connect: "wss://example.org", prefixes: ["todo:"], password });
+ * const page = await openPage({ connect: "wss://example.org", prefixes: ["todo:"], name, password });
  * page.onChange(() => render(page.read(["HGETALL", "todo:items"], { as: "text" })));
  * await page.execute(["HSET", "todo:items", crypto.randomUUID(), "Buy milk"]);
  */
