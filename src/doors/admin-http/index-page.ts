@@ -48,7 +48,7 @@ export function indexPage(pages: readonly Page[], source: StatsSource): Response
 ${monitoring.map(linkTo).join("\n")}
 </dl>
 <h2>Administration</h2>
-<p>Call these endpoints with curl on the node's own machine, or from anywhere with the token set by <code>--stats-token</code>.</p>
+<p>These endpoints and <code>/map</code> need the password or <code>--stats-token</code> in the header <code>Authorization: Bearer …</code>. If the node has neither, call them with curl on its own machine.</p>
 <dl>
 ${changing.map(nameOf).join("\n")}
 </dl>

@@ -6,6 +6,7 @@ import type { Listener } from "../../transport/stream.ts";
 import type { ServedNode } from "../served-node.ts";
 import { History } from "./console/history.ts";
 import { engineInfo } from "./engine-info.ts";
+import { operatorsOf } from "./operators.ts";
 import type { ConsoleHandler, StatsSource } from "./page.ts";
 import { type HttpHandler, statsHandler } from "./stats.ts";
 import { TimeoutFactor } from "./timeout-factor.ts";
@@ -43,6 +44,7 @@ export async function listenStats(
     links: node.ring?.hub,
     state: dispatcher.state,
     access: dispatcher.access,
+    operators: operatorsOf(dispatcher),
     get strict() {
       return dispatcher.strict?.group;
     },

@@ -19,6 +19,7 @@ import {
   withExtras,
 } from "../../ring/report/view.ts";
 import type { ServingState } from "../../server/serving-state.ts";
+import type { Operators } from "./operators.ts";
 import { text } from "./responses.ts";
 import type { TimeoutFactor } from "./timeout-factor.ts";
 
@@ -102,6 +103,7 @@ export interface StatsSource {
   readonly state: ServingState;
   /** `isPending` is true while the member may have outdated ACL users. */
   readonly access?: { readonly isPending: boolean };
+  readonly operators?: Operators;
   readonly timeoutFactor: TimeoutFactor;
   readonly log: Logger;
   readonly loadConsole?: (() => Promise<ConsoleHandler>) | undefined;
@@ -115,6 +117,8 @@ export interface Page {
   readonly about: string;
   /** Set if only ring members have the endpoint. Its handler must be wrapped in withRing(). */
   readonly needsRing?: true;
+  /** Set if the response has stored data, which needs the node's password or token. */
+  readonly hasData?: true;
   /** Set if the last segment in braces matches the rest of the path, exactly as it was sent. */
   readonly takesRest?: true;
   /** The handler. `words` holds the path segments after the first. */

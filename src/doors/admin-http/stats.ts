@@ -2,7 +2,7 @@
 // handler that any runtime can serve.
 
 import { messageOf } from "../../base/errors.ts";
-import { refuseChange } from "./changes.ts";
+import { refuseRequest } from "./changes.ts";
 import { ENGINE_PAGES } from "./engine-pages.ts";
 import { indexPage } from "./index-page.ts";
 import { MAP_PAGES } from "./map-pages.ts";
@@ -33,8 +33,8 @@ export type HttpHandler = (request: Request, client: HttpClient) => Promise<Resp
 
 /**
  * Creates the handler. An unknown path gets 404 and an unsupported method gets 405, both with a
- * list of the alternatives. A request that changes the node gets 403 unless it comes from this
- * machine or carries the token of the `statsToken` setting.
+ * list of the alternatives. A request that changes the node or reads stored data gets 403 unless
+ * refuseRequest() allows it.
  */
 export function statsHandler(source: StatsSource): HttpHandler {
   return async (request, client) => {
@@ -54,8 +54,9 @@ export function statsHandler(source: StatsSource): HttpHandler {
       refusal.headers.set("allow", all);
       return refusal;
     }
-    if (isChange(page, request.method)) {
-      const reason = refuseChange(request, client, source.settings.get("statsToken"));
+    const changes = isChange(page, request.method);
+    if (changes || page.hasData) {
+      const reason = await refuseRequest(request, client, source, changes);
       if (reason !== undefined) return text(403, `${reason}\n`);
     }
     try {

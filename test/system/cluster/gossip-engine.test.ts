@@ -150,7 +150,8 @@ it("deletes a key for an authorized request, and gossip does not restore it", as
   program.set("fruit/apple", 3n);
   await until(() => node.map.get("fruit/apple") === 3n);
   const { port } = node.statsAddress!;
-  const ask = async (path: string, method = "DELETE", headers: Record<string, string> = {}) => {
+  const login: Record<string, string> = { authorization: "Bearer secret" };
+  const ask = async (path: string, method = "DELETE", headers = login) => {
     const answer = await fetch(`http://127.0.0.1:${port}${path}`, { method, headers });
     return [answer.status, (await answer.text()).trim()];
   };
@@ -165,7 +166,13 @@ it("deletes a key for an authorized request, and gossip does not restore it", as
   expect(await ask("/map/x", "POST")).toEqual([405, expect.stringContaining("DELETE")]);
   // fetch() would make another path of it.
   node.map.set("..", 1);
-  const deletion = request({ port, host: "127.0.0.1", path: "/map/..", method: "DELETE" }).end();
+  const deletion = request({
+    port,
+    host: "127.0.0.1",
+    path: "/map/..",
+    method: "DELETE",
+    headers: login,
+  }).end();
   const [answer] = (await once(deletion, "response")) as [IncomingMessage];
   answer.resume();
   expect([answer.statusCode, node.map.get("..")]).toEqual([200, undefined]);

@@ -90,6 +90,14 @@ describe("the checks of the client port apply:", () => {
     expect(await postCommands(origin, GET, { credentials: password })).toEqual(VALUE);
   });
 
+  it("the token of a node without a password", async () => {
+    const { origin, isUnchanged } = await start({ statsToken: "the token" });
+    expect(await postCommands(origin, SET)).toEqual(refusal(401, "--stats-token"));
+    expect((await postCommands(origin, SET, { credentials: "guess" })).status).toBe(401);
+    await isUnchanged();
+    expect(await postCommands(origin, GET, { credentials: "the token" })).toEqual(VALUE);
+  });
+
   it("the permissions of a ticket", async () => {
     const secret = "0123456789abcdef".repeat(4);
     const ticketKeysFile = join(testDirectory(), "secret");

@@ -13,6 +13,7 @@ import { failure, reply, runAll, type WebPage } from "../../http-api/commands.ts
 import { readCommands } from "../../http-api/json-command.ts";
 import { webDoor } from "../../http-api/listen.ts";
 import type { ServedNode } from "../../served-node.ts";
+import { isToken } from "../changes.ts";
 import type { HttpClient } from "../page.ts";
 import { refuseData } from "./data-access.ts";
 
@@ -38,7 +39,17 @@ export function dataHandler(served: ServedNode, codec: ClientCodec): DataHandler
     if (served.hasMemcachedBackend) {
       return refuse(409, "the data is in a memcached server, which runs no Redis commands");
     }
-    const credentials = request.headers.get(CREDENTIALS);
+    let credentials = request.headers.get(CREDENTIALS);
+    const token = settings.get("statsToken");
+    if (token !== "" && served.dispatcher.access.isOpen) {
+      if (isToken(decoded(credentials ?? ""), token)) credentials = null;
+      else if (!(await served.dispatcher.access.verify(decoded(credentials ?? "")))) {
+        return refuse(
+          401,
+          "this node has no password, so the console needs the token of --stats-token",
+        );
+      }
+    }
     const target = credentials === null ? "/pipeline" : `/pipeline?_token=${credentials}`;
     // The origin has been checked, so the door gets the request without the browser's headers.
     const checked = new Request(request, { headers: { "upstash-response-format": "resp2" } });
@@ -62,6 +73,12 @@ const CONSOLE_PAGE: WebPage = {
     return selected?.type === "error" ? failure(selected.text) : runAll(client, commands, format);
   },
 };
+
+/** Decodes the percent-encoded credentials. */
+const decoded = (text: string): Uint8Array =>
+  fromLatin1(
+    text.replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16))),
+  );
 
 function toBytes(argument: unknown): Uint8Array {
   const text = String(argument);

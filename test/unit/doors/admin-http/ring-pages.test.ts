@@ -377,7 +377,8 @@ describe("consistency levels", () => {
   it.each<[string, string, { isLocal: boolean; headers?: Record<string, string> }, number, string]>(
     [
       ["another machine", "", { isLocal: false }, 403, "Nothing was changed: only programs on"],
-      ["another machine, where there is a token", "t", { isLocal: false }, 403, "only programs on"],
+      ["another machine, where there is a token", "t", { isLocal: false }, 403, "needs the token"],
+      ["this machine, where there is a token", "t", { isLocal: true }, 403, "needs the token"],
       [
         "a page in a browser on this machine",
         "",
