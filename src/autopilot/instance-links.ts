@@ -186,7 +186,6 @@ export class InstanceLinks {
       hello: () => ({
         who: role,
         nonce: runtime.randomBytes(HELLO_NONCE_BYTES),
-        secured: secret !== "",
         boot: { startedAt: 0, id: toHex(runtime.randomBytes(BOOT_ID_BYTES)) },
         attempt: 0,
         facts: { ...NO_PLACE, cluster: cluster(), now: runtime.now(), state },

@@ -168,7 +168,7 @@ export const CLUSTER_FLAGS = [
     option: "secretFile",
     value: "path",
     description:
-      "File with the secret that encrypts the links between members. Alternatively, set RINGLET_CLUSTER_SECRET to the secret.",
+      "File with the secret that authenticates members and encrypts their links. A peer port beyond loopback needs it, or mutual TLS. Alternatively, set RINGLET_CLUSTER_SECRET to the secret.",
     default: "none (links are not encrypted)",
   },
   {
@@ -176,7 +176,7 @@ export const CLUSTER_FLAGS = [
     option: "previousSecretFile",
     value: "path",
     description:
-      "File with the secret that is being replaced, which stays valid too. Alternatively, set RINGLET_CLUSTER_PREVIOUS_SECRET.",
+      "File with the secret that is being replaced, which stays valid too. Alternatively, set RINGLET_CLUSTER_PREVIOUS_SECRET. The word none accepts members without a secret, while a cluster gets its first one.",
     default: "none",
   },
 ] as const satisfies readonly (Flag & { readonly option: keyof typeof CLUSTER_OPTIONS })[];

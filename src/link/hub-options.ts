@@ -29,7 +29,7 @@ export interface LinkHubOptions {
    * there is no secret.
    */
   readonly secret?: string;
-  /** The secret that `secret` replaces. Peers may prove either. */
+  /** The secret that `secret` replaces. Peers may prove either. See also meansNoSecret(). */
   readonly previousSecret?: string | undefined;
   /**
    * If true, a peer is refused unless the session can be encrypted. Otherwise the session opens

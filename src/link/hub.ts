@@ -16,6 +16,7 @@ import { countOne, type LinkCounters, newLinkCounters } from "./counters.ts";
 import { Dialler } from "./dialler.ts";
 import type { HubConnections } from "./dnode/hub-connections.ts";
 import { countFailure, describeFailure, type FailureWords, hostOf, nameOf } from "./failure.ts";
+import { meansNoSecret } from "./first-secret.ts";
 import { Handshake } from "./handshake.ts";
 import { BOOT_ID_BYTES, type Boot, HELLO_NONCE_BYTES } from "./hello.ts";
 import type { LinkHubOptions } from "./hub-options.ts";
@@ -260,7 +261,8 @@ export class LinkHub {
   }
 
   #connect(stream: ByteStream, pending: PendingConnection): void {
-    const { runtime, codec, crypto } = this.#options;
+    const { runtime, codec, crypto, previousSecret = "" } = this.#options;
+    const acceptsNoSecret = meansNoSecret(previousSecret);
     const { dialled, attempt } = pending;
     const role = dialled === undefined ? "acceptor" : "dialler";
     const servesDnode = dialled === undefined && this.#dnode?.isServing === true;
@@ -271,14 +273,14 @@ export class LinkHub {
       crypto,
       registry: this.capabilities,
       secret: this.#secret,
-      previousSecret: new TextEncoder().encode(this.#options.previousSecret ?? ""),
+      previousSecret: new TextEncoder().encode(acceptsNoSecret ? "" : previousSecret),
+      acceptsNoSecret,
       requireEncryption: this.#options.requireEncryption === true && stream.isEncrypted !== true,
       limits: this.limits,
       servesDnode,
       hello: () => ({
         who: role,
         nonce: runtime.randomBytes(HELLO_NONCE_BYTES),
-        secured: this.#secret.length > 0,
         boot: this.#boot,
         attempt,
         facts: this.#options.events.facts(),
@@ -369,11 +371,6 @@ export class LinkHub {
       link,
       encrypted: session.isEncrypted,
     });
-    if (this.#secret.length > 0 && !session.isEncrypted) {
-      log.warn(
-        `The link with ${this.#nameOf(session)} is not encrypted, because one of the two nodes does not support encryption.`,
-      );
-    }
     const ips = this.#options.sharesIps && hello.peerIps;
     if (ips) this.#dialler.tryOtherHosts((address) => reportedIp(ips, address));
     events.opened(session);

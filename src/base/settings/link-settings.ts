@@ -132,7 +132,7 @@ export const LINK_SETTINGS = {
     flag: "require-encryption",
     atRunTime: false,
     description:
-      "Reject members whose link cannot be encrypted. Otherwise such a link is unencrypted, and the node logs a warning. Requires a cluster secret or --peer-tls-cert-file.",
+      "Refuse to start without a cluster secret or --peer-tls-cert-file, and reject members whose link would not be encrypted. A cluster secret always encrypts the links.",
   },
   peerTlsCertFile: {
     type: "text",

@@ -77,7 +77,8 @@ export interface ClusterOptions {
   readonly secret?: string;
   /**
    * The secret that `secret` replaces, which stays valid too. Remove it when all members have
-   * restarted with the new secret. An empty string counts as none.
+   * restarted with the new secret. An empty string has no effect. The word "none" also accepts
+   * members without a secret, while a running cluster gets its first secret.
    */
   readonly previousSecret?: string | undefined;
   /**

@@ -261,8 +261,8 @@ test("a wrong or missing secret is refused, with the reason on both sides", asyn
   }
 });
 
-test("a peer that cannot encrypt is refused if encryption is required, with the reason on both sides", async () => {
-  const strict = { secret: SECRET, requireEncryption: true };
+test("a peer that cannot encrypt is refused if there is a secret, with the reason on both sides", async () => {
+  const strict = { secret: SECRET };
   const bare = { secret: SECRET, crypto: { hmacSha256: nodeLinkCrypto.hmacSha256 } };
   for (const options of [
     [strict, bare],

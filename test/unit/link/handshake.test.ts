@@ -60,6 +60,7 @@ function helloOf(who: LinkRole, secured: boolean, nonceByte: number): Hello {
 interface Side {
   readonly secret?: Uint8Array;
   readonly previousSecret?: Uint8Array;
+  readonly acceptsNoSecret?: boolean;
   readonly registry?: CapabilityRegistry;
   readonly nonceByte?: number;
   readonly admit?: HandshakeOptions["admit"];
@@ -78,6 +79,7 @@ function side(role: LinkRole, options: Side = {}): Handshake {
     registry: options.registry ?? new CapabilityRegistry(ringletCapabilities(canEncrypt)),
     secret,
     previousSecret: options.previousSecret ?? NO_SECRET,
+    acceptsNoSecret: options.acceptsNoSecret ?? false,
     requireEncryption: options.requireEncryption ?? false,
     servesDnode: options.servesDnode ?? false,
     limits: LINK_LIMITS,
@@ -193,34 +195,42 @@ test("without a secret nothing is encrypted, and aes-256-gcm is not advertised",
   expect(new TextDecoder("latin1").decode(outcome.sent.dialler)).not.toContain("aes");
 });
 
-test("a runtime without synchronous AES-GCM authenticates but does not encrypt", () => {
-  const bare = { hmacSha256: nodeLinkCrypto.hmacSha256 };
-  const outcome = talk(side("dialler", { crypto: bare }), side("acceptor"));
-  expect(proven(outcome.dialler).records).toBeUndefined();
-  expect(proven(outcome.acceptor).records).toBeUndefined();
+test("the handshake is refused on both sides if one has a secret and cannot encrypt", () => {
+  const bare = { crypto: { hmacSha256: nodeLinkCrypto.hmacSha256 } };
+  const text = (requires: string) =>
+    `the ${requires} of the connection requires encryption, and the link cannot be encrypted; give all nodes the cluster secret, and run them where AES-256-GCM is available`;
+  for (const outcome of [
+    talk(side("dialler", bare), side("acceptor")),
+    talk(side("dialler"), side("acceptor", bare)),
+  ]) {
+    expect(refusals(outcome)).toEqual([
+      ["refusing", "NOT_ENCRYPTED", text("dialler")],
+      ["refused", "NOT_ENCRYPTED", text("dialler")],
+    ]);
+    // The dialler has said nothing about its node.
+    const types = framesOf(outcome.sent.dialler).map((frame) => frameHead(frame).type);
+    expect(types).toEqual([CONTROL.refuse]);
+  }
 });
 
-test("the handshake is refused on both sides if one requires encryption and the other cannot encrypt", () => {
-  const bare = { crypto: { hmacSha256: nodeLinkCrypto.hmacSha256 } };
-  const strict = { requireEncryption: true };
-  const text = (requires: string, cannot: string) =>
-    `the ${requires} of the connection requires encryption (require-encryption), and the ${cannot} cannot encrypt; run all nodes where AES-256-GCM is available, or turn the setting off on all nodes`;
-  const asAcceptor = talk(side("dialler", bare), side("acceptor", strict));
-  expect(refusals(asAcceptor)).toEqual([
-    ["refused", "NOT_ENCRYPTED", text("acceptor", "dialler")],
-    ["refusing", "NOT_ENCRYPTED", text("acceptor", "dialler")],
-  ]);
-  const asDialler = talk(side("dialler", strict), side("acceptor", bare));
-  expect(refusals(asDialler)).toEqual([
-    ["refusing", "NOT_ENCRYPTED", text("dialler", "acceptor")],
-    ["refused", "NOT_ENCRYPTED", text("dialler", "acceptor")],
-  ]);
-  // Nothing of the node was said to an acceptor that cannot.
-  const types = framesOf(asDialler.sent.dialler).map((frame) => frameHead(frame).type);
-  expect(types).toEqual([CONTROL.refuse]);
-  const both = talk(side("dialler", strict), side("acceptor", strict));
-  expect(proven(both.dialler).records).toBeDefined();
-  expect(proven(both.acceptor).records).toBeDefined();
+test("a node that also accepts no secret encrypts with every peer that has the secret", () => {
+  const [none, both] = [{ secret: NO_SECRET }, { acceptsNoSecret: true }];
+  const eitherWay = (one: Side, other: Side) => [
+    talk(side("dialler", one), side("acceptor", other)),
+    talk(side("dialler", other), side("acceptor", one)),
+  ];
+  for (const { dialler, acceptor } of eitherWay(both, none)) {
+    expect([proven(dialler).records, proven(acceptor).records]).toEqual([undefined, undefined]);
+  }
+  for (const { dialler, acceptor } of [...eitherWay(both, both), ...eitherWay(both, {})]) {
+    expect(proven(dialler).records!.seal).toEqual(proven(acceptor).records!.open);
+  }
+  for (const outcome of eitherWay(both, { secret: new TextEncoder().encode("x".repeat(16)) })) {
+    expect(outcome.acceptor).toMatchObject({ refusal: { code: "SECRET_MISMATCH" } });
+  }
+  for (const outcome of eitherWay({ ...both, requireEncryption: true }, none)) {
+    expect(outcome.acceptor).toMatchObject({ refusal: { code: "NOT_ENCRYPTED" } });
+  }
 });
 
 test("a handshake has the same result wherever its bytes are split", () => {
@@ -481,8 +491,9 @@ test("builds with different capabilities agree on the best common value, or else
     [future, undefined],
   ]) {
     const outcome = talk(
-      side("dialler", mine === undefined ? {} : { registry: mine }),
-      side("acceptor", theirs === undefined ? {} : { registry: theirs }),
+      // With a secret, the lack of a common cipher would end the handshake.
+      side("dialler", { secret: NO_SECRET, ...(mine && { registry: mine }) }),
+      side("acceptor", { secret: NO_SECRET, ...(theirs && { registry: theirs }) }),
     );
     const ends = [proven(outcome.dialler), proven(outcome.acceptor)];
     const [ours, others] = mine === undefined ? ends : ends.toReversed();
@@ -762,7 +773,7 @@ test("the handshake fails if anything sent before the proof is changed in transi
     first = false;
     return [strip(bytes)];
   });
-  expect(outcome.acceptor).toMatchObject({ refusal: { code: "SECRET_MISMATCH" } });
+  expect(outcome.acceptor).toMatchObject({ refusal: { code: "NOT_ENCRYPTED" } });
   expect(outcome.dialler?.kind).toBe("refused");
   // Every byte of every frame behind the openings, but for flags and aux, which mean nothing there.
   for (const from of ["dialler", "acceptor"] as const) {
