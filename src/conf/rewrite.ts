@@ -17,6 +17,8 @@ import { splitLine } from "./redis/words.ts";
 export interface Changes {
   readonly settings: Partial<SettingValues>;
   readonly logLevel?: LogLevel | undefined;
+  /** The `save` rules of a redis.conf, as pairs of seconds and changes. Empty for none. */
+  readonly saveRules?: string | undefined;
   /** The lines of ACL LIST that replace the `user` lines, with one character per byte. */
   readonly users: readonly string[] | undefined;
 }
@@ -31,7 +33,7 @@ export function rewriteLines(
   read: ReadLines,
 ): string[] | undefined {
   const before = read(lines);
-  const { logLevel } = changes;
+  const { logLevel, saveRules } = changes;
   const values = { ...changes.settings, ...(logLevel && { logLevel }) };
   const names = Object.keys(values) as ValueName[];
   const edited = [...lines];
@@ -48,6 +50,7 @@ export function rewriteLines(
     for (const name of names) setDirective(edited, name, formatted(name), "in place");
     // A later line or an included file may override the edited line.
     for (const name of missingIn(read(edited))) setDirective(edited, name, formatted(name), "last");
+    if (saveRules !== undefined) setSaveRules(edited, saveRules, read);
   } else {
     for (const name of names) setKey(edited, before, name, formatted(name));
   }
@@ -55,15 +58,22 @@ export function rewriteLines(
   const restOf = ({ entries }: NodeConfiguration) =>
     [...entries]
       .filter(([key]) => key !== undefined && !names.includes(nameOf(key)!))
+      .filter(([key]) => key !== "save" || saveRules === undefined)
       .map(([key, { written }]) => `${key} ${written}`)
       .sort()
       .join("\n");
   const isRight =
     missingIn(after).length === 0 &&
+    (saveRules === undefined || saveRulesOf(after) === saveRules) &&
     errorsOf(after).length <= errorsOf(before).length &&
     restOf(after) === restOf(before);
   return isRight ? edited : undefined;
 }
+
+export const saveRulesOf = ({ redisFiles }: NodeConfiguration): string => {
+  const save = redisFiles?.save;
+  return typeof save === "string" ? save : "";
+};
 
 type ValueName = SettingName | "logLevel";
 
@@ -92,6 +102,33 @@ function setDirective(lines: string[], name: ValueName, text: string, where: "in
   for (const index of own) lines[index] = commentOf(lines[index]!).trimStart();
   if (last === undefined) append(lines, line);
   else lines[last] = /^\s*/.exec(lines[last]!)![0] + line + commentOf(lines[last]!);
+}
+
+/**
+ * Replaces the `save` lines, with one rule in each line. Without `appendonly yes`, the line `save ""`
+ * would also turn the data directory off at the next start. No rules are then written as no line.
+ */
+function setSaveRules(lines: string[], rules: string, read: ReadLines): void {
+  const { declinesFolder, redisFiles } = read(lines);
+  const reset = declinesFolder || redisFiles?.appendonly || rules !== "" ? ['save ""'] : [];
+  const own = [...lines.keys()].filter((at) => wordsOf(lines[at]!)[0]?.toLowerCase() === "save");
+  const clear = () => {
+    for (const index of own) lines[index] = commentOf(lines[index]!).trimStart();
+  };
+  const wanted = rules.match(/\d+ \d+/g)?.map((rule) => `save ${rule}`) ?? [];
+  const others = lines.map((line, index) => (own.includes(index) ? "" : line));
+  // Rules add up, so those of an included file must be reset after it.
+  if (saveRulesOf(read(others)) !== "") {
+    clear();
+    for (const line of [...reset, ...wanted]) append(lines, line);
+    return;
+  }
+  for (const line of rules === "" ? reset : wanted) {
+    const index = own.shift();
+    if (index === undefined) append(lines, line);
+    else lines[index] = line + commentOf(lines[index]!);
+  }
+  clear();
 }
 
 const LIMIT_CLASSES = { outputLimitBytes: "normal", subscriberLimitBytes: "pubsub" };

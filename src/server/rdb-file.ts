@@ -16,6 +16,8 @@ export interface SaveStatus {
   readonly saves: number;
   /** The `save` rules, as pairs of seconds and changes. Empty if there are none. */
   readonly rules: string;
+  /** True if CONFIG SET has set the rules. */
+  readonly areRulesSet?: boolean;
 }
 
 /**

@@ -104,7 +104,7 @@ export class Saves {
   }
 
   setRules(rules: string): void {
-    void this.#update({ rules });
+    void this.#update({ rules, areRulesSet: true });
     this.#followRules();
   }
 
@@ -264,7 +264,7 @@ export class NodeRdbFile implements RdbFile {
     this.#status = status;
     this.#request = request;
     this.setRules = (rules) => {
-      this.#status = { ...this.#status, rules };
+      this.#status = { ...this.#status, rules, areRulesSet: true };
       setRules(rules);
     };
     // The data directory may hold writes that the file lacks, so a job must not skip its save.

@@ -202,6 +202,24 @@ export const DATA_SETTINGS = {
     atRunTime: true,
     description: "User name for the server that the node follows after REPLICAOF.",
   },
+  tlsReplication: {
+    type: "boolean",
+    default: false,
+    flag: "tls-replication",
+    redisNames: ["tls-replication"],
+    atRunTime: false,
+    description:
+      "As in redis-server, forbids following a server without TLS. REPLICAOF has no TLS, so it is refused. Use ringlet migrate instead.",
+  },
+  tlsCluster: {
+    type: "boolean",
+    default: false,
+    flag: "tls-cluster",
+    redisNames: ["tls-cluster"],
+    atRunTime: false,
+    description:
+      "As in redis-server, forbids sending keys to another server without TLS. MIGRATE has no TLS, so it is refused. Use ringlet migrate instead.",
+  },
   maxMemoryBytes: {
     type: "bytes",
     default: 0,

@@ -50,7 +50,7 @@ const IN_ANY_OBJECT: readonly (readonly [RegExp, string])[] = [
   [/^stats|^consoleData$/, "has no HTTP endpoints for operators. Use ringlet status"],
   [/^skipUnsupported/, "imports no files at its start. Use ringlet snapshot import"],
   [/^(rdb|entropy)/, "does not save or send snapshots by itself. Use ringlet snapshot"],
-  [/^primary/, "cannot follow a server with REPLICAOF"],
+  [/^primary|^tls(Replication|Cluster)$/, "cannot follow a server with REPLICAOF"],
   [/^gossipJson|^mapMaxVersionAhead$/, "has no gossip JSON connections"],
   [/^maxVersion1Connections$/, "cannot connect to Dynomite nodes"],
   [/^blockedRetryMs$/, "has no proxy mode"],

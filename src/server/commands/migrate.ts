@@ -44,6 +44,11 @@ export const migrate: SessionCommand = {
         "ERR this node cannot connect to other servers in this runtime; nothing was moved",
       );
     }
+    if (host.settings.get("tlsCluster")) {
+      throw new CommandError(
+        "ERR tls-cluster is on, but MIGRATE cannot use TLS, so nothing was sent: use ringlet migrate, which can, or remove tls-cluster",
+      );
+    }
     return answer(host.migrate(migration));
   },
 };

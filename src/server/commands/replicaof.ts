@@ -18,7 +18,7 @@ export const replicaof: SessionCommand = {
   complexity: "O(1)",
   summary: "Makes a standalone node a replica of a Redis or Valkey server. NO ONE promotes it.",
   redisServer: { way: "refused", notInRing: EQUALS },
-  run({ host: { state, log }, args, reply, inTransaction }) {
+  run({ host: { state, log, settings }, args, reply, inTransaction }) {
     const isNoOne = args.word(1) === "no" && args.word(2) === "one";
     const { replicaOf } = state;
     if (replicaOf === undefined) {
@@ -35,6 +35,11 @@ export const replicaof: SessionCommand = {
       return undefined;
     };
     if (isNoOne) return switchTo(undefined);
+    if (settings.get("tlsReplication")) {
+      throw new CommandError(
+        "ERR tls-replication is on, but REPLICAOF cannot use TLS, so nothing was sent: use ringlet migrate, which can, or remove tls-replication",
+      );
+    }
     if (state.bucket?.home !== undefined) {
       throw new CommandError(
         "ERR a node whose home is a bucket cannot be a replica, because a crash could leave a partial copy there: use ringlet migrate",
