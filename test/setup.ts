@@ -22,6 +22,15 @@ const random = new RandomSource(
 );
 Math.random = () => random.fraction();
 
+// A node without a logger prints its warnings, which would bury the report. A test that checks them
+// spies on console.error(), or starts a process.
+const printError = console.error;
+if (printError.name !== "withoutNodes") {
+  console.error = function withoutNodes(...line: unknown[]) {
+    if (typeof line[0] !== "string" || !line[0].startsWith("Ringlet: ")) printError(...line);
+  };
+}
+
 // See nodeRuntime. Test files share its module, so a worker has only one list of violations.
 const INVARIANT = Symbol.for("ringlet.invariant");
 const violations: Error[] = globalThis[INVARIANT]?.violations ?? [];

@@ -15,7 +15,7 @@ export interface ListenerOptions {
    */
   readonly bind?: string | readonly string[] | undefined;
   /**
-   * The client port. Default: 8102. With `tlsPort` or `unixsocket`, 0 disables this port. Otherwise
+   * The client port. Default: 8102, if `bind` is set. With `tlsPort` or `unixsocket`, 0 disables this port. Otherwise
    * 0 selects any free port. `listen` takes precedence.
    */
   readonly port?: number | undefined;

@@ -181,7 +181,9 @@ class ConfigurationBuilder {
       memcachedListen: values.memcached_listen,
       gossipJsonListen: values.gossip_json_listen,
       webListen: values.web_listen,
-      statsListen: values.stats_listen ?? (this.#namesStore() ? DEFAULT_STATS_LISTEN : "off"),
+      statsListen:
+        values.stats_listen ??
+        (isDynomiteFile(this.#document.entries) ? DEFAULT_STATS_LISTEN : "off"),
       entropyListen: values.entropy_listen,
       logLevel: values.log_level,
       settings,
@@ -261,7 +263,8 @@ class ConfigurationBuilder {
     if (values.data_store === undefined && this.#document.entries.has("data_store"))
       return undefined;
     const implied = values.redis === false ? "memcached" : "redis";
-    const kind = values.data_store ?? (this.#namesStore() ? implied : "embedded");
+    const kind =
+      values.data_store ?? (isDynomiteFile(this.#document.entries) ? implied : "embedded");
     if (kind !== implied) this.#warnNoEffect("redis", `data_store selects ${kind}`);
     if (kind === "embedded") {
       for (const key of BACKEND_KEYS) {
@@ -289,14 +292,6 @@ class ConfigurationBuilder {
       failureLimit: values.server_failure_limit,
       requirepass: values.redis_requirepass,
     });
-  }
-
-  /**
-   * Returns true if the file says where the data is stored. Every file of Dynomite does, so
-   * Dynomite's defaults apply only to such files.
-   */
-  #namesStore(): boolean {
-    return ["data_store", "redis", ...BACKEND_KEYS].some((key) => this.#document.entries.has(key));
   }
 
   #checkMemcached(): void {
@@ -400,4 +395,12 @@ const BACKEND_KEYS = [
 
 function textIn(value: Entry["value"]): string {
   return value.kind === "text" ? value.text : "";
+}
+
+/**
+ * Returns true if a file with these keys says where the data is stored. Every file of Dynomite does,
+ * so Dynomite's defaults apply only to such files.
+ */
+export function isDynomiteFile(entries: ReadonlyMap<string, unknown>): boolean {
+  return ["data_store", "redis", ...BACKEND_KEYS].some((key) => entries.has(key));
 }

@@ -51,6 +51,7 @@ function bucketOf(context: TestContext, role: (typeof ROLES)[number]) {
   const site = new Site(context);
   const data = role === "backup" ? site.path("data") : undefined;
   const bucketKey = role === "home" ? KEY : undefined;
+  const key = bucketKey === undefined ? {} : { bucketKey };
   const env = bucketKey === undefined ? {} : { RINGLET_BUCKET_KEY: bucketKey };
   const folder = site.path("my bucket/manifests");
   const manifests = () =>
@@ -103,14 +104,14 @@ function bucketOf(context: TestContext, role: (typeof ROLES)[number]) {
       main,
     );
     expect(code, stderr).toBe(0);
-    const node = await site.node({ bucket, bucketKey });
+    const node = await site.node({ bucket, ...key });
     await expectContents((command) => node.execute(command, TEXT), pushes);
     return node;
   }
 
   /** Opens the bucket in this process, and appends an item. */
   async function expectOpens() {
-    const node = await site.node({ data, bucketKey });
+    const node = await site.node({ data, ...key });
     await expectContents((command) => node.execute(command, TEXT), times.length);
     await until(async () => /^Healthy/.test(await healthOf(node)));
     await node.execute(["RPUSH", "list", times.length]);

@@ -2,6 +2,7 @@
 // the data directory, and runs each member in a child process.
 
 import { Settings } from "../../base/settings/settings.ts";
+import { isDynomiteFile } from "../../conf/configuration.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { MAX_PEERS } from "../../ring/placement/peer-list.ts";
 import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
@@ -73,7 +74,8 @@ class Supervisor {
     const cluster = isAlone(options) ? undefined : options.cluster;
     const peer = await Promise.race([completed(cluster, log), stop.requested]);
     if (typeof peer === "string") return;
-    if (peer?.peers !== undefined) requireSecret(peer, settings);
+    const isDynomite = options.confFile && isDynomiteFile(options.confFile.entries);
+    if (peer !== undefined) requireSecret(peer, settings, isDynomite);
     const machine = { members: await this.#openFolder(settings), isAlone: isAlone(options) };
     const [folder, isNew] = [settings.get("dataFolder"), this.#folder?.members === undefined];
     const files = checkRedisFiles(options.redisFiles, { ...machine, folder, isNew }, log);
@@ -129,7 +131,7 @@ class Supervisor {
       entropyAddress: plan.entropyAddressOf(0),
     };
     print(readyLine(addresses, options, { store: plan.describe(), keys }));
-    warnOfOpenListeners({ ...options, cluster }, log);
+    warnOfOpenListeners(options, log);
     this.#reloadOnHangUp(members, settings, () => tls?.identity.reload()());
     log.info(DRAINING, { reason: await stop.requested });
   }

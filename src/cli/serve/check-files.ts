@@ -3,8 +3,10 @@
 import { SILENT } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
+import { isDynomiteFile } from "../../conf/configuration.ts";
 import { checkSecret } from "../../ring/placement/topology.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
+import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
 import { checkDataFolder } from "../../runtime/node/disk/data-folder.ts";
 import { checkClientFiles } from "../../runtime/node/files/check-client-files.ts";
 import { loadMemberTickets } from "../../runtime/node/files/member-tickets.ts";
@@ -25,8 +27,13 @@ export async function checkFiles(options: ServeOptions): Promise<void> {
   checkLogFile(logFile);
   if (settings.members) checkMembers(options);
   try {
-    if (cluster !== undefined) checkSecret(readClusterFiles(cluster).secret);
+    const member = cluster && readClusterFiles(cluster);
+    checkSecret(member?.secret);
     const all = new Settings(settings);
+    // A supervisor checks its own peer port, and an instance always has a secret.
+    if (member !== undefined && !settings.members && options.autopilot === undefined) {
+      requireSecret(member, all, options.confFile && isDynomiteFile(options.confFile.entries));
+    }
     const hasBackend = options.backend !== undefined;
     if (usesBucket(settings)) {
       const { readBucketSettings } = await import("../../runtime/node/bucket/bucket-settings.ts");

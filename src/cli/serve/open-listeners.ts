@@ -9,7 +9,6 @@ export function warnOfOpenListeners(options: ServeOptions, log: Logger): void {
   if (options.backend?.kind !== "memcached") warnOfOpenDoor(options, log);
   warnOfOpenMemcached(options, log);
   warnOfOpenGossip(options, log);
-  warnOfOpenLinks(options, log);
   warnOfOpenEntropy(options, log);
 }
 
@@ -52,17 +51,6 @@ function warnOfOpenGossip({ gossipJson, settings }: ServeOptions, log: Logger): 
       ? "Anyone who can reach this address can change the cluster-wide map, because gossip JSON has no password. Listen on 127.0.0.1, or on an address that only trusted machines can reach."
       : "Gossip JSON from other machines is refused, because it has no password. Set --protected-mode no if only trusted machines can reach this address.",
     { listen: formatHostPort(gossipJson) },
-  );
-}
-
-function warnOfOpenLinks({ cluster, settings }: ServeOptions, log: Logger): void {
-  if (cluster === undefined || isLoopback(cluster.options.listen.host)) return;
-  if (settings.peerTlsCertFile !== undefined && settings.peerTlsAuthClients !== "no") return;
-  if (cluster.options.secret !== undefined || cluster.secretFile !== undefined) return;
-  if (cluster.security !== undefined) return;
-  log.warn(
-    "The links between members are open: anyone who can reach this address can read and change the data. Set --cluster-secret-file, or --peer-tls-cert-file, on all members.",
-    { listen: formatHostPort(cluster.options.listen) },
   );
 }
 

@@ -14,6 +14,7 @@ import {
 } from "../../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../../base/settings/settings.ts";
 import type { ListenerChoice } from "../../conf/client-listeners.ts";
+import { CLUSTER_FLAGS } from "../../conf/cluster-settings.ts";
 import type { Configuration, ConfiguredEntry } from "../../conf/configuration.ts";
 import { type Diagnostic, warningOf } from "../../conf/diagnostic.ts";
 import { disabledByAny } from "../../conf/disabled-lists.ts";
@@ -124,8 +125,7 @@ export function readServe(
   const open = settingNames.filter((name) => !isFromFlag(loaded, confKeyOf(SETTINGS[name])));
   // The key has no flag, because other users can read the arguments of a process.
   const bucketKey = given.variable(KEY_VARIABLE)?.value;
-  const settings = {
-    ...imageDefaults,
+  const chosen = {
     // An empty path or URL usually comes from an unset variable, which chooseStorage() refuses.
     ...(given.hasEmptyVariable("data") && { dataFolder: "" }),
     ...(given.hasEmptyVariable("bucket") && { bucket: "" }),
@@ -133,6 +133,18 @@ export function readServe(
     ...(bucketKey !== undefined && { bucketKey }),
     ...readSettings(given, open),
     ...disabledByAny(loaded.settings, readSettings(given, ["disabledCommands"])),
+  };
+  // The image accepts remote clients without a password. That excuses no port beside a password.
+  const hasLogin = Boolean(
+    chosen.password || chosen.aclFile || chosen.aclUsers || chosen.ticketKeysFile,
+  );
+  const isMember = ["tokens", "join"].some((name) =>
+    given.last(CLUSTER_FLAGS.find((one) => one.name === name)!),
+  );
+  const settings = {
+    ...imageDefaults,
+    ...(imageDefaults && hasLogin && isMember && { protectedMode: true }),
+    ...chosen,
   };
   // In a YAML file, `dyn_listen` takes precedence over `bind`.
   const isPeerHostSet = conf?.member.listen !== undefined && !overridden.has("bind");

@@ -4,6 +4,7 @@
 import { resolve } from "node:path";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import { isDynomiteFile } from "../../conf/configuration.ts";
 import { COMMAND_LINE, logDiagnostic } from "../../conf/diagnostic.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
 import type { ClusterOptions } from "../../ring/placement/cluster-options.ts";
@@ -186,6 +187,7 @@ export async function start(
   const { confFile } = options;
   const used = confFile && {
     path: resolve(confFile.path),
+    isDynomite: isDynomiteFile(confFile.entries),
     overridden: new Set([
       ...confFile.overridden,
       ...[...confFile.entries].filter(([, { file }]) => file === COMMAND_LINE).map(([key]) => key),

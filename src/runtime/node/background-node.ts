@@ -1,6 +1,6 @@
 /**
- * Starts a shared node that keeps its process alive only while the application waits for it. If the
- * node stores its data, it closes by itself before the process exits.
+ * Starts a node in an application. A node that only this process can reach keeps the process alive
+ * only while the application waits for it. If it stores its data, it closes before the process exits.
  */
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { holding } from "../../base/holding.ts";
@@ -21,8 +21,17 @@ export interface SharedNode {
 /** A process that still runs this long after the node has closed for its exit has other work. */
 const EXIT_MS = 100;
 
+type Start = (options: NodeOptions) => Promise<Node>;
+
+/** Rejects like `start`. */
+export async function startEmbedded(given: NodeOptions, start: Start): Promise<SharedNode> {
+  if (isPrivate(given)) return startInBackground(given, start);
+  const node = await start(given);
+  return { node, closed: node.closed };
+}
+
 /** Returns true for a standalone node that only this process can reach. */
-export function isPrivate(given: NodeOptions): boolean {
+function isPrivate(given: NodeOptions): boolean {
   const { cluster, backend, listeners, settings } = given;
   const { memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen } = given;
   const peers = [cluster, backend, settings.gossipJsonPeers, settings.entropyPeers];
@@ -30,11 +39,7 @@ export function isPrivate(given: NodeOptions): boolean {
   return ![...peers, ...listeners.ports, listeners.unixSocket, ...others].some(Boolean);
 }
 
-/** Rejects like `start`. */
-export async function startInBackground(
-  given: NodeOptions,
-  start: (options: NodeOptions) => Promise<Node>,
-): Promise<SharedNode> {
+async function startInBackground(given: NodeOptions, start: Start): Promise<SharedNode> {
   const exit = processWide("idleExit", () => new IdleExit());
   const runtime = backgroundRuntime(exit.holds);
   const node = await holding(runtime, start({ ...given, runtime }));
@@ -46,7 +51,7 @@ export async function startInBackground(
   } satisfies Partial<Node>);
 
   const folder = given.settings.dataFolder;
-  if (!folder && !usesBucket(given.settings)) return { node, closed };
+  if (!folder && !usesBucket(given.settings) && !given.redisFiles?.save) return { node, closed };
   let exiting: Promise<void> | undefined;
   const cancel = exit.add(() => {
     exiting = exitWith(node, folder, runtime);

@@ -14,7 +14,7 @@ import { strictDatabasesIn } from "../../store/strict-setting.ts";
 import { memoryLimit, readOrEmpty, watchMemory } from "./cgroups.ts";
 import { HeapPacing } from "./heap-pacing.ts";
 import { mayRead } from "./process-facts.ts";
-import { warnVisibly } from "./visible-warning.ts";
+import { DEFAULT_LOG, warnVisibly } from "./visible-warning.ts";
 
 const MIB = 2 ** 20;
 /** The memory of a process under load, without data: standalone, in a ring, and with strict databases. */
@@ -142,6 +142,5 @@ export function warnOfContainerMemory(settings: Settings, log: Logger, where: De
     megabytes < 1 ? "" : `, or set --maxmemory (maxMemoryBytes) to about ${megabytes}mb`;
   const message = `The container's memory limit is ${bytesText(containerBytes)}, but Ringlet may need ${bytesText(budgetFor(dataBytes))} for ${bytesText(dataBytes)} of data. It could be killed before it evicts keys or refuses writes. Raise the container's limit${orLower}.`;
   // An application that sets neither a limit nor a logger, such as a test, usually stores little.
-  if (maxMemoryBytes === 0) log.warn(message);
-  else warnVisibly(log, "CONTAINER_MEMORY", message);
+  if (maxMemoryBytes !== 0 || log !== DEFAULT_LOG) warnVisibly(log, "CONTAINER_MEMORY", message);
 }

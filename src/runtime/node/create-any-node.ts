@@ -7,7 +7,8 @@ import type { As, DefaultFormat } from "../../client/call-options.ts";
 import type { AnyFormat } from "../../client/reply-format.ts";
 import type { EdgeNode } from "../../edge/edge-node.ts";
 import type { CreateEdgeNodeOptions } from "../web/create-node.ts";
-import { createNode as createServingNode, type Node } from "./create-node.ts";
+import { startEmbedded } from "./background-node.ts";
+import { type Node, readCreateOptions, startWithOptions } from "./create-node.ts";
 import type { CreateNodeOptions } from "./node-options.ts";
 
 /**
@@ -24,8 +25,14 @@ export function createNode<F extends AnyFormat = "bytes">(
   options: CreateEdgeNodeOptions & Partial<As<F>>,
 ): Promise<EdgeNode<DefaultFormat<F>>>;
 /**
- * Starts a Redis-compatible node in this process, and resolves when it is listening. By default the
- * node is standalone, holds its data in memory, and listens on 127.0.0.1:8102.
+ * Starts a Redis-compatible node in this process, and resolves when it has started. By default the
+ * node is standalone, holds its data in memory, opens no port, and reports warnings and errors on
+ * standard error.
+ *
+ * A standalone node without listeners keeps the process alive only while the application waits for
+ * it: during a call, and while a subscription, a change stream or an adapter's connection is open,
+ * or `closed` is awaited. Before the process exits, it stores its data as close() does, and sets the
+ * exit code to 1 if that fails.
  *
  * If startup fails, nothing is left running, and the promise rejects with a RingletError:
  * - BAD_SETTING (a SettingError): an option is unknown or invalid.
@@ -58,6 +65,10 @@ export function createNode(
 ): Promise<unknown> {
   if (!isForEdge(options)) return createServingNode(options);
   return import("./create-edge-node.ts").then(({ createEdgeNode }) => createEdgeNode(options));
+}
+
+async function createServingNode(options: CreateNodeOptions): Promise<Node> {
+  return (await startEmbedded(await readCreateOptions(options), startWithOptions)).node;
 }
 
 /** Returns true for the options of an edge node. JavaScript callers may pass any value. */

@@ -24,6 +24,7 @@ import type { Migrate } from "../../server/migration.ts";
 import type { Forwarding } from "../../server/shards/forwarding.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
+import { requireBucketKey } from "./bucket-key.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
 import { limitToContainer, loadBytesFor, warnOfContainerMemory } from "./container-memory.ts";
 import { fitMaxClients } from "./descriptors/max-clients.ts";
@@ -84,9 +85,10 @@ export async function readCreateOptions(
 ): Promise<NodeOptions> {
   const given =
     options?.confFile === undefined && !hasRedisOptions(options)
-      ? { ...readNodeOptions(options), confFile, isCommand }
+      ? { ...readNodeOptions(options, isCommand), confFile, isCommand }
       : (await import("./files/conf-file-options.ts")).readWithConfFile(options);
   requireStorageChoice(options, given);
+  requireBucketKey(options, given);
   warnOfEmptyStorage(options, given);
   return given;
 }
@@ -150,6 +152,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         codec: await loadCodec(),
         log,
         capabilities: given.capabilities,
+        isDynomiteFile: given.confFile?.isDynomite,
       }),
     ));
   const lastingTls: NodeTls = given.tls ?? {};
@@ -193,7 +196,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
           }),
         );
   const proxy = backend && (await import("./proxy-mode.ts")).proxyParts(backend, await loadCodec());
-  const groups = async () => (await import("./cluster/groups.ts")).groupsWith(memberTickets, log);
+  const groups = async () => (await import("./cluster/groups.ts")).groupsWith(memberTickets);
   const parts: NodeParts = {
     runtime: { ...(given.runtime ?? nodeRuntime), endOfTurn: endOfTurn() },
     kernel:

@@ -25,8 +25,8 @@ export interface Node<F extends AnyFormat = "bytes">
   extends CommandMethods<F>,
     Pick<FollowingClient, "changes" | "subscribe"> {
   /**
-   * The address for Redis clients, or for memcached clients if the backend is memcached. With
-   * `listen: false`, reading `address` or `url` throws RingletError NOT_LISTENING.
+   * The address for Redis clients, or for memcached clients if the backend is memcached. Without a
+   * client port, reading `address` or `url` throws RingletError NOT_LISTENING.
    */
   readonly address: ListenAddress;
   /**

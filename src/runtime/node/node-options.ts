@@ -8,7 +8,6 @@ import {
   type Logger,
   type LogLevel,
   neverThrowing,
-  SILENT,
 } from "../../base/logger.ts";
 import { type OptionTable, readOptions, wrongOption } from "../../base/options/options.ts";
 import {
@@ -58,11 +57,12 @@ import type { BucketHooks } from "./bucket/bucket-hooks.ts";
 import type { IncompleteCluster } from "./cluster/complete-cluster.ts";
 import { type RedisFiles, redisFilesOption } from "./redis-files-option.ts";
 import { REDIS_READERS, type RedisOptions } from "./redis-options.ts";
+import { DEFAULT_LOG } from "./visible-warning.ts";
 
 /** The host and port of a listener. */
 export type ListenAddress = HostPort;
 
-/** The default address for Redis clients. */
+/** The default address of `ringlet serve` for Redis clients. */
 export const DEFAULT_LISTEN: ListenAddress = { host: "127.0.0.1", port: DEFAULT_PORT };
 /** The default address for other cluster members. */
 const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
@@ -87,8 +87,9 @@ export interface CreateNodeOptions
   /** Another name for `data`. */
   readonly dataFolder?: string | false | undefined;
   /**
-   * The address for Redis clients, or for memcached clients if the backend is memcached. Default:
-   * 127.0.0.1:8102. With `false`, the node opens no client port, and serves only this process.
+   * The address for Redis clients, or for memcached clients if the backend is memcached. By default,
+   * the node opens no client port, and serves only this process. `bind`, `port`, `tlsPort` and
+   * `confFile` also open a port, unless this option is `false`.
    */
   readonly listen?: AddressOption | false | undefined;
   /**
@@ -132,9 +133,12 @@ export interface CreateNodeOptions
    * it accepts clients, and never changes them. `confFile` sets this option from a redis.conf.
    */
   readonly redisFiles?: RedisFiles | undefined;
-  /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
+  /**
+   * Receives the node's log messages. You can pass `console`. By default, warnings and errors go to
+   * standard error.
+   */
   readonly log?: Logger | undefined;
-  /** The minimum level to log. If `log` is omitted, messages go to the console. */
+  /** The minimum level to log. If `log` is omitted, messages go to the console. "silent" logs nothing. */
   readonly logLevel?: LogLevel | undefined;
   /**
    * Called when a client sends SHUTDOWN, and should start closing the node. If omitted, SHUTDOWN is
@@ -202,6 +206,8 @@ export interface UsedConfFile {
   readonly path: string;
   /** The keys that flags, environment variables or options override. */
   readonly overridden: ReadonlySet<string>;
+  /** See isDynomiteFile(). */
+  readonly isDynomite?: boolean;
 }
 
 /** Connects a member of `ringlet serve --members` to its supervisor. */
@@ -218,8 +224,9 @@ export type SharedListeners = Readonly<Record<"redis" | "memcached" | "web", Lis
 
 /**
  * Validates the options of a node. Throws SettingError for an unknown option or an invalid value.
+ * `isServer` is true for `ringlet serve` and with a configuration file, which have a default port.
  */
-export function readNodeOptions(given: unknown): NodeOptions {
+export function readNodeOptions(given: unknown, isServer = false): NodeOptions {
   const readers = { ...READERS, ...AUTOPILOT_READERS };
   const options = readOptions(readers, given, NAMING) as Listens & FoundOptions;
   const { log, logLevel, backend, capabilities, shutdown } = options;
@@ -227,8 +234,11 @@ export function readNodeOptions(given: unknown): NodeOptions {
   const { snapshotSource, snapshotSink } = options;
   const { dataFolder, ...settings } = settingsAmong(options);
   const declinesFolder = (options.data ?? options.dataFolder) === false;
+  const listeners = clientListenersOf(options);
+  const hasPort = isServer || asksForPort(options);
+  const logger = logLevel === undefined ? log : atLevel(log ?? console, logLevel);
   return {
-    listeners: clientListenersOf(options),
+    listeners: hasPort ? listeners : { ...listeners, ports: [] },
     memcachedListen,
     gossipJsonListen,
     webListen,
@@ -243,12 +253,20 @@ export function readNodeOptions(given: unknown): NodeOptions {
     as: options.as,
     redisFiles: options.redisFiles,
     cluster: clusterAmong(options),
-    log: neverThrowing(
-      logLevel === undefined ? (log ?? SILENT) : atLevel(log ?? console, logLevel),
-    ),
+    log: logger === undefined ? DEFAULT_LOG : neverThrowing(logger),
     settings: declinesFolder || dataFolder === undefined ? settings : { ...settings, dataFolder },
     ...(declinesFolder && { declinesFolder }),
   };
+}
+
+/** Returns true if the options ask for a client port. */
+export function asksForPort({
+  listen,
+  bind,
+  port,
+  tlsPort,
+}: Pick<CreateNodeOptions, "listen" | "bind" | "port" | "tlsPort">): boolean {
+  return (listen ?? bind ?? port ?? (tlsPort || false)) !== false;
 }
 
 /** Returns true if `bucket` or one of its companion settings is set. */

@@ -2,10 +2,10 @@
 import { wrongOption } from "../../base/options/options.ts";
 import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../client/call-options.ts";
 import type { AnyFormat } from "../../client/reply-format.ts";
-import type { SharedNode } from "./background-node.ts";
+import { type SharedNode, startEmbedded } from "./background-node.ts";
 import { type Node, readCreateOptions, startWithOptions } from "./create-node.ts";
 import { isNextHelper, standInOptions } from "./next-process.ts";
-import type { CreateNodeOptions } from "./node-options.ts";
+import { asksForPort, type CreateNodeOptions } from "./node-options.ts";
 import { startOnce } from "./start-once.ts";
 
 /** Returns this process's shared node, whose calls return the format `as` by default. */
@@ -18,11 +18,6 @@ export function sharedNode<F extends AnyFormat = "bytes">(
  * calls return the same node, also after Next.js or Vite has reloaded the calling module. After the
  * node has closed or failed to start, the next call starts a new node.
  *
- * A standalone node without listeners keeps the process alive only while the application waits for
- * it: during a call, and while a subscription, a change stream or an adapter's connection is open,
- * or `closed` is awaited. Before the process exits, it stores its data as close() does, and sets the
- * exit code to 1 if that fails.
- *
  * Next.js also evaluates modules in helper processes, such as those of `next build`. There, this
  * function returns an empty standalone node that leaves the data directory and the ports free.
  *
@@ -32,7 +27,7 @@ export function sharedNode<F extends AnyFormat = "bytes">(
  * @param name Distinguishes several shared nodes in one process.
  *
  * @example
- * const node = await sharedNode({ listen: false, data: "./data" });
+ * const node = await sharedNode({ data: "./data" });
  */
 export function sharedNode<F extends AnyFormat = "bytes">(
   options?: CreateNodeOptions & AsOrBytes<F>,
@@ -61,7 +56,10 @@ export async function sharedNode(
 }
 
 async function start(options: CreateNodeOptions): Promise<SharedNode> {
-  if (isNextHelper()) return create(standInOptions(options, options.listen !== false));
+  if (isNextHelper()) {
+    const hasFile = options.listen !== false && options.confFile !== undefined;
+    return create(standInOptions(options, hasFile || asksForPort(options)));
+  }
   if ((await import("node:cluster")).default.isWorker) {
     process.emitWarning(
       "sharedNode() was called in a node:cluster worker, so this worker has its own node and data. To share the data, start the node in the primary process and connect to its URL: see docs/library/bundlers.md.",
@@ -72,9 +70,5 @@ async function start(options: CreateNodeOptions): Promise<SharedNode> {
 }
 
 async function create(options: CreateNodeOptions): Promise<SharedNode> {
-  const given = await readCreateOptions(options);
-  const { isPrivate, startInBackground } = await import("./background-node.ts");
-  if (isPrivate(given)) return startInBackground(given, startWithOptions);
-  const node = await startWithOptions(given);
-  return { node, closed: node.closed };
+  return startEmbedded(await readCreateOptions(options), startWithOptions);
 }

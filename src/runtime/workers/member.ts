@@ -58,7 +58,15 @@ export const memberObject = <Env = AnyEnv>(
       );
     }
     const groups = options.log === undefined ? collectionsThatWarn(console.warn) : collections;
-    return { options, member: join(cluster, capabilities), groups, kernel };
+    const member = join(cluster, capabilities);
+    const isOpen = cluster.secret === undefined && options.requireEncryption === false;
+    if (isOpen && options.protectedMode !== false) {
+      throw new RingletError(
+        "SECRET_REQUIRED",
+        "nothing was started: memberObject() needs cluster.secret, because anyone who reaches the Worker could otherwise read and change the data as a member",
+      );
+    }
+    return { options, member, groups, kernel };
   });
 
 function join(given: unknown, capabilities: unknown): MemberParts {

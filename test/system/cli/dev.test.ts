@@ -374,7 +374,7 @@ describe("ringlet serve with cluster flags", () => {
   });
 
   it("warns if its links are open to other machines, unless they have a secret", async () => {
-    const flags = ["--tokens", "1", "--dyn-listen", "0.0.0.0:0"];
+    const flags = ["--tokens", "1", "--dyn-listen", "0.0.0.0:0", "--protected-mode", "no"];
     const open = await serveInProcess({ flags });
     await open.stop();
     expect(open.stderr).toContain("The links between members are open");

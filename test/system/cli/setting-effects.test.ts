@@ -22,10 +22,7 @@ const HOST = "127.0.0.1";
 const DAY_MS = 86_400_000;
 
 async function start(options: CreateNodeOptions) {
-  // With SILENT itself, a bucket would log to standard error.
-  const node = await createNode(
-    orInMemory({ log: { ...SILENT }, listen: `${HOST}:0`, ...options }),
-  );
+  const node = await createNode(orInMemory({ log: SILENT, listen: `${HOST}:0`, ...options }));
   onTestFinished(() => node.close());
   await node.ready();
   return node;
@@ -61,6 +58,7 @@ it.each<
     "-NOPERM",
     ":0",
   ],
+  [{ tlsCluster: true }, "MIGRATE 127.0.0.1 1 missing 0 1000", "+NOKEY", "-ERR tls-cluster is on"],
   [{ aclLogEntries: 1 }, "AUTH first pw; AUTH second pw; ACL LOG", /^\*2\r/, /^\*1\r/],
   [{ setIntsetEntries: 1 }, `SADD key 1 2; ${ENCODING}`, "intset", /listpack|hashtable/],
   [{ setListpackEntries: 1 }, `SADD key a b; ${ENCODING}`, "listpack", "hashtable"],

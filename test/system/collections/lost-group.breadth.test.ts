@@ -2,7 +2,7 @@
  * Kills the member processes of in-memory Raft groups one after another. Checks the messages, and
  * when a group starts over.
  */
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { defineMap } from "../../../src/collections/map.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
@@ -79,12 +79,11 @@ class Members {
   }
 }
 
-/** Collects the warnings that this process emits. */
+/** Collects what the nodes of this process print to standard error. */
 function warningsFrom(): readonly string[] {
   const warnings: string[] = [];
-  const listen = ({ message }: Error) => void warnings.push(message);
-  process.on("warning", listen);
-  onTestFinished(() => void process.off("warning", listen));
+  const spy = vi.spyOn(console, "error").mockImplementation((line) => void warnings.push(line));
+  onTestFinished(() => spy.mockRestore());
   return warnings;
 }
 

@@ -11,7 +11,9 @@ const EXAMPLES = fileURLToPath(new URL("../../../examples/", import.meta.url));
 /** Runs an example and returns its output lines. It must exit by itself and print no errors. */
 async function runExample(name: string, ...args: readonly string[]): Promise<string[]> {
   const { stdout, stderr } = await run(process.execPath, [`${EXAMPLES}${name}.mjs`, ...args]);
-  expect(stderr).toBe("");
+  // This example stops members on purpose.
+  const down = /^Ringlet: A node of the cluster is down\..*\n/gm;
+  expect(name === "cluster" ? stderr.replace(down, "") : stderr).toBe("");
   return stdout.trimEnd().split("\n");
 }
 

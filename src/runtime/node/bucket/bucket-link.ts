@@ -1,11 +1,11 @@
 // A process's connection to its bucket, which outlives its nodes.
-import { type LogFields, type Logger, SILENT } from "../../../base/logger.ts";
+import type { Logger } from "../../../base/logger.ts";
 import { Bucket } from "../../../bucket/bucket.ts";
 import type { WriterInfo } from "../../../bucket/format.ts";
 import { type BucketStatus, bucketStatus, type WriterStatus } from "../../../bucket/status.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { PROCESS_FACTS } from "../process-facts.ts";
-import { warnVisibly } from "../visible-warning.ts";
+import { DEFAULT_LOG, printMessage, warnVisibly, withFields } from "../visible-warning.ts";
 import type { BucketSettings } from "./bucket-settings.ts";
 import { openBucket } from "./open-bucket.ts";
 
@@ -33,7 +33,7 @@ export async function linkBucket(
     environment: process.env,
     letsProcessExit: runtime.holdProcess !== undefined,
   });
-  const log = given === SILENT ? STANDARD_ERROR : given;
+  const log = given === DEFAULT_LOG ? STANDARD_ERROR : given;
   const bucket = new Bucket({ store, sealer, runtime, log });
   log.info(roleText(use), { encrypted: key !== undefined });
   for (const warning of warnings) log.warn(warning);
@@ -56,18 +56,13 @@ function roleText({ role, url, isSynchronous }: Omit<BucketSettings, "key">): st
   return `The bucket ${url} is the home of the data, because there is no data directory. ${promise}.`;
 }
 
-function withFields(message: string, fields: LogFields = {}): string {
-  const texts = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);
-  return texts.length === 0 ? message : `${message} (${texts.join(", ")})`;
-}
-
 const warn: Logger["warn"] = (message, fields) =>
-  warnVisibly(SILENT, "RINGLET_BUCKET", withFields(message, fields));
+  warnVisibly(DEFAULT_LOG, "RINGLET_BUCKET", withFields(message, fields));
 
 /** The options `log` and `logLevel` replace it. */
 const STANDARD_ERROR: Logger = {
   debug() {},
-  info: (message, fields) => console.error(`Ringlet: ${withFields(message, fields)}`),
+  info: printMessage,
   warn,
   error: warn,
 };

@@ -80,11 +80,13 @@ export async function memberOf(
     readonly codec: Codec;
     readonly log: Logger;
     readonly capabilities: readonly Capability<unknown>[] | undefined;
+    readonly isDynomiteFile: boolean | undefined;
   },
 ): Promise<MemberParts> {
   const { codec, log, capabilities } = given;
   const options = await completeCluster(cluster, log);
-  if (options.peers !== undefined) requireSecret(options, settings);
+  const warning = requireSecret(options, settings, given.isDynomiteFile);
+  if (warning !== undefined) log.warn(warning);
   // An instance has loaded its certificates before it runs a member.
   const tls = cluster.piloted ? undefined : peerTls(settings, log);
   const { piloted } = cluster;

@@ -1,7 +1,6 @@
 /** Implements the `confFile` option of createNode(), and the options of redis-server. */
 
 import { RingletError } from "../../../base/errors.ts";
-import { SILENT } from "../../../base/logger.ts";
 import { readOptions } from "../../../base/options/options.ts";
 import { addressOrFalse, text } from "../../../base/options/readers.ts";
 import { optionOf } from "../../../base/settings/flag.ts";
@@ -12,7 +11,7 @@ import { SETTINGS } from "../../../base/settings/setting-table.ts";
 import { advertisedHost } from "../../../conf/advertised-host.ts";
 import { LISTENER_READERS, peerHostOf } from "../../../conf/client-listeners.ts";
 import { CLUSTER_FLAGS } from "../../../conf/cluster-settings.ts";
-import type { Configuration } from "../../../conf/configuration.ts";
+import { type Configuration, isDynomiteFile } from "../../../conf/configuration.ts";
 import {
   COMMAND_LINE,
   describeErrors,
@@ -24,7 +23,7 @@ import { dnodeOf, securityOf } from "../../../conf/dynomite-links.ts";
 import { errorsOf, readNodeConfiguration } from "../../../conf/node-configuration.ts";
 import { type NodeOptions, readNodeOptions } from "../node-options.ts";
 import { REDIS_READERS } from "../redis-options.ts";
-import { warnVisibly } from "../visible-warning.ts";
+import { DEFAULT_LOG, warnVisibly } from "../visible-warning.ts";
 import { CONF_FILES } from "./conf-files.ts";
 import { readNamedFile } from "./named-file.ts";
 
@@ -62,22 +61,27 @@ export function readWithConfFile(options: object): NodeOptions {
 
   const { yaml } = conf;
   const overridden = new Set<unknown>(Object.keys(given).map((name) => SETTING_OF.get(name)));
-  const read = readNodeOptions({
-    ...Object.fromEntries(Object.entries(conf.settings).filter(([name]) => !overridden.has(name))),
-    logLevel: conf.logLevel,
-    redisFiles: conf.redisFiles,
-    memcachedListen: yaml?.memcachedListen,
-    gossipJsonListen: yaml?.gossipJsonListen,
-    webListen: yaml?.webListen,
-    statsListen: yaml?.statsListen,
-    entropyListen: yaml?.entropyListen,
-    backend: yaml?.backend,
-    ...given,
-    ...conf.listeners,
-    cluster: yaml === undefined ? given.cluster : clusterOf(yaml, given, listeners.bind),
-  });
+  const read = readNodeOptions(
+    {
+      ...Object.fromEntries(
+        Object.entries(conf.settings).filter(([name]) => !overridden.has(name)),
+      ),
+      logLevel: conf.logLevel,
+      redisFiles: conf.redisFiles,
+      memcachedListen: yaml?.memcachedListen,
+      gossipJsonListen: yaml?.gossipJsonListen,
+      webListen: yaml?.webListen,
+      statsListen: yaml?.statsListen,
+      entropyListen: yaml?.entropyListen,
+      backend: yaml?.backend,
+      ...given,
+      ...conf.listeners,
+      cluster: yaml === undefined ? given.cluster : clusterOf(yaml, given, listeners.bind),
+    },
+    file !== undefined,
+  );
   for (const warning of conf.diagnostics) {
-    if (read.log !== SILENT) logDiagnostic(read.log, path, warning);
+    if (read.log !== DEFAULT_LOG) logDiagnostic(read.log, path, warning);
     else warnVisibly(read.log, "CONF_FILE_WARNING", formatDiagnostic(path, warning));
   }
   if (conf.logFile !== undefined) {
@@ -94,7 +98,11 @@ export function readWithConfFile(options: object): NodeOptions {
     ...read,
     settings: { ...read.settings, ...disabled },
     ...(conf.declinesFolder && { declinesFolder: true }),
-    confFile: file && { path: CONF_FILES.resolve(path), overridden: keysOf(given) },
+    confFile: file && {
+      path: CONF_FILES.resolve(path),
+      overridden: keysOf(given),
+      isDynomite: isDynomiteFile(conf.entries),
+    },
     cluster: read.cluster && { ...read.cluster, security },
   };
 }

@@ -5,7 +5,9 @@ import { SettingError } from "../../../base/settings/setting-error.ts";
 import { MAX_EXPECTED, REPLACE_AFTER_MS } from "../../../conf/cluster-settings.ts";
 import { type ClusterOptions, DEFAULT_PEER_PORT } from "../../../ring/placement/cluster-options.ts";
 import { MIN_SECRET_LENGTH } from "../../../ring/placement/topology.ts";
+import { requireBucketKey } from "../bucket-key.ts";
 import { readClusterFiles } from "../cluster/complete-cluster.ts";
+import { refuseNoSecret } from "../cluster/require-secret.ts";
 import { readWithConfFile } from "../files/conf-file-options.ts";
 import { secretCommand } from "../local-shell.ts";
 import {
@@ -58,6 +60,7 @@ export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions 
     // The tokens only make the cluster options valid.
     const cluster = { ...rest.cluster, tokens: "0", ...secrets };
     const read = readNode({ ...options, cluster });
+    requireBucketKey(given, read.node);
     return { ...read, autopilot: undefined, home: readHomeOptions(found, read.node) };
   }
   if (discover === undefined) {
@@ -89,7 +92,9 @@ export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions 
   );
   if ((cluster.secret?.trim().length ?? 0) < MIN_SECRET_LENGTH)
     throw new SettingError("secret", NO_SECRET);
+  refuseNoSecret(cluster);
   requireStorageChoice(given, read.node);
+  requireBucketKey(given, read.node);
   const autopilot = {
     discover: discoveryOf(discover, cluster.listen),
     cluster: { ...cluster, secret: cluster.secret!.trim() },

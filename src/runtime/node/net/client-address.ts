@@ -29,6 +29,6 @@ export function withClientAddress<Rest extends object>(
 function notListening(): never {
   throw new RingletError(
     "NOT_LISTENING",
-    'the node has no address, because it was created with listen: false. Connect in memory with ioredisOptions(node) from ringlet/adapters, or set listen to an address such as "127.0.0.1:0"',
+    'the node has no address, because it opens no port unless listen is set. Connect in memory with ioredisOptions(node) from ringlet/adapters, or set listen to an address such as "127.0.0.1:0"',
   );
 }

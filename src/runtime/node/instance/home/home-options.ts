@@ -3,6 +3,7 @@ import type { HostPort } from "../../../../base/host-port.ts";
 import { SettingError } from "../../../../base/settings/setting-error.ts";
 import { MIN_SECRET_LENGTH } from "../../../../ring/placement/topology.ts";
 import { readClusterFiles } from "../../cluster/complete-cluster.ts";
+import { refuseNoSecret } from "../../cluster/require-secret.ts";
 import { secretCommand } from "../../local-shell.ts";
 import type { NodeOptions } from "../../node-options.ts";
 import type { JoinClusterOptions } from "../instance-api.ts";
@@ -35,6 +36,7 @@ export function readHomeOptions(given: JoinClusterOptions, node: NodeOptions): H
   }
   const secret = cluster.secret?.trim() ?? "";
   if (secret.length < MIN_SECRET_LENGTH) throw new SettingError("secret", NO_SECRET);
+  refuseNoSecret(cluster);
   const hasListen = (given.dynListen ?? given.cluster?.listen) !== undefined;
   const bound = given.bind === undefined ? {} : { host: cluster.listen.host };
   const listen = hasListen ? cluster.listen : bound;

@@ -39,8 +39,7 @@ const databaseIn = (folder: string) =>
   [...allDbs.values()].find(({ path }) => path.includes(folder));
 
 async function startNode(options: CreateNodeOptions) {
-  // With SILENT itself, a bucket would log to standard error.
-  const node = await createNode(orInMemory({ listen: false, log: { ...SILENT }, ...options }));
+  const node = await createNode(orInMemory({ listen: false, log: SILENT, ...options }));
   onTestFinished(() => node.close());
   await node.ready();
   return node;
