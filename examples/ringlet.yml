@@ -88,6 +88,8 @@ ringlet: # the pool name, which can be any word
   # accept_data_loss: no # set to yes for one start to skip damaged or missing data
   # masterauth: "" # the password for the server that REPLICAOF follows
   # masteruser: ""
+  # tls_replication: false # true refuses REPLICAOF, which has no TLS
+  # tls_cluster: false # true refuses MIGRATE, which has no TLS
   # maxmemory: 0
   # maxmemory_policy: noeviction
   # memory_ceiling: 4095mb

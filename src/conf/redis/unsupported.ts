@@ -34,12 +34,6 @@ const CIPHERS: Unsupported = {
     "Ringlet uses the ciphers of Node.js. Set them with --tls-cipher-list=… in the environment variable NODE_OPTIONS",
 };
 
-const PEER_TLS: Unsupported = {
-  severity: "warning",
-  harmless: NO,
-  advice: "to use TLS between the members of a cluster, set --peer-tls-cert-file",
-};
-
 export const FIXED_FILTER_DEFAULTS =
   "the defaults of Bloom filters cannot be changed. Pass the parameters to BF.RESERVE or BF.INSERT";
 
@@ -93,8 +87,6 @@ export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
     harmless: EMPTY,
     advice: "decrypt the key with openssl pkey, and protect the file with its permissions",
   },
-  "tls-replication": PEER_TLS,
-  "tls-cluster": PEER_TLS,
   "tls-auto-reload-interval": {
     severity: "warning",
     harmless: /^0$/,

@@ -7,7 +7,7 @@ import { confKeyOf } from "../../../base/settings/setting.ts";
 import { SETTINGS, type SettingName } from "../../../base/settings/setting-table.ts";
 import { type NodeConfiguration, readNodeConfiguration } from "../../../conf/node-configuration.ts";
 import { isRedisFormat } from "../../../conf/redis/names.ts";
-import { rewriteLines } from "../../../conf/rewrite.ts";
+import { rewriteLines, saveRulesOf } from "../../../conf/rewrite.ts";
 import type { CommandHost } from "../../../server/session-command.ts";
 import { readUsers, sourceOfLines } from "../../../server/users/acl-file.ts";
 import { lineOf } from "../../../server/users/rules.ts";
@@ -60,14 +60,25 @@ export async function rewriteConfFile(
   );
   const users = isRedis ? changedUsers(host, before) : undefined;
   const nextLevel = overridden.has("log_level") ? firstLogLevel : (before.logLevel ?? "info");
-  const logLevel = LOG_LEVELS.find((level) => level === log.level && level !== nextLevel);
+  // A fixed level belongs to the application, and CONFIG SET cannot have changed it.
+  const levels = log.setLevel === undefined ? [] : LOG_LEVELS;
+  const logLevel = levels.find((level) => level === log.level && level !== nextLevel);
+  const saves = host.state.rdbFile?.status;
+  const areRulesNew = saves?.areRulesSet === true && saves.rules !== saveRulesOf(before);
+  const saveRules = areRulesNew && isRedis ? saves.rules : undefined;
+  if (areRulesNew && !isRedis) {
+    log.warn(
+      "CONFIG REWRITE did not write the save rules, because a YAML file has none. Pass them as --save at the next start.",
+    );
+  }
   const keysOf = (names: readonly SettingName[]) => [
     ...names.map((name) => confKeyOf(SETTINGS[name])!),
     ...(logLevel === undefined ? [] : ["log_level"]),
+    ...(saveRules === undefined ? [] : ["save"]),
   ];
   if (keysOf(differing).length > 0 || users !== undefined) {
     const values = Object.fromEntries(differing.map((name) => [name, current(name)]));
-    const edited = rewriteLines(lines, { settings: values, users, logLevel }, read);
+    const edited = rewriteLines(lines, { settings: values, users, logLevel, saveRules }, read);
     if (edited === undefined) {
       const keys = keysOf(differing).join(", ");
       throw refused(`its layout or a value does not allow writing ${keys}; edit the file yourself`);

@@ -4,7 +4,6 @@ import cluster from "node:cluster";
 import { InstanceClients } from "../../../autopilot/forwarding/instance-clients.ts";
 import { ALL_NEEDS } from "../../../base/descriptor-budget.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
-import { SILENT } from "../../../base/logger.ts";
 import { SettingError, Settings } from "../../../base/settings/settings.ts";
 import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
 import { refuseClient } from "../../../doors/open-connections.ts";
@@ -25,7 +24,7 @@ import { performance, sleep } from "../real-time.ts";
 import { certificatesOf, type NodeTls } from "../tls/node-tls.ts";
 import { doorTls, peerTls } from "../tls/settings.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
-import { warnVisibly } from "../visible-warning.ts";
+import { DEFAULT_LOG, warnVisibly } from "../visible-warning.ts";
 import { loadClientCodec } from "../wasm/client-codec.ts";
 import { ClusterSource } from "./cluster-source.ts";
 import { watchExit } from "./exit-watch.ts";
@@ -297,8 +296,8 @@ class Instance implements Stoppable {
         );
       }
       if (isLate()) throw notReady(status);
-      if (now >= warnsAt && status.reason !== warned && this.#options.node.log === SILENT) {
-        warnVisibly(SILENT, "RINGLET_NOT_READY", notReady(status).message);
+      if (now >= warnsAt && status.reason !== warned && this.#options.node.log === DEFAULT_LOG) {
+        warnVisibly(DEFAULT_LOG, "RINGLET_NOT_READY", notReady(status).message);
         warned = status.reason;
         warnsAt = now + WARN_AFTER_MS;
       }

@@ -3,15 +3,14 @@ import { subscribe } from "node:diagnostics_channel";
 import type { Server, ServerResponse } from "node:http";
 import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
 import { RingletError } from "../../../base/errors.ts";
-import { SILENT } from "../../../base/logger.ts";
 import { nodeRuntime } from "../node-runtime.ts";
-import { warnVisibly } from "../visible-warning.ts";
+import { DEFAULT_LOG, warnVisibly } from "../visible-warning.ts";
 import { frameworkServers } from "./exit-watch.ts";
 
 /** Lets open requests finish before the stop, or emits `warning` if Next.js would not wait for it. */
 export function prepareNextStop(warning: string | undefined): void {
   if (!hasSignalHandler()) frameworkServers().drain ??= watchServers();
-  else if (warning !== undefined) warnVisibly(SILENT, "RINGLET_NEXT_SIGNALS", warning);
+  else if (warning !== undefined) warnVisibly(DEFAULT_LOG, "RINGLET_NEXT_SIGNALS", warning);
 }
 
 /** Throws RingletError NEXT_SIGNALS in a production server that would exit before the handover. */
