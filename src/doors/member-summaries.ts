@@ -5,6 +5,8 @@ import type { DescribedGroupMember } from "../group/status/described-group.ts";
 import type { ClientActivity } from "../node-lifecycle/snapshot-parts.ts";
 import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import { type Writers, writersOf } from "../server/commands/ringlet/activity.ts";
+import { serveFlags } from "../server/commands/ringlet/memcached-flags.ts";
+import { serveMigrationLease } from "../server/commands/ringlet/migration.ts";
 import type { Dispatcher } from "../server/dispatcher.ts";
 import { totalOf } from "./metrics/totals.ts";
 
@@ -46,10 +48,13 @@ export function summaryOf({ metrics, dispatcher }: SummarySource): NodeSummary {
   };
 }
 
+/** Answers the requests with which other members report on the cluster, or act on all of it. */
 export function serveSummary(ring: Pick<RingPort, "onRequest">, source: SummarySource): void {
   ring.onRequest(REQUEST_KIND.describe, () =>
     new TextEncoder().encode(JSON.stringify(summaryOf(source))),
   );
+  serveFlags(ring, source.dispatcher);
+  serveMigrationLease(ring, source.dispatcher);
 }
 
 /**

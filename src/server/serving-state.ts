@@ -6,7 +6,9 @@ import type { WriteFindings } from "../base/bottlenecks.ts";
 import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { CommandRow } from "../engine/command-table.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { CertificateStatus } from "./certificate-status.ts";
+import type { ClientState } from "./client-state.ts";
 import type { SettableParameter } from "./config-parameters.ts";
 import type { Machine } from "./machine.ts";
 import type { NodeBucket } from "./node-bucket.ts";
@@ -59,6 +61,23 @@ export interface Loading {
   blocks(row: CommandRow): boolean;
 }
 
+/** Refuses the writes of other clients while `ringlet migrate` copies into the node. */
+export interface MigrationLease {
+  /** The error reply for a write. */
+  readonly refusal: string;
+  /** Returns true for a connection of the migration, or of the node itself. */
+  admits(clientId: number): boolean;
+}
+
+/** The options of RINGLET EXPORT START. */
+export interface RunningExport {
+  /** The server that will load the file. Without one, values keep the node's encoding. */
+  readonly target: "redis" | "valkey" | undefined;
+  readonly skipsFunctions: boolean;
+  /** Set by RdbDownloads.send(). Runs RINGLET EXPORT NEXT. */
+  next?: () => LaterReply;
+}
+
 /** Whether a member has stepped aside. See src/doors/stepping-aside/. */
 export interface ServingVerdict {
   readonly isAside: boolean;
@@ -89,12 +108,15 @@ export class ServingState {
   rdbFile: RdbFile | undefined;
   /** Undefined in proxy mode, and in runtimes without files. */
   rdbDownloads: RdbDownloads | undefined;
+  /** The downloads of RINGLET EXPORT. */
+  readonly exports = new WeakMap<ClientState, RunningExport>();
   /** Undefined without a bucket. A home sets it before the first client connects. */
   bucket: NodeBucket | undefined;
   /** Returns the TLS certificates in use. Undefined without TLS. */
   certificates: (() => readonly CertificateStatus[]) | undefined;
   #primary: Primary | undefined;
   #loading: Loading | undefined;
+  #migration: MigrationLease | undefined;
   /** Resolves when a REPLICAOF that has already been confirmed takes effect. */
   #switching: Promise<void> | undefined;
   readonly #listeners: ((state: ServingStateName) => void)[] = [];
@@ -132,6 +154,16 @@ export class ServingState {
     this.set(this.#name);
   }
 
+  /** Undefined unless a migration is copying into the node. */
+  get migration(): MigrationLease | undefined {
+    return this.#migration;
+  }
+
+  setMigration(lease: MigrationLease | undefined): void {
+    this.#migration = lease;
+    this.set(this.#name);
+  }
+
   /** Makes the commands of clients wait until the node has changed its role. */
   awaitSwitch(switched: Promise<void>): void {
     const end = () => {
@@ -152,7 +184,7 @@ export class ServingState {
 
   /** Returns true if some commands on keys may be refused to a client, or delayed. */
   restricts(clientId: number): boolean {
-    if (this.#switching !== undefined) return true;
+    if (this.#switching !== undefined || this.#migration?.admits(clientId) === false) return true;
     if (this.#loading !== undefined) return this.#loading.clientId !== clientId;
     const primary = this.#primary;
     return primary === undefined ? this.#name !== "normal" : primary.clientId !== clientId;
@@ -163,8 +195,13 @@ export class ServingState {
     this.#listeners.push(listener);
   }
 
-  /** Returns the error text (without a code) if a command on keys may not run now. */
+  /** Returns the error text if a command on keys may not run now, on any port. */
   refusal(writes: boolean): string | undefined {
+    return this.refusalForAll(writes) ?? (writes ? this.#migration?.refusal : undefined);
+  }
+
+  /** Like refusal(), for the reasons that also apply to the connections of a migration. */
+  refusalForAll(writes: boolean): string | undefined {
     if (this.busyText !== undefined) return this.busyText;
     if (this.#loading !== undefined) return this.#loading.replyText;
     if (this.#name === "normal" || (writes && this.#name !== "standby")) {

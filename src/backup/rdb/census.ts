@@ -54,6 +54,11 @@ export async function censusAfter(node: NodeConnection, before: Census): Promise
   return { databases: combined(sizes, await readStored(node)), ...(await readActivity(node)) };
 }
 
+/** Resolves to false if any key may have changed since a census. */
+export async function isStill(node: NodeConnection, { version }: Census): Promise<boolean> {
+  return version !== undefined && (await readActivity(node)).version === version;
+}
+
 function* range(from: number, end: number): Generator<number> {
   for (let at = from; at < end; at++) yield at;
 }

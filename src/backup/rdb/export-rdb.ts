@@ -17,12 +17,13 @@ import { RdbError } from "../../rdb/rdb-error.ts";
 import { encodeSearchCommand, SEARCH_FIELD } from "../../rdb/search-commands.ts";
 import { FIRST_OF_VALKEY } from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
-import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
-import { type Census, censusBefore } from "./census.ts";
+import { type Census, censusBefore, isStill } from "./census.ts";
 import { type CensusOptions, checkCensus } from "./census-check.ts";
+import { ExportAtNode, NotWrittenAtNode, type SavedFile } from "./export-at-node.ts";
 import type { ReadableFile, WritableFile } from "./files.ts";
-import { type ExportTarget, forServer, moduleOf } from "./for-server.ts";
+import { countFlags, flagsOfKeys } from "./flag-count.ts";
+import { type ExportTarget, forServer } from "./for-server.ts";
 import { KeyTally } from "./key-tally.ts";
 import type { NodeConnection, Shards } from "./node-connection.ts";
 import { readOwners } from "./owners.ts";
@@ -36,6 +37,8 @@ import { type DumpedKey, hasExpiry, partsOf, ValueReader } from "./value-reader.
 import { WrittenCheck } from "./written-check.ts";
 
 const SCAN_COUNT = 2000;
+/** The interval at which an export with `stopsAtChange` asks the node for changes. */
+const CHANGE_CHECK_MS = 50;
 /**
  * Matches the errors of a backend before Redis 7, of a ring of an earlier release, of a runtime without Lua, and of a
  * ticket that may only read keys.
@@ -59,6 +62,8 @@ export interface ExportOptions {
   readonly needsDefinitions?: boolean;
   /** Rejects to cancel the export. Runs before and after the keys are read, in database 0. */
   readonly check?: (node: NodeConnection) => Promise<void>;
+  /** Whether to reject with KeysChanged as soon as the file would not be a point in time. */
+  readonly stopsAtChange?: boolean;
   /** Auxiliary fields for the start of the file. */
   readonly fields?: Readonly<Record<string, string>>;
   /** The databases that are not read over the connection. `write` resolves to their key count. */
@@ -71,28 +76,69 @@ export interface ExportOptions {
     | undefined;
 }
 
+/** A key has changed during an export with `stopsAtChange`. */
+class KeysChanged extends Error {}
+
 /**
- * Exports to `file` and resolves to a summary line. `target` is the server that will load the file.
+ * Exports to a file and resolves to a summary line. `target` is the server that will load the file.
  * Without one, values keep the node's encoding. Rejects with RdbError or NoAnswerError, in which
  * case no file is created.
+ *
+ * The keys are read in pages, which needs no disk space on the node, and gives a point in time as
+ * long as no key changes. At the first change, a node that can write such a file is asked to do so.
  */
 export async function exportRdb(
   node: NodeConnection,
-  file: WritableFile,
+  openFile: () => WritableFile,
   target: ExportTarget | undefined,
   options: ExportOptions,
 ): Promise<string> {
   const nodes = node.shards?.nodes ?? [node];
+  let file = openFile();
   const watches = nodes.map((each) => each.limitSilence());
-  const saved = await saveKeys(nodes, file, target, "exporting", options).finally(() => {
+  const inPages = async (stopsAtChange: boolean) =>
+    describeSaved(await saveKeys(nodes, file, target, "exporting", { ...options, stopsAtChange }));
+  try {
+    const atNode = new ExportAtNode(node, target, options.skipsFunctions);
+    let obstacle = await atNode.findObstacle();
+    const saved = await inPages(obstacle === undefined)
+      .catch((error: unknown) => {
+        if (!(error instanceof KeysChanged)) throw error;
+        file = openFile();
+        return atNode.download(file, options.module);
+      })
+      .catch((error: unknown) => {
+        if (!(error instanceof NotWrittenAtNode)) throw error;
+        obstacle = error.message;
+        file = openFile();
+        return inPages(false);
+      });
+    // The file is complete by now, so the export succeeds even if the node does not answer.
+    const flags = await countFlags(node).catch(() => 0);
+    return [
+      summaryOf(saved, (node.shards ?? node).at, file.path, target),
+      saved.verified,
+      momentNote(saved, obstacle),
+      flags === 0 ? "" : `; an RDB file cannot store ${flagsOfKeys(flags)}`,
+    ].join("");
+  } finally {
+    file.abandon();
     for (const end of watches) end();
-  });
-  const summary = summaryOf(saved, (node.shards ?? node).at, file.path, target);
-  return summary + saved.verification.note + saved.countNote;
+  }
+}
+
+function momentNote({ isPointInTime }: SavedFile, obstacle: string | undefined): string {
+  if (isPointInTime) return "";
+  return `; the file is not a point in time, and can have a part of a transaction (${obstacle ?? "it has ring databases"}). To avoid that, pause writes during the export`;
+}
+
+export function describeSaved(saved: Awaited<ReturnType<typeof saveKeys>>): SavedFile {
+  const { verification, countNote, ...rest } = saved;
+  return { ...rest, verified: verification.note + countNote };
 }
 
 function summaryOf(
-  { keys, size, version, notes, warning, hasFilters }: Awaited<ReturnType<typeof saveKeys>>,
+  { keys, size, version, notes, warning, hasFilters }: SavedFile,
   at: string,
   path: string,
   target: ExportTarget | undefined,
@@ -122,20 +168,13 @@ export async function saveKeys(
   target: ExportTarget | undefined,
   step: string,
   options: ExportOptions,
-): Promise<{
-  readonly keys: number;
-  readonly size: number;
-  readonly version: number;
-  /** The part of a summary that says what the file lacks. */
-  readonly notes: string;
-  /** See MisreadStreams. */
-  readonly warning: string;
-  /** True if any Bloom filter was read over a connection. */
-  readonly hasFilters: boolean;
-  readonly verification: Verification;
-  /** The part of a summary that says why the number of keys is not verified. */
-  readonly countNote: string;
-}> {
+): Promise<
+  Omit<SavedFile, "verified"> & {
+    readonly verification: Verification;
+    /** The part of a summary that says why the number of keys is not verified. */
+    readonly countNote: string;
+  }
+> {
   try {
     const writer = new RdbWriter(file, options.module);
     for (const [name, value] of Object.entries(options.fields ?? {})) {
@@ -151,6 +190,8 @@ export async function saveKeys(
     for (const node of first.shards?.nodes ?? [first]) await running.saveIndexes(node);
     const check = new WrittenCheck(writer, file, options.module);
     const keys = await running.run(nodes, step, check);
+    const isPointInTime = await running.isPointInTime();
+    if (!isPointInTime && options.stopsAtChange) throw new KeysChanged();
     if (shards > 0) await countShards(first, shards);
     await requireCompleteReplicas(first, startedAt);
     await running.check(first);
@@ -168,7 +209,8 @@ export async function saveKeys(
       version: writer.version,
       notes: running.notes,
       warning: writer.misread.warning,
-      hasFilters: running.hasFilters,
+      hasFilters: writer.hasFilters,
+      isPointInTime,
     };
   } finally {
     file.abandon();
@@ -227,7 +269,6 @@ interface Source {
 }
 
 class Export {
-  hasFilters = false;
   readonly #writer: RdbWriter;
   readonly #parts: PartWriter;
   readonly #target: ExportTarget | undefined;
@@ -328,6 +369,13 @@ class Export {
     return this.#keys + (direct ?? 0);
   }
 
+  /** Must follow run(). */
+  async isPointInTime(): Promise<boolean> {
+    if (this.#keys === 0 && this.#options.direct !== undefined) return true;
+    const stills = this.#sources.map(({ node, census }) => isStill(node, census));
+    return (await Promise.all(stills)).every(Boolean);
+  }
+
   /** Must follow run(). Resolves and rejects like checkCensus(). */
   async checkCounts(): Promise<string> {
     if (this.#strays?.note) return "; the number of keys is not verified";
@@ -342,6 +390,7 @@ class Export {
   }
 
   async *#batches() {
+    let checkAt = 0;
     for (const [index, { node, census, tally }] of this.#sources.entries()) {
       const reader = new ValueReader(node, this.#target);
       for (const database of census.databases.keys()) {
@@ -350,6 +399,10 @@ class Export {
         const scan = (cursor: string) => node.require("SCAN", cursor, "COUNT", SCAN_COUNT);
         for (let page: ReturnType<typeof scan> | undefined = scan("0"); page !== undefined; ) {
           const [next, found] = itemsOf(await page);
+          if (this.#options.stopsAtChange && performance.now() >= checkAt) {
+            if (!(await isStill(node, census))) throw new KeysChanged();
+            checkAt = performance.now() + CHANGE_CHECK_MS;
+          }
           page = stringOf(next) === "0" ? undefined : scan(stringOf(next));
           page?.catch(() => {});
           const listed = itemsOf(found).map(bytesOf);
@@ -375,7 +428,6 @@ class Export {
   ): Promise<void> | undefined {
     if ("part" in value) {
       if (this.#parts.add(database, value, tally)) this.#keys++;
-      this.hasFilters ||= this.#parts.hasFilters;
       return undefined;
     }
     const { key } = value;
@@ -387,7 +439,6 @@ class Export {
     const { expiry, payload, digest } = partsOf(value);
     const dumped = "body" in payload ? payload : this.#open(payload);
     const converted = target ? forServer(target, key, dumped) : dumped;
-    this.hasFilters ||= moduleOf(dumped.body) === FILTER_TYPE.name;
     const addDigest = () => this.#writer.digest(database, key, expiry, digest);
     if (converted.body.length > WRITE_BYTES)
       return this.#writer.largeKey(database, key, expiry, converted).then(addDigest);

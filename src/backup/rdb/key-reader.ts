@@ -127,7 +127,10 @@ export class KeyReader {
   }
 
   /** Rejects with RdbError RDB_BROKEN if the checksum is wrong. */
-  async verify({ checksum, summedBytes }: FileEnd, slice: TimeSlice): Promise<void> {
+  async verify(
+    { checksum, summedBytes }: Pick<FileEnd, "checksum" | "summedBytes">,
+    slice: TimeSlice,
+  ): Promise<void> {
     if (checksum === 0n) return;
     const wasm = this.#wasm;
     let sum = 0n;

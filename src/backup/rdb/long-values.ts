@@ -47,12 +47,14 @@ export function* dividedCommandsOf(
   now: number,
   isStrict: boolean,
   restoresEntries = true,
+  maxArgumentBytes = Number.POSITIVE_INFINITY,
 ): Generator<Command, void, void> {
   if (!hasPassed(part.expiry, now)) {
     // A ring would send the whole string to its replicas after every APPEND.
     if (part.kind === "string" && isStrict) return yield* stringCommands(input.string(), part);
     const plan =
-      part.kind === "stream" && planStream(file, input, part.type, isStrict, restoresEntries);
+      part.kind === "stream" &&
+      planStream(file, input, part.type, isStrict, restoresEntries, maxArgumentBytes);
     if (plan) return yield* streamCommands(input, part, plan);
   }
   yield* commandsOf(file, input, part, now);
@@ -87,6 +89,7 @@ export function planStream(
   type: number,
   isStrict: boolean,
   restoresEntries = true,
+  maxArgumentBytes = Number.POSITIVE_INFINITY,
 ): StreamPlan | undefined {
   // For the oldest encoding, RESTORE derives the counters of the groups from all entries.
   if (type === TYPE.stream1) return undefined;
@@ -108,7 +111,7 @@ export function planStream(
 
   const packs = Number(firstEnd > firstAt);
   const [entries = []] = packs === 0 ? [] : readStream(input.fork(), type);
-  const isCrowded = ahead.position - restAt > FEW_GROUP_BYTES;
+  const isCrowded = ahead.position - restAt > Math.min(FEW_GROUP_BYTES, maxArgumentBytes / 2);
   const claimed = isCrowded ? claimableIds(input.fork(), type, rest) : new Set<string>();
   const groups = rest.groups.map((group) => ({
     ...group,

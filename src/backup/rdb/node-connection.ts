@@ -18,7 +18,7 @@ import { Outages, UNAVAILABLE } from "./outage.ts";
  */
 const COMMAND_ERROR = /^(ERR|NOPERM|WRONGTYPE|BUSYKEY|OOM) /;
 const NO_SUCH_DATABASE =
-  /^ERR (DB index is out of range|invalid DB index|SELECT is not allowed in cluster mode)/;
+  /^ERR (DB index is out of range|invalid DB index|SELECT is not allowed in cluster mode|Only 0th database)/;
 
 const NOT_RUN = /^(NOPERM |ERR unknown )/;
 const SILENCE_TICKS = 12;

@@ -1,18 +1,15 @@
 // Appends a key whose value arrives in parts to an RDB file, and removes it if the parts break off.
 
-import { FILTER_TYPE } from "../../store/bloom/type.ts";
-import { type ExportTarget, moduleOf, requireLoadable } from "./for-server.ts";
+import { type ExportTarget, requireLoadable } from "./for-server.ts";
 import type { KeyTally } from "./key-tally.ts";
 import type { PartOfKey } from "./part-reader.ts";
 import type { RdbWriter } from "./rdb-writer.ts";
 
 export class PartWriter {
-  hasFilters = false;
   readonly #writer: RdbWriter;
   readonly #target: ExportTarget | undefined;
   /** Removes the incomplete key. */
   #rewind: (() => void) | undefined;
-  #isFilter = false;
   #expiry = 0n;
 
   /** The parts must have an encoding of `target`. */
@@ -32,7 +29,6 @@ export class PartWriter {
     if (first === undefined) writer.parts(bytes, last?.version ?? 0);
     else {
       if (this.#target !== undefined) requireLoadable(this.#target, key, bytes);
-      this.#isFilter = moduleOf(bytes) === FILTER_TYPE.name;
       this.#expiry = first.expiry;
       this.#rewind = last === undefined ? writer.mark() : undefined;
       writer.beginKey(database, key, first.expiry, { body: bytes, version: first.version });
@@ -41,7 +37,6 @@ export class PartWriter {
     writer.digest(database, key, this.#expiry, last.digest);
     tally.addKey(database, key, this.#expiry);
     if (last.isMisread) writer.misread.add(database, key);
-    this.hasFilters ||= this.#isFilter;
     return true;
   }
 }

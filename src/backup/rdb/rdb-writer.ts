@@ -17,6 +17,7 @@ import {
   versionOf,
 } from "../../rdb/value-types.ts";
 import { laterTurn } from "../../runtime/web/turns.ts";
+import { FILTER_TYPE } from "../../store/bloom/type.ts";
 import {
   DIGEST_FIELD,
   DIGEST_FORMAT,
@@ -26,6 +27,7 @@ import {
   sealOf,
 } from "./digest-fields.ts";
 import type { ReadableFile, WritableFile } from "./files.ts";
+import { moduleOf } from "./for-server.ts";
 import { MisreadStreams } from "./misread-streams.ts";
 import { NameParity } from "./name-parity.ts";
 
@@ -53,6 +55,8 @@ export class RdbWriter {
   readonly #names = new NameParity();
   /** True if any key has a digest. */
   hasDigests = false;
+  /** True if any key is a Bloom filter. */
+  hasFilters = false;
   /** The bytes that are not written yet: those of #output, followed by those of #encoded. */
   readonly #output = new RdbOutput();
   #encodedLength = 0;
@@ -178,6 +182,7 @@ export class RdbWriter {
     { body, version }: OpenPayload,
   ): void {
     this.select(database);
+    this.hasFilters ||= moduleOf(body) === FILTER_TYPE.name;
     const output = this.#tail();
     if (expiry !== 0n) output.u8(RDB_PART.expiryMs).u64(expiry);
     output.u8(body[0]!).string(key);

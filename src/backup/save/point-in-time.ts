@@ -29,7 +29,8 @@ export interface TableSource {
   /** The directory for temporary files. */
   readonly folder: string;
   readonly space: FreeSpace;
-  readonly target: ExportTarget;
+  /** Without a target, values keep the node's encoding. */
+  readonly target: ExportTarget | undefined;
   /** Counts the keys that are written. */
   readonly tally: KeyTally;
   /** Throws if the save must not continue. */
@@ -118,7 +119,8 @@ async function writeNewest(
         if (!isNewest || record.body.length === 0) continue;
         keys++;
         if (!isInParts(record)) {
-          writer.key(database, key, expiryTime(expiry), forServer(target, key, record));
+          const value = target ? forServer(target, key, record) : record;
+          writer.key(database, key, expiryTime(expiry), value);
           writer.digest(database, key, expiryTime(expiry), record.digest);
           tally.addKey(database, key, expiryTime(expiry));
           continue;

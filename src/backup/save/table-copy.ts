@@ -80,7 +80,7 @@ export class TableCopy implements FeedListener {
     databases: readonly number[],
     spools: Spools,
     batch: ValueBatch,
-    target: ExportTarget,
+    target: ExportTarget | undefined,
     later: FeedListener["later"],
   ) {
     this.#store = store;

@@ -8,19 +8,21 @@ import type { ServedNode } from "../../doors/served-node.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
+import type { RunningExport } from "../../server/serving-state.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { peekRecord } from "../../store/records.ts";
 import { readMarker, requireNoMigration } from "../migration-marker.ts";
 import { progressIn } from "../progress.ts";
 import { NO_EXPIRY, NO_KEY } from "../rdb/census-check.ts";
+import type { SavedFile } from "../rdb/export-at-node.ts";
 import { writeAt } from "../rdb/export-file.ts";
-import { type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
+import { describeSaved, type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
 import type { WritableFile } from "../rdb/files.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
 import { RdbFile } from "../rdb/rdb-file.ts";
 import { fieldsOf } from "./file-identity.ts";
 import type { FreeSpace } from "./free-space.ts";
-import { writePointInTime } from "./point-in-time.ts";
+import { type TableSource, writePointInTime } from "./point-in-time.ts";
 
 interface WriteOptions {
   /** The directory for temporary files. */
@@ -31,14 +33,16 @@ interface WriteOptions {
   /** See SaveMark. */
   readonly appendOnlyBytes: number;
   readonly signal?: AbortSignal;
+  /** Set for `ringlet snapshot export`, whose file has no SaveMark. */
+  readonly exported?: RunningExport | undefined;
 }
 
-/** Writes all data to an empty file that is also open for reading, and resolves to its size. */
+/** Writes all data to an empty file that is also open for reading. */
 export async function writeRdb(
   served: ServedNode,
   { fd }: FileHandle,
-  { folder, space, maxOutageMs, appendOnlyBytes, signal }: WriteOptions,
-): Promise<number> {
+  { folder, space, maxOutageMs, appendOnlyBytes, signal, exported }: WriteOptions,
+): Promise<SavedFile> {
   const { log, settings, store, keyspaces, ring, statistics } = served.dispatcher;
   signal?.throwIfAborted();
   const parts = { ...served.clientParts(loadClientCodec()), name: "save" };
@@ -67,16 +71,18 @@ export async function writeRdb(
   };
   statistics.activity.saving.add(node.progress);
   try {
-    const { size, warning } = await saveKeys([node], file, settings.get("rdbTarget"), "saving", {
+    const target = exported ? exported.target : settings.get("rdbTarget");
+    const saved = await saveKeys([node], file, target, "saving", {
       module: loadRdbModule(),
-      fields: fieldsOf({ savedAt: Date.now(), appendOnlyBytes }),
+      fields: exported ? {} : fieldsOf({ savedAt: Date.now(), appendOnlyBytes }),
+      skipsFunctions: exported?.skipsFunctions === true,
       needsDefinitions: true,
       check: async () => requireNoMigration(await readMarker(node)),
       skipsIndexes: !ring && keyspaces.all.length === 1 && store.indexCatalog === undefined,
-      direct: wholeDatabases(served, node, folder, space),
+      direct: wholeDatabases(served, node, { folder, space, target }),
     });
-    if (warning !== "") log.warn(`the RDB file was written; ${warning}`);
-    return size;
+    if (saved.warning !== "") log.warn(`the RDB file was written; ${saved.warning}`);
+    return describeSaved(saved);
   } finally {
     statistics.activity.saving.delete(node.progress);
     node.close();
@@ -86,10 +92,9 @@ export async function writeRdb(
 function wholeDatabases(
   { dispatcher }: ServedNode,
   node: NodeConnection,
-  folder: string,
-  space: FreeSpace,
+  { folder, space, target }: Pick<TableSource, "folder" | "space" | "target">,
 ): ExportOptions["direct"] {
-  const { keyspaces, ring, strict, settings, state, runtime } = dispatcher;
+  const { keyspaces, ring, strict, state, runtime } = dispatcher;
   const whole = [ring ? [] : keyspaces.all[0]!, strict && !strict.shards ? strict : []].flat();
   const all = Array.from({ length: keyspaces.count }, (_, index) => index);
   const sources = whole
@@ -107,7 +112,6 @@ function wholeDatabases(
     databases: sources.flatMap(({ databases }) => databases),
     // The export has run DBSIZE, so a strict member has applied all earlier writes.
     async write(writer, tally) {
-      const target = settings.get("rdbTarget");
       const { progress } = node;
       const before = progress.done;
       let total = before;

@@ -76,7 +76,7 @@ async function writeExport(
   const { loadRdbModule } = await import("../../runtime/node/wasm/rdb.ts");
   const needsDefinitions = options.web !== undefined || mayBeRestricted(options);
   return withConnection(options, { codec: loadCodec(), progress }, async (node) => {
-    const line = await exportRdb(node, new ExportFile(file), target, {
+    const line = await exportRdb(node, () => new ExportFile(file), target, {
       module: loadRdbModule(),
       skipsFunctions,
       needsDefinitions,

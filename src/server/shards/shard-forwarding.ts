@@ -1,6 +1,6 @@
 /** The interface through which session commands use the forwarding to strict shards. */
 import type { Keyspace } from "../../engine/keyspace.ts";
-import type { StrictSeries } from "../../strict/keyspace.ts";
+import type { StrictKeyspace, StrictSeries } from "../../strict/keyspace.ts";
 import type { ClientState } from "../client-state.ts";
 
 export interface KeyCounts {
@@ -17,7 +17,7 @@ export interface ClusterCounts {
   readonly missingShards: readonly number[];
 }
 
-export interface ShardForwarding {
+export interface ShardForwarding extends Pick<StrictKeyspace, "runFor"> {
   readonly keyspace: Keyspace<ClientState>;
   /** Undefined unless all databases are strict. */
   readonly series: StrictSeries | undefined;

@@ -7,6 +7,7 @@ import { collection } from "./collection.ts";
 import { consistency } from "./consistency.ts";
 import { describe } from "./describe.ts";
 import { digest } from "./digest.ts";
+import { exportFile } from "./export.ts";
 import { forward } from "./forward.ts";
 import { group } from "./group.ts";
 import { growth } from "./growth.ts";
@@ -14,6 +15,8 @@ import { incomplete } from "./incomplete.ts";
 import { makeStrict } from "./make-strict.ts";
 import { member } from "./member.ts";
 import { members } from "./members.ts";
+import { countFlags, getFlags, setWithFlags } from "./memcached-flags.ts";
+import { migration } from "./migration.ts";
 import { once } from "./once.ts";
 import { pipelineOrder } from "./pipeline-order.ts";
 import { repair } from "./repair.ts";
@@ -37,20 +40,25 @@ export const ringletCommand: SessionCommand = container(
     changes,
     collection,
     consistency,
+    countFlags,
     incomplete,
     pipelineOrder,
     describe,
     digest,
+    exportFile,
     forward,
+    getFlags,
     group,
     growth,
     makeStrict,
     member,
     members,
+    migration,
     once,
     repair,
     resume,
     ring,
+    setWithFlags,
     shard,
     snapshot,
     status,
