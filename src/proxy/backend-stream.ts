@@ -171,8 +171,9 @@ export class BackendStream<Run extends RequestRun>
 
   ended(): void {
     this.#ended = true;
-    // Like the backend itself, treat a half-close during a blocking command as a disconnect.
-    if (this.#requests.isBlocking || this.#requests.isRaw) this.#stream.destroy();
+    // Like the backend itself, treat a half-close during a blocking command or a pause as a disconnect.
+    if (this.#requests.isBlocking || this.#requests.isRaw || this.#wait === "pause")
+      this.#stream.destroy();
     else this.endWhenDone();
   }
 

@@ -41,6 +41,8 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
   #ending = false;
   /** True if the client has closed its side of the connection. */
   #ended = false;
+  /** Drops the request that is waiting for CLIENT PAUSE, if any. */
+  #dropPaused: (() => void) | undefined;
 
   constructor(door: MemcachedOwner, stream: ByteStream, facts: BasicSession["facts"]) {
     super(door, stream, { facts, noEvict: false }, "memcached client");
@@ -75,10 +77,18 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
 
   ended(): void {
     this.#ended = true;
+    if (!this.isStopping) this.#dropPaused?.();
     if (!this.waiting && !this.isHeldByProxy) this.#end();
   }
 
+  awaitPause(drop: (() => void) | undefined): void {
+    this.#dropPaused = drop;
+    this.setBlocked(drop !== undefined);
+    if (this.isClosed || (this.#ended && !this.isStopping)) drop?.();
+  }
+
   protected forget(): void {
+    this.#dropPaused?.();
     this.#setPending([], 0);
     this.#setQueued(0);
     this.#requests = [];
