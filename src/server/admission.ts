@@ -191,7 +191,10 @@ function requireState(
     throw new CommandError(`LOADING ${loading.replyText}`);
   }
   const isExec = row.fullName === "exec" && transaction !== undefined;
-  const { primary } = state;
+  const { primary, migration } = state;
+  if (migration?.admits(facts.id) === false && (isExec ? transaction.writes : row.write)) {
+    throw new CommandError(migration.refusal);
+  }
   if (primary !== undefined && (row.keyspace !== undefined || row.write || isExec)) {
     if (primary.clientId === facts.id) return;
     // The commands of a script or a transaction are checked one by one.
@@ -200,6 +203,6 @@ function requireState(
     if (state.name === "normal") return;
   }
   if (row.keyspace === undefined && !isExec) return;
-  const refusal = state.refusal(isExec ? transaction.writes : row.write);
+  const refusal = state.refusalForAll(isExec ? transaction.writes : row.write);
   if (refusal !== undefined) throw new CommandError(`ERR ${refusal}`);
 }
