@@ -111,7 +111,10 @@ class Lease implements MigrationLease {
 
   #check(): void {
     const host = this.#host;
-    if (--this.#checksLeft <= 0) return this.end();
+    if (--this.#checksLeft <= 0) {
+      this.end();
+      return;
+    }
     this.#timer = host.runtime.after(CHECK_MS, () => this.#check());
     if (this.#holder !== undefined && host.clients.get(this.#holder) === undefined)
       void setEverywhere(host, CLOSED_MS);
