@@ -2,7 +2,7 @@
 // and it outlives the process that wrote it.
 
 import { type RespValue, stringOf } from "../codec/resp-value.ts";
-import { itemsOf } from "../native-snapshot/commands/reply-values.ts";
+import { itemsOf, numberOf } from "../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../rdb/rdb-error.ts";
 import { clearTimeout, setTimeout, sleep } from "../runtime/node/real-time.ts";
 import { MigrationError } from "./migration-errors.ts";
@@ -34,7 +34,7 @@ export interface Marker {
   /** Changes for as long as the migration runs. */
   readonly heartbeat?: string;
   /** Set by `ringlet migrate cutover`, and removed by the migration when it has seen it. */
-  readonly request?: "" | "cutover" | "full" | "force";
+  readonly request?: "" | "cutover" | "full" | "short" | "force";
   /** The reason why the last cut-over was cancelled. */
   readonly refusal?: string;
 }
@@ -78,7 +78,18 @@ export async function isRunning(
     await sleep(POLL_MS);
     if ((await readMarker(node)).heartbeat !== marker.heartbeat) return true;
   }
-  return false;
+  return hasLease(node);
+}
+
+/** Resolves to true while a migration renews its lease on a Ringlet target, however busy it is. */
+export async function hasLease(node: Pick<NodeConnection, "probe">): Promise<boolean> {
+  const reply = await node.probe("RINGLET", "MIGRATION", "STATUS");
+  return reply.type === "integer" && numberOf(reply) === 1;
+}
+
+/** Lets a connection write to a Ringlet target during a migration. Other servers refuse the command. */
+export async function joinMigration(node: Pick<NodeConnection, "ask">): Promise<void> {
+  await node.ask("RINGLET", "MIGRATION", "JOIN");
 }
 
 /** Resolves to the marker of an earlier migration. Rejects if that migration is still running. */
@@ -106,12 +117,10 @@ export const markerLost = (): MigrationError =>
 
 /** Reports the end of the migration. Resolves to the summary, with a warning if that has failed. */
 export function completeMarker(node: NodeConnection, summary: string): Promise<string> {
-  // One transaction, because `cutover` deletes the marker as soon as it reads this state.
+  // The state comes last, because `cutover` deletes the marker as soon as it reads it.
   return Promise.all([
-    node.require("MULTI"),
-    writeMarker(node, { state: "complete", detail: summary }),
     node.require("PEXPIRE", MARKER_KEY, COMPLETE_MARKER_MS),
-    node.require("EXEC"),
+    writeMarker(node, { state: "complete", detail: summary }),
   ]).then(
     () => summary,
     () => `${summary}. The key ${MARKER_KEY} on the target could not be updated: delete it`,

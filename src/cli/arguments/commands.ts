@@ -243,6 +243,7 @@ export const COMMANDS = {
       "replace",
       "force",
       "full-check",
+      "short-check",
       "node",
       "cacert",
       "cert",

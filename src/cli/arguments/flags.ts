@@ -417,10 +417,20 @@ export const MIGRATE_FLAGS = [
     value: "",
     isSwitch: true,
     description:
-      "For cutover: compare large keys completely even if clients are writing them, and copy them again if they differ. The source is paused for longer.",
+      "For cutover: compare large busy keys completely even if that pauses the source for more than 5 seconds, and copy large keys again if they differ.",
     default: "off",
     flagOnly: true,
     alsoCalled: ["full", "verify", "complete-check"],
+  },
+  {
+    name: "short-check",
+    value: "",
+    isSwitch: true,
+    description:
+      "For cutover: compare large busy keys only by their length, last ID and expiry, so that they do not prolong the pause.",
+    default: "off",
+    flagOnly: true,
+    alsoCalled: ["quick-check"],
   },
   {
     name: "target",

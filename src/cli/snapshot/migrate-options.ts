@@ -5,7 +5,7 @@ import { MIGRATE_FLAGS, SOURCE_TLS_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, readChoice, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess, readSourceAccess } from "../connect/node-access.ts";
 
-export type CutoverRequest = "cutover" | "full" | "force";
+export type CutoverRequest = "cutover" | "full" | "short" | "force";
 
 export type MigrateOptions = { readonly target: NodeAccess } & (
   | {
@@ -21,10 +21,10 @@ export type MigrateOptions = { readonly target: NodeAccess } & (
 
 /** Throws UsageError. */
 export function readMigrate(action: string, given: GivenFlags): MigrateOptions {
-  const [from, replace, force, fullCheck, kind] = MIGRATE_FLAGS;
+  const [from, replace, force, fullCheck, shortCheck, kind] = MIGRATE_FLAGS;
   const others = [
     ...(action === "" ? [] : [from, replace, kind, ...SOURCE_TLS_FLAGS]),
-    ...(action === "cutover" ? [] : [force, fullCheck]),
+    ...(action === "cutover" ? [] : [force, fullCheck, shortCheck]),
   ];
   const other = others.find((flag) => given.last(flag) !== undefined);
   if (other !== undefined) {
@@ -34,11 +34,13 @@ export function readMigrate(action: string, given: GivenFlags): MigrateOptions {
   const target = readNodeAccess(given);
   if (action === "status") return { action, target };
   if (action === "cutover") {
-    const [isForced, isFull] = [force, fullCheck].map((flag) => given.last(flag) !== undefined);
-    if (isForced && isFull) {
-      throw new UsageError("--force verifies nothing, so it excludes --full-check: leave one out");
+    const flags = [force, fullCheck, shortCheck];
+    const [first, second] = flags.filter((flag) => given.last(flag) !== undefined);
+    if (second !== undefined) {
+      throw new UsageError(`--${first!.name} excludes --${second.name}: leave one out`);
     }
-    return { action, target, request: isForced ? "force" : isFull ? "full" : "cutover" };
+    const requests = ["force", "full", "short"] as const;
+    return { action, target, request: first ? requests[flags.indexOf(first)]! : "cutover" };
   }
   const address = given.last(from);
   if (address === undefined) {

@@ -5,7 +5,9 @@ import { setTimeout } from "node:timers/promises";
 import { MigrationError } from "../../backup/migration-errors.ts";
 import {
   findMarker,
+  hasLease,
   isRunning,
+  joinMigration,
   MARKER_KEY,
   type Marker,
   readMarker,
@@ -33,8 +35,8 @@ import { openSides } from "./migration-sides.ts";
 import { ProgressLines, type ProgressStream } from "./progress.ts";
 
 const POLL_MS = 50;
-/** The time after which `cutover` gives up on a migration that shows no sign of life. */
-const SILENCE_MS = 30_000;
+/** The time after which `cutover` gives up on a migration without a heartbeat or a lease. */
+const SILENCE_MS = 8000;
 const STILL_PAUSED = "The source may still be paused: if writes stay blocked, run CLIENT UNPAUSE. ";
 const START_AGAIN = "To start again, run ringlet migrate with --replace";
 
@@ -55,6 +57,7 @@ export async function migrate(
     const node = new NodeConnection(client, at, progress);
     // In a ring, each read must see the writes before it. Other nodes have no levels.
     await node.ask("RINGLET", "CONSISTENCY", "dc_quorum", "dc_quorum");
+    await joinMigration(node);
     return node;
   };
   let node: NodeConnection | undefined;
@@ -152,7 +155,8 @@ async function cutOver(node: NodeConnection, request: CutoverRequest): Promise<s
   if (marker.state === undefined) throw none();
   // An earlier command may have left a request that crossed its refusal.
   await writeMarker(node, { refusal: "", request: "" });
-  let heardAt = performance.now();
+  // Polls are counted, so that a stall of the target does not look like silence.
+  let silentPolls = 0;
   for (;;) {
     const { heartbeat } = marker;
     marker = await readMarker(node);
@@ -162,8 +166,8 @@ async function cutOver(node: NodeConnection, request: CutoverRequest): Promise<s
       return marker.detail!;
     }
     if (marker.refusal) throw new CannotMigrateError(marker.refusal);
-    if (marker.heartbeat !== heartbeat) heardAt = performance.now();
-    if (performance.now() - heardAt > SILENCE_MS) {
+    if (marker.heartbeat !== heartbeat) silentPolls = 0;
+    if (++silentPolls * POLL_MS > SILENCE_MS && !(await hasLease(node))) {
       if (marker.state === undefined) throw none();
       await writeMarker(node, { request: "" });
       throw notRunning(marker);

@@ -2,6 +2,7 @@
 // and then the keys that only B lists.
 
 import type { Progress } from "../../backup/progress.ts";
+import { countFlags, flagsOfKeys } from "../../backup/rdb/flag-count.ts";
 import { fnv1a } from "../../base/fnv1a.ts";
 import { clockDifference } from "../../digest/difference-rules.ts";
 import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
@@ -75,6 +76,7 @@ class Comparison {
     }
     const clocks = clockDifference(clocksOf(this.#sides), ["A", "B"], clockErrorOf(this.#sides));
     if (clocks !== undefined) findings.notes.add(clocks);
+    if (migrationTarget === undefined) await this.#noteFlags();
     if (!isKeysOnly) await compareLibraries(this.#sides, findings, isOneWay);
     for (const [database, keys] of await this.#countKeys()) {
       if (!(await this.#select(database))) continue;
@@ -83,6 +85,16 @@ class Comparison {
     }
     for (const side of this.#sides)
       await side.requireWholeScans(() => performance.now() - startedAt);
+  }
+
+  /** Counts the memcached flags that cannot be compared, because only one side stores flags. */
+  async #noteFlags(): Promise<void> {
+    const [side, both] = this.#sides.filter(({ storesFlags }) => storesFlags);
+    const count = side && !both ? await countFlags(side.servers[0]!) : 0;
+    if (count === 0) return;
+    this.#findings.notes.add(
+      `${flagsOfKeys(count)} in ${side!.name} were not compared, because the other side does not report flags`,
+    );
   }
 
   /** The sides whose keys are compared. */

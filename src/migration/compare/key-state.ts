@@ -13,6 +13,8 @@ export interface KeyState {
   readonly expiry: number;
   /** The earliest expiry of the hash fields that the digest covers. */
   readonly fieldExpiry?: number;
+  /** The memcached flags. Undefined unless both sides can store them. */
+  readonly flags?: number | undefined;
   /** Why there is no digest. */
   readonly reason?: string;
   /** True if the value changed while it was read in parts. */
@@ -37,7 +39,7 @@ export function mismatchOf(a: KeyState, b: KeyState, toleranceMs: number): Misma
     const reason = a.reason ?? b.reason;
     return reason === undefined ? CHANGING : { kind: "unreadable", reason };
   }
-  if (a.digest !== b.digest) return { kind: "value" };
+  if (a.digest !== b.digest || (a.flags ?? 0) !== (b.flags ?? 0)) return { kind: "value" };
   if (isSameExpiry(a.expiry, b.expiry, toleranceMs)) return undefined;
   return { kind: "expiry", a: expiryText(a.expiry), b: expiryText(b.expiry) };
 }
@@ -83,7 +85,7 @@ export const exists = (state: KeyState): boolean =>
 /** Returns true if two reads of one side have found the same. */
 export function isUnchanged(before: KeyState, after: KeyState, toleranceMs: number): boolean {
   if (before.isTorn || after.isTorn || exists(before) !== exists(after)) return false;
-  if (before.digest !== after.digest) return false;
+  if (before.digest !== after.digest || before.flags !== after.flags) return false;
   return isSameExpiry(before.expiry, after.expiry, toleranceMs);
 }
 

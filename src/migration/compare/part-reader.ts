@@ -27,6 +27,8 @@ export interface PartOptions {
    * always replicate. Such a digest equals only another one with this option.
    */
   readonly isOfReplica?: boolean;
+  /** Replaces the entries of a stream up to this ID with its length and its first ID. */
+  readonly streamAfter?: string;
 }
 
 /** A server has refused a command that reads one key. The other keys may still be readable. */
@@ -60,6 +62,7 @@ export class PartReader {
   readonly #fieldTime: FieldTime;
   readonly #isOfReplica: boolean;
   readonly #horizon: number;
+  readonly #streamAfter: string | undefined;
   #sink!: ElementSink;
   /** The number of elements to ask for. It adapts to the size of the previous page. */
   #count = FIRST_ELEMENTS;
@@ -68,6 +71,7 @@ export class PartReader {
   constructor(server: Server, key: Uint8Array, options: PartOptions = {}) {
     const { fieldTime, isOfReplica, horizon = 0 } = options;
     this.#horizon = horizon;
+    this.#streamAfter = options.streamAfter;
     this.#server = server;
     this.#key = key;
     this.#fieldTime = fieldTime ?? ((time) => time);
@@ -233,10 +237,16 @@ export class PartReader {
   async #readStream(size: number): Promise<number> {
     const [sink, key] = [this.#sink, this.#key];
     sink.streamLastId(await this.#readLastId());
+    const after = this.#streamAfter;
+    if (after !== undefined) {
+      const [first] = itemsOf(await this.#ask("XRANGE", key, "-", "+", "COUNT", 1));
+      sink.string(fromLatin1(`${size} ${stringOf(itemsOf(first)[0])}`));
+    }
     const found = await this.#readIds(
       size,
       (from) => ["XRANGE", key, from, "+", "COUNT", this.#count],
       (id, [, fields]) => sink.streamEntry(id, itemsOf(fields).map(bytesOf)),
+      after && `(${after}`,
     );
     for (const group of await this.#readGroups()) {
       const name = bytesOf(group.get("name"));
@@ -253,7 +263,7 @@ export class PartReader {
       );
       if (pending !== expected) throw new Replaced();
     }
-    return found;
+    return after === undefined ? found : size;
   }
 
   /** Reads pages whose items begin with an ID, until it has at least `size` items. */
@@ -261,8 +271,9 @@ export class PartReader {
     size: number,
     requestFrom: (id: string) => Request,
     add: (id: Uint8Array, item: readonly RespValue[]) => void,
+    start = "-",
   ): Promise<number> {
-    let [from, found] = ["-", 0];
+    let [from, found] = [start, 0];
     while (found < size) {
       const items = this.#itemsOfPage(await this.#ask(...requestFrom(from))).map(itemsOf);
       if (items.length === 0) break;

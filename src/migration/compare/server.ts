@@ -27,7 +27,7 @@ const OUTAGE_MS = 10_000;
 const SILENCE_SECONDS = 60;
 const MAX_SHOWN_CHARACTERS = 200;
 const NO_SUCH_DATABASE =
-  /^ERR (DB index is out of range|invalid DB index|SELECT is not allowed in cluster mode)/;
+  /^ERR (DB index is out of range|invalid DB index|SELECT is not allowed in cluster mode|Only 0th database)/;
 
 export class Server {
   readonly at: string;
@@ -35,6 +35,8 @@ export class Server {
   info: ReadonlyMap<string, string> = new Map();
   /** False for a node in proxy mode that passes INFO to its backend. */
   isRinglet = false;
+  /** True for a Ringlet node that reports the flags of memcached items. */
+  storesFlags = false;
   /** The error with which a Ringlet node has refused to read at a quorum. */
   levelRefusal: string | undefined;
   /** The store epochs of the cluster's members in this datacenter, or else the server's run ID. */
@@ -67,9 +69,10 @@ export class Server {
 
   /** Finds out what the server is, and sets up the connection. Rejects with CompareError. */
   async prepare(): Promise<void> {
-    const [forward, level] = await this.#send([
+    const [forward, level, flags] = await this.#send([
       ["RINGLET", "FORWARD"],
       ["RINGLET", "CONSISTENCY", "READ", "DC_QUORUM"],
+      ["RINGLET", "GET-FLAGS"],
       // Redis before 7.2 refuses this, and then counts the reads as accesses.
       ["CLIENT", "NO-TOUCH", "ON"],
     ]);
@@ -78,6 +81,10 @@ export class Server {
     const { info } = this;
     this.isRinglet = info.size > 0 ? info.has("ringlet_version") : errorOf(forward) === undefined;
     if (this.isRinglet && info.get("ring_enabled") !== "0") this.levelRefusal = errorOf(level);
+    this.storesFlags =
+      this.isRinglet &&
+      /^ERR wrong number/.test(errorOf(flags) ?? "") &&
+      info.get("backend_enabled") !== "1";
     const time = Number(info.get("server_time_usec")) / 1000 || (await this.#askTime());
     if (time > 0) this.#clockOffsetMs = time - realNow();
     this.clockErrorMs = realNow() - askedAt;

@@ -31,6 +31,8 @@ export class Side {
   readonly servers: readonly Server[];
   /** True for the target of a migration that shifts expiry times. read() then returns the real times. */
   isShifted = false;
+  /** The number of databases that the user may select, if the caller knows it. */
+  databases = Number.POSITIVE_INFINITY;
   readonly #division: Division;
   readonly #readers: readonly StateReader[];
   #hasDatabase = true;
@@ -46,6 +48,11 @@ export class Side {
   /** False if the side lacks the selected database, which then counts as empty. */
   get hasDatabase(): boolean {
     return this.#hasDatabase;
+  }
+
+  /** True if the side stores and reports the flags of memcached items. */
+  get storesFlags(): boolean {
+    return this.servers.length === 1 && this.servers[0]!.storesFlags;
   }
 
   /** The time of the server whose clock is furthest ahead, in ms since the epoch. */
@@ -66,7 +73,8 @@ export class Side {
 
   /** Resolves to the refusal if the database exists, but cannot be selected. */
   async select(database: number): Promise<string | undefined> {
-    const results = await Promise.all(this.servers.map((server) => server.select(database)));
+    const select = (server: Server) => database < this.databases && server.select(database);
+    const results = await Promise.all(this.servers.map(select));
     this.#hasDatabase = results.every((result) => result === true);
     if (!this.#hasDatabase && results.includes(true) && results.includes(false)) {
       return `only some servers of ${this.name} have database ${database}`;

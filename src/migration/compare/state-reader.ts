@@ -56,7 +56,7 @@ export class StateReader {
     const all = keys.map((key, at) => ({ key, at }));
     let left = all;
     const { horizon = 0, fieldTime } = options;
-    if (!options.isOfReplica && !options.isOutline) {
+    if (!options.isOfReplica && !options.isOutline && options.streamAfter === undefined) {
       left = await this.#readDigests(left, states);
       left = await this.#readBatches(left, states, horizon);
       left = await this.#readDumps(left, states, horizon);

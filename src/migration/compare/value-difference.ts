@@ -7,7 +7,7 @@ import { horizonOf } from "../../digest/difference-rules.ts";
 import { bytesOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { describeElements, excerpt, inBoth } from "./element-differences.ts";
 import { canReadInParts, PartReader, RefusedRead } from "./part-reader.ts";
-import { clocksOf, type Sides } from "./read-both.ts";
+import { clocksOf, readFlags, type Sides } from "./read-both.ts";
 import type { Request, Server } from "./server.ts";
 
 const PAGE_BYTES = 1024 * 1024;
@@ -30,7 +30,11 @@ export async function describeDifference(
   try {
     const [type, otherType] = (await askBoth("TYPE", key)).map(stringOf) as [string, string];
     if (type !== otherType || type === "none") return undefined;
-    if (type === "string") return await describeStrings(askBoth, key, showsValues);
+    if (type === "string") {
+      const [a, b] = (await readFlags(sides, [key]))?.flat() ?? [];
+      if (a !== b) return `string with the memcached flags ${inBoth(a!, b!)}`;
+      return await describeStrings(askBoth, key, showsValues);
+    }
     if (type === JSON_TYPE) return await describeDocuments(askBoth, key, showsValues);
     if (!canReadInParts(type)) return `the contents of the type ${excerpt(type)} differ`;
     const horizon = horizonOf(clocksOf(sides));

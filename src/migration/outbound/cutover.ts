@@ -3,10 +3,14 @@
 
 import { MigrationError, UnsafeCutover } from "../../backup/migration-errors.ts";
 import type { Progress } from "../../backup/progress.ts";
+import { type Words, words } from "../../native-snapshot/commands/command-words.ts";
+import { nameOf } from "../../native-snapshot/commands/read-commands.ts";
 import { performance } from "../../runtime/node/real-time.ts";
+import type { Depth } from "../replication/cutover/final-comparison.ts";
 import { countedKeys } from "../replication/cutover/outcome.ts";
 import { CutoverCheck, type OpenSides } from "../replication/cutover-check.ts";
 import { FINAL_PAUSE_HOURS } from "../replication/source-pause.ts";
+import type { TargetLease } from "../target-lease.ts";
 import type { LargeCopy } from "./changed-keys.ts";
 import { MembersPause } from "./members-pause.ts";
 import type { RingletSource } from "./source.ts";
@@ -15,6 +19,8 @@ export interface CutoverParts {
   readonly source: RingletSource;
   readonly progress: Progress;
   readonly openSides: OpenSides;
+  readonly depth: Depth;
+  readonly lease: TargetLease;
   /** Copies all changed keys and the definitions. Resolves to false if that needs a long scan. */
   copyAll(): Promise<boolean>;
   /** Rejects if the target cannot be declared complete. */
@@ -38,7 +44,7 @@ export class Cutover {
 
   private constructor(parts: CutoverParts) {
     this.#parts = parts;
-    this.#check = new CutoverCheck({ openSides: parts.openSides, progress: parts.progress });
+    this.#check = new CutoverCheck(parts);
   }
 
   /** Starts the comparison, unless a member cannot be reached. */
@@ -53,19 +59,29 @@ export class Cutover {
     return !this.#check.isReady;
   }
 
-  noteKey(database: number, key: Uint8Array): void {
-    this.#check.noteKey(database, key);
+  /** Notes a key that has been replaced, or else patched with `commands`. */
+  noteKey(database: number, key: Uint8Array, commands?: readonly Words[]): void {
+    if (commands === undefined) {
+      this.#check.noteKey(database, key);
+      return;
+    }
+    // A patch without commands must be verified too.
+    for (const command of [["PERSIST", key], ...commands].map(words)) {
+      this.#check.noteKey(database, key, nameOf(command), command);
+    }
   }
 
   /** Called after each round of copying. Resolves to the summary if the cut-over is complete. */
-  async advance(isFull: boolean): Promise<string | undefined> {
+  async advance(depth: Depth): Promise<string | undefined> {
     const { source } = this.#parts;
     if (this.isComparing) return undefined;
     if (this.#rounds < MAX_ROUNDS && !(await this.#catchUp())) return undefined;
+    const copies = source.changed.flatMap(({ largeCopies }) => largeCopies);
+    this.#check.requireShortPause(depth, costOf(copies));
     await source.refresh();
     const pause = await MembersPause.open(source);
     try {
-      const summary = await this.#whilePaused(pause, isFull);
+      const summary = await this.#whilePaused(pause, depth);
       pause.close();
       return summary;
     } catch (error) {
@@ -93,7 +109,7 @@ export class Cutover {
     return false;
   }
 
-  async #whilePaused(pause: MembersPause, isFull: boolean): Promise<string> {
+  async #whilePaused(pause: MembersPause, depth: Depth): Promise<string> {
     const { source, progress, copyAll, checkTarget } = this.#parts;
     const startedAt = performance.now();
     this.isPaused = true;
@@ -103,7 +119,7 @@ export class Cutover {
     if (!(await copyAll())) {
       throw new UnsafeCutover("a database of the source has to be copied again. Cut over again");
     }
-    await this.#check.finish(isFull);
+    await this.#check.finish(depth, startedAt);
     await Promise.all([checkTarget(), source.refresh()]);
     // The change streams show whether the source has stayed paused in the meantime.
     await this.#hold(pause, FINAL_PAUSE_HOURS * 3_600_000);

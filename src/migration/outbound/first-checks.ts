@@ -12,13 +12,15 @@ import type { SideConnection } from "./side-connection.ts";
 import type { RingletSource } from "./source.ts";
 import type { CopyTarget } from "./target.ts";
 
-/** Resolves to true if the target has data to delete. Rejects with MigrationError or Unavailable. */
+/** Rejects with MigrationError or Unavailable. */
 export async function checkSides(
   source: RingletSource,
   target: CopyTarget,
   replaces: boolean,
-): Promise<boolean> {
+): Promise<void> {
   const { control } = target;
+  // Later reads of the marker would take a refusal for a missing key.
+  await control.pipeline([["PING"], ["HGETALL", MARKER_KEY], ["DBSIZE"]], /^WRONGTYPE /);
   if (await isSameStore(source, target)) {
     throw new MigrationError(
       "MIGRATION_BAD_TARGET",
@@ -32,16 +34,17 @@ export async function checkSides(
       `the source at ${source.node.at} has no keys, so --replace would only delete the data of the target at ${control.at}. Check that --from and --node are not swapped. If they are right, empty the target yourself, and leave out --replace`,
     );
   }
-  const hasData = (await target.countData()) > 0;
-  if (hasData && !replaces) {
-    const what = marker.state === undefined ? "keys or functions" : "an earlier migration";
-    throw new MigrationError(
-      "MIGRATION_TARGET_NOT_EMPTY",
-      `the target at ${control.at} is not empty: it has ${what}. To delete all its data, add --replace`,
-    );
-  }
+  if (!replaces) await requireEmpty(target, marker.state !== undefined);
   await noteClocks(source.node, control);
-  return hasData;
+}
+
+export async function requireEmpty(target: CopyTarget, hasMarker = false): Promise<void> {
+  if ((await target.countData()) === 0) return;
+  const what = hasMarker ? "an earlier migration" : "keys or functions";
+  throw new MigrationError(
+    "MIGRATION_TARGET_NOT_EMPTY",
+    `the target at ${target.control.at} is not empty: it has ${what}. To delete all its data, add --replace`,
+  );
 }
 
 async function isSameStore(source: RingletSource, target: CopyTarget): Promise<boolean> {

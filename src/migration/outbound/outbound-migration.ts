@@ -14,6 +14,7 @@ import {
   writeMarker,
 } from "../../backup/migration-marker.ts";
 import type { Progress } from "../../backup/progress.ts";
+import { countFlags, flagsOfKeys } from "../../backup/rdb/flag-count.ts";
 import type { ExportTarget } from "../../backup/rdb/for-server.ts";
 import { Outages } from "../../backup/rdb/outage.ts";
 import { RingletError } from "../../base/errors.ts";
@@ -21,13 +22,14 @@ import type { HostPort } from "../../base/host-port.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import { performance, sleep } from "../../runtime/node/real-time.ts";
 import type { Server } from "../compare/server.ts";
-import type { OpenSides } from "../replication/cutover-check.ts";
+import { depthOf, type OpenSides } from "../replication/cutover-check.ts";
+import { TargetLease } from "../target-lease.ts";
 import { Cutover, describeCopies } from "./cutover.ts";
 import { Definitions } from "./definitions.ts";
-import { checkSides } from "./first-checks.ts";
+import { checkSides, requireEmpty } from "./first-checks.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { KeyCopier } from "./key-copier.ts";
-import { type Endpoint, Unavailable } from "./side-connection.ts";
+import { type Endpoint, Redirected, Unavailable } from "./side-connection.ts";
 import { RingletSource } from "./source.ts";
 import { CopyTarget } from "./target.ts";
 import { TargetLimits } from "./target-limits.ts";
@@ -50,6 +52,8 @@ const SCANNED_KEYS = 10_000;
 const UPKEEP_MS = 5000;
 const GAP_NOTE_MS = 5000;
 const RECONNECT_MS = 250;
+/** The wait before the slots of the target are read again. */
+const RESHARDING_MS = 1000;
 /** A cut-over is refused if the source has been unavailable for longer than an election takes. */
 const SOURCE_WAIT_MS = 10_000;
 /** The source is paused only for a request that is this recent. */
@@ -65,6 +69,7 @@ export class OutboundMigration {
   readonly #copier: KeyCopier;
   readonly #definitions: Definitions;
   readonly #heartbeat = new Heartbeat(() => this.#marker());
+  readonly #lease: TargetLease;
   readonly #targetOutages: Outages;
   /** The earliest time for the next message about each kind of gap. */
   readonly #gapNotesAt = new Map<string, number>();
@@ -77,6 +82,8 @@ export class OutboundMigration {
   #evictions = 0;
   #upkeepAt = 0;
   #hasWritten = false;
+  /** True from a redirection until a round has succeeded. */
+  #isResharding = false;
   /** True once every key has been copied at least once. */
   #isCopied = false;
   #isStopped = false;
@@ -89,6 +96,7 @@ export class OutboundMigration {
     const target = new CopyTarget(parts.target, parts.server);
     this.#source = source;
     this.#target = target;
+    this.#lease = new TargetLease(() => target.route.open());
     this.#limits = new TargetLimits(target);
     this.#definitions = new Definitions(source, target);
     this.#targetOutages = new Outages(parts.progress, "the target");
@@ -96,7 +104,7 @@ export class OutboundMigration {
       source,
       target,
       limits: this.#limits,
-      onCopy: (database, key) => this.#cutover?.noteKey(database, key),
+      onCopy: (...copied) => this.#cutover?.noteKey(...copied),
       requireRunning: () => this.#requireRunning(),
     });
   }
@@ -116,7 +124,7 @@ export class OutboundMigration {
       this.#endCutover();
       this.#source.close();
       this.#target.close();
-      await this.#heartbeat.stop();
+      await Promise.all([this.#heartbeat.stop(), this.#lease.release()]);
     }
   }
 
@@ -136,9 +144,13 @@ export class OutboundMigration {
     const [source, target] = [this.#source, this.#target];
     await target.connect();
     await source.connect();
-    const hasData = await checkSides(source, target, replaces);
+    await checkSides(source, target, replaces);
     await source.follow();
     await this.#limits.check(source);
+    // The lease follows the checks, so that a wrong address does not stop the writes of a server.
+    if (target.server === undefined) await this.#lease.start();
+    if (!replaces) await requireEmpty(target);
+    const hasData = replaces && (await target.countData()) > 0;
     this.#requireRunning();
     this.#parts.progress.note(USERS_NOTE);
     this.#hasWritten = true;
@@ -155,6 +167,7 @@ export class OutboundMigration {
         const outcome = await this.#step();
         if (outcome !== undefined) return outcome;
         this.#targetOutages.end();
+        this.#isResharding = false;
       } catch (error) {
         this.#requireRunning();
         if (error instanceof UnsafeCutover) this.#refuseCutover(error.message);
@@ -265,10 +278,12 @@ export class OutboundMigration {
 
   // ---- Outages ----------------------------------------------------------------------------------
 
-  async #noteOutage({ side, message }: Unavailable): Promise<void> {
+  async #noteOutage(outage: Unavailable): Promise<void> {
+    const { side, message } = outage;
     if (this.#cutover?.isPaused) this.#refuseCutover(`${message}. Cut over again`);
     this.#endCutover();
     if (side === "target") {
+      if (outage instanceof Redirected) return this.#awaitResharding(message);
       // The first attempt is made at the same node.
       if (this.#target.isClosed) this.#target.route.advance();
       this.#target.close();
@@ -285,6 +300,18 @@ export class OutboundMigration {
       this.#source.route.advance();
     }
     await sleep(RECONNECT_MS);
+  }
+
+  /** Waits for as long as a resharding takes, because the target is not lost. */
+  async #awaitResharding(reason: string): Promise<void> {
+    if (!this.#isResharding) {
+      this.#parts.progress.note(`waiting for the end of a resharding, because ${reason}`);
+    }
+    this.#isResharding = true;
+    this.#targetOutages.end();
+    await sleep(RESHARDING_MS);
+    this.#target.close();
+    await this.#heartbeat.stop();
   }
 
   async #reconnectSource(): Promise<void> {
@@ -346,13 +373,19 @@ export class OutboundMigration {
       await this.#requireNoEviction();
       return this.#forcedOutcome("The source was not paused, so any later write is missing");
     }
-    if (this.#cutover !== undefined) return this.#cutover.advance(request === "full");
+    if (this.#cutover !== undefined) return this.#cutover.advance(depthOf(request));
     const { progress, openSides } = this.#parts;
     const [source, target] = [this.#source, this.#target];
     this.#cutover = await Cutover.prepare({
       source,
       progress,
-      openSides: (opened) => openSides(opened, source.route.address, target.route.address),
+      depth: depthOf(request),
+      lease: this.#lease,
+      openSides: async (opened) => {
+        const sides = await openSides(opened, source.route.address, target.route.address);
+        sides[1].databases = target.databases;
+        return sides;
+      },
       copyAll: () => this.#copyAll(),
       checkTarget: async () => {
         await this.#requireNoEviction();
@@ -396,8 +429,11 @@ export class OutboundMigration {
 
   /** The target has all data now, whatever happens to the marker. */
   async #complete(outcome: string): Promise<string> {
-    const summary = [outcome, this.#definitions.warning, USERS_NOTE].filter(Boolean).join(". ");
-    await this.#heartbeat.stop();
+    const flags = this.#limits.movesFlags ? 0 : await countFlags(this.#source.node).catch(() => 0);
+    const lost = flags > 0 && `The target cannot store ${flagsOfKeys(flags)}`;
+    const notes = [outcome, this.#definitions.warning, lost, USERS_NOTE];
+    const summary = notes.filter(Boolean).join(". ");
+    await Promise.all([this.#heartbeat.stop(), this.#lease.release()]);
     return completeMarker(this.#target.control, summary);
   }
 
@@ -440,6 +476,8 @@ export class OutboundMigration {
       const seconds = Math.round((performance.now() - this.#sourceLoss.at) / 1000);
       return `following ${at}: disconnected for ${seconds} s (${this.#sourceLoss.reason})`;
     }
+    if (this.#isResharding)
+      return `following ${at}: waiting for the end of the target's resharding`;
     if (!this.#isCopied || this.#isScanning) {
       return `copying the data of ${at}: ${this.#sourceKeys} keys, ${copies} copies made`;
     }

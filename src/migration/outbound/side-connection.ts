@@ -2,6 +2,7 @@
 // separate outages from refusals.
 
 import { MigrationError, shortClause } from "../../backup/migration-errors.ts";
+import { joinMigration } from "../../backup/migration-marker.ts";
 import type { Progress } from "../../backup/progress.ts";
 import { type Client, NodeConnection } from "../../backup/rdb/node-connection.ts";
 import { messageOf } from "../../base/errors.ts";
@@ -38,6 +39,12 @@ export class Unavailable extends Error {
   }
 }
 
+/** A node of a Redis Cluster answers, but a slot is moving or has moved. */
+export class Redirected extends Unavailable {}
+
+const TARGET_RULES = "~* +@read +@write +@connection +info";
+
+const OK: RespValue = { type: "simple", text: "OK" };
 /** A command is repeated for this long during an election, before another member is tried. */
 const ELECTION_MS = 10_000;
 /** The target gets more time, because it may be restoring a large value. */
@@ -54,6 +61,7 @@ export class SideConnection extends NodeConnection {
   declare client: PushClient;
   readonly side: SideName;
   readonly #endWatch: () => void;
+  #hasLeftDatabase0 = false;
 
   private constructor(client: PushClient, at: string, { name, progress }: Endpoint) {
     super(client, at, progress);
@@ -69,7 +77,8 @@ export class SideConnection extends NodeConnection {
     });
     const node = new SideConnection(client, at, endpoint);
     // Each read must see all acknowledged writes. Redis and Valkey refuse the command.
-    await node.ask("RINGLET", "CONSISTENCY", "dc_quorum", "dc_quorum").catch((error: unknown) => {
+    const level = node.ask("RINGLET", "CONSISTENCY", "dc_quorum", "dc_quorum");
+    await Promise.all([level, node.side === "target" && joinMigration(node)]).catch((error) => {
       node.close();
       throw error;
     });
@@ -81,9 +90,26 @@ export class SideConnection extends NodeConnection {
   }
 
   override ask(...command: Request): Promise<RespValue> {
-    return super.ask(...command).catch((cause: unknown) => {
+    const reply = super.ask(...command).catch((cause: unknown) => {
       throw this.lost(cause);
     });
+    return command[0] === "SELECT" ? reply.then((one) => this.#selected(command[1], one)) : reply;
+  }
+
+  /** A server or user with only database 0 may have no SELECT at all. */
+  #selected(database: RequestArgument | undefined, reply: RespValue): RespValue {
+    const error = errorOf(reply);
+    if (error === undefined) this.#hasLeftDatabase0 ||= database !== 0;
+    const isNeedless = database === 0 && !this.#hasLeftDatabase0;
+    return isNeedless && error !== undefined && !isOutage(error) ? OK : reply;
+  }
+
+  /** On the target, every refusal counts, because services and ACL rules have their own texts. */
+  override async trySelect(database: number): Promise<boolean> {
+    if (this.side === "source") return super.trySelect(database);
+    const error = errorOf(await this.allowing(/^/, "SELECT", database));
+    if (error !== undefined && isOutage(error)) throw this.failure(["SELECT"], error);
+    return error === undefined;
   }
 
   override allowing(expected: RegExp | undefined, ...command: Request): Promise<RespValue> {
@@ -110,7 +136,14 @@ export class SideConnection extends NodeConnection {
   /** Returns the error for an error reply. */
   failure([name]: Request, error: string): Unavailable | MigrationError {
     const text = `the ${this.side} at ${this.at} refused ${name}: ${clauseOf(error)}`;
+    if (/^(MOVED|ASK) /.test(error)) return new Redirected(this.side, text);
     if (isOutage(error)) return new Unavailable(this.side, text);
+    if (this.side === "target" && error.startsWith("NOPERM ")) {
+      return new MigrationError(
+        "MIGRATION_COMMAND_REFUSED",
+        `${text}. Its user needs ${TARGET_RULES}`,
+      );
+    }
     const code = this.side === "source" ? "MIGRATION_SOURCE_REFUSED" : "MIGRATION_COMMAND_REFUSED";
     return new MigrationError(code, text);
   }

@@ -26,6 +26,10 @@ export class TargetLimits {
   isRing: (database: number) => boolean = () => false;
   /** False if RESTORE is disabled or forbidden. */
   canRestore = false;
+  /** The target's proto-max-bulk-len. Undefined if it does not report the setting. */
+  maxArgumentBytes: number | undefined;
+  /** True if the source reports memcached flags, and the target stores them. */
+  movesFlags = false;
   readonly #target: CopyTarget;
   /** The reasons by the name of the type. */
   readonly #refusals = new Map<string, string>();
@@ -41,6 +45,11 @@ export class TargetLimits {
     // A server that runs the command complains about the last argument.
     const reply = await control.ask("RESTORE", MARKER_KEY, 0, "", "X");
     this.canRestore = !/^(NOPERM|ERR unknown)/.test(errorOf(reply) ?? "");
+    const limits = this.#target.nodes.map((node) => node.setting("proto-max-bulk-len"));
+    this.maxArgumentBytes = Math.min(...(await Promise.all(limits)).map(Number)) || undefined;
+    const hasFlags = async (node: SideConnection) =>
+      /^ERR wrong number/.test(errorOf(await node.ask("RINGLET", "GET-FLAGS")) ?? "");
+    this.movesFlags = !server && (await hasFlags(control)) && (await hasFlags(source.node));
     for (const { type, command, what } of MODULE_TYPES) {
       // A server that has the command complains about the missing arguments.
       if (!errorOf(await control.ask(command))?.startsWith("ERR unknown command")) continue;

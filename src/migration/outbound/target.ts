@@ -4,7 +4,6 @@
 import { MigrationError, SourceError } from "../../backup/migration-errors.ts";
 import { MARKER_KEY } from "../../backup/migration-marker.ts";
 import type { ExportTarget } from "../../backup/rdb/for-server.ts";
-import { clear } from "../../backup/rdb/node-data.ts";
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { word } from "../../native-snapshot/commands/command-words.ts";
@@ -86,7 +85,7 @@ export class CopyTarget {
     for (const node of this.nodes) {
       const listed = [...(await node.info("keyspace")).keys()].map((name) => Number(name.slice(2)));
       const low = Array.from({ length: Math.min(this.databases, MAX_DATABASES) }, (_, at) => at);
-      const databases = [...new Set([...low, ...listed.filter(Number.isInteger)])];
+      const databases = [...new Set([...low, ...listed.filter((at) => at < this.databases)])];
       const sizes = await node.pipeline(databases.flatMap((at) => [["SELECT", at], ["DBSIZE"]]));
       for (const size of sizes) count += numberOf(size);
       count += itemsOf(await node.probe("FUNCTION", "LIST")).length;
@@ -102,7 +101,24 @@ export class CopyTarget {
 
   /** Deletes the keys, the functions and the search indexes. */
   async clear(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => clear(node)));
+    const clear = async (node: SideConnection) => {
+      await node.require("SELECT", 0);
+      // The databases that the user may not select can belong to others.
+      const isShared = this.databases === 1 || !(await this.#tryFlushAll(node));
+      const owned = Array.from({ length: Math.min(this.databases, MAX_DATABASES) }, (_, at) => at);
+      const flushes = owned.reverse().flatMap((at) => [
+        ["SELECT", at],
+        ["FLUSHDB", "SYNC"],
+      ]);
+      if (isShared) await node.pipeline(flushes);
+      await node.probe("FUNCTION", "FLUSH");
+    };
+    await Promise.all(this.nodes.map(clear));
+  }
+
+  /** Runs FLUSHALL, and resolves to false if the user may not. */
+  async #tryFlushAll(node: SideConnection): Promise<boolean> {
+    return (await node.allowing(/^NOPERM /, "FLUSHALL", "SYNC")).type !== "error";
   }
 
   close(): void {

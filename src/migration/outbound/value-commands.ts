@@ -5,6 +5,8 @@ import type { ExportTarget } from "../../backup/rdb/for-server.ts";
 import { dividedCommandsOf } from "../../backup/rdb/long-values.ts";
 import { MisreadStreams } from "../../backup/rdb/misread-streams.ts";
 import type { FirstMark } from "../../backup/rdb/part-reader.ts";
+import { PAYLOAD_BYTES } from "../../base/layouts/rdb.ts";
+import { SURE_BYTES } from "../../client/request-limits.ts";
 import { restoring } from "../../native-snapshot/commands/key-commands.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { openValue } from "../../rdb/digest-value.ts";
@@ -29,11 +31,13 @@ export interface Destination {
   readonly server: ExportTarget | undefined;
   readonly canRestore: boolean;
   readonly isRing: boolean;
+  /** Undefined if the target does not report its limit. */
+  readonly maxArgumentBytes: number | undefined;
 }
 
 /** From this size on, Redis and Valkey restore a collection faster than its commands are built. */
 const MIN_RESTORED_BYTES = 16 * 1024;
-/** A larger payload may exceed the limit for an argument. */
+/** A larger payload would block the target for too long. */
 const MAX_RESTORED_BYTES = 32 * 1024 * 1024;
 /** The encodings of collections that every supported server loads. */
 const SHARED_TYPES: ReadonlySet<number> = new Set([TYPE.list, TYPE.set, TYPE.zset, TYPE.hash]);
@@ -49,14 +53,15 @@ export const hasExpiringFields = ({ body }: Value): boolean =>
  */
 export function commandsFor(
   value: Value,
-  { server, canRestore, isRing }: Destination,
+  { server, canRestore, isRing, maxArgumentBytes = SURE_BYTES }: Destination,
 ): Iterable<Command> {
   const { key, expiry, body, version } = value;
   const type = body[0]!;
   const isMisread = server !== undefined && isStreamType(type) && isMisreadStream(value);
   const isFaster =
     isStreamType(type) || (SHARED_TYPES.has(type) && body.length >= MIN_RESTORED_BYTES);
-  if (server && canRestore && isFaster && !isMisread && body.length <= MAX_RESTORED_BYTES) {
+  const fits = body.length + PAYLOAD_BYTES.footer <= Math.min(MAX_RESTORED_BYTES, maxArgumentBytes);
+  if (server && canRestore && isFaster && !isMisread && fits) {
     return [restoring(key, sealPayload(new RdbOutput().raw(body), versionOf(type)), expiry)];
   }
   const bytes = body.subarray(1);
@@ -65,8 +70,11 @@ export function commandsFor(
   const opened = openValue(input, type, version);
   if (opened === undefined) throw unknownModule();
   const part = { is: "key", database: 0, key, expiry, type, ...opened, valueStart: 0 } as const;
-  return dividedCommandsOf(file, input, part, 0, !isRing, !isMisread);
+  return dividedCommandsOf(file, input, part, 0, !isRing, !isMisread, maxArgumentBytes);
 }
+
+/** Returns the bytes of a string. */
+export const stringIn = ({ body }: Value): Uint8Array => RdbInput.of(body.subarray(1)).string();
 
 /** Returns true for a stream that would crash Redis or Valkey if it were restored. */
 function isMisreadStream({ key, body }: Value): boolean {

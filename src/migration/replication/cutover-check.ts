@@ -5,18 +5,30 @@
 // with a paused source (cutover/final-comparison.ts). The check does not depend on how the copy is made.
 
 import { UnsafeCutover } from "../../backup/migration-errors.ts";
+import type { Marker } from "../../backup/migration-marker.ts";
 import type { Progress } from "../../backup/progress.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { clockDifference, isDamage } from "../../digest/difference-rules.ts";
 import { Verification } from "../../digest/verification.ts";
+import { words } from "../../native-snapshot/commands/command-words.ts";
 import { KnownKeys } from "../../native-snapshot/commands/known-keys.ts";
+import type { Command } from "../../native-snapshot/commands/read-commands.ts";
+import { performance } from "../../runtime/node/real-time.ts";
 import { compareSides } from "../compare/comparison.ts";
 import { CHANGING, mismatchOf, verdictOf } from "../compare/key-state.ts";
 import { clockErrorOf, clocksOf, readBoth, type Sides } from "../compare/read-both.ts";
 import { isMarker } from "../compare/running-migration.ts";
 import { CompareError, type Server } from "../compare/server.ts";
 import { copyFields } from "./cutover/copy-key.ts";
-import { FinalComparison, isUnreplicated, selectBoth } from "./cutover/final-comparison.ts";
+import {
+  type Depth,
+  FinalComparison,
+  isUnreplicated,
+  MAX_PAUSE_MS,
+  pauseTooLong,
+  selectBoth,
+} from "./cutover/final-comparison.ts";
+import { LargeKeyChecks } from "./cutover/large-key-checks.ts";
 import { findLarge } from "./cutover/large-keys.ts";
 import { OpenKeys } from "./cutover/open-keys.ts";
 import { CutoverOutcome } from "./cutover/outcome.ts";
@@ -35,12 +47,21 @@ export interface CutoverParts {
   readonly progress: Progress;
   /** Set if the target stores postponed expiry times until the cut-over. See deferred-expiry.ts. */
   readonly shift?: DeferredExpiry;
+  /** The default is "complete". */
+  readonly depth?: Depth;
+  /** Undefined for a target that does not refuse the writes of other clients. */
+  readonly lease?: { readonly isUnbroken: boolean } | undefined;
 }
 
 /** More open keys than this are compared again before the pause, as long as their number falls. */
 const FEW_KEYS = 2000;
+/** The search for large busy keys is repeated, because others become busy meanwhile. */
+const LARGE_KEY_ROUNDS = 3;
 /** The errors of a server on which the migration's user cannot read keys. */
 const FORBIDDEN = /: (NOPERM|ERR unknown command)/;
+
+export const depthOf = (request: Marker["request"]): Depth =>
+  request === "full" || request === "short" ? request : "complete";
 
 /** The caller must report every key that it changes on the target from now on. */
 export class CutoverCheck implements WriteListener {
@@ -49,6 +70,7 @@ export class CutoverCheck implements WriteListener {
   readonly #parts: CutoverParts;
   readonly #opened: Server[] = [];
   readonly #outcome = new CutoverOutcome();
+  readonly #large = new LargeKeyChecks();
   readonly #preparing: Promise<void>;
   /** The databases that may have keys. */
   readonly #databases = new Set<number>();
@@ -80,12 +102,14 @@ export class CutoverCheck implements WriteListener {
     return this.#sides !== undefined && obstacle === undefined && (clocks?.leadMs ?? 0) <= 0;
   }
 
-  noteKey(database: number, key: Uint8Array): void {
+  noteKey(database: number, key: Uint8Array, name?: string, command?: Command): void {
+    this.#large.noteWrite(database, key, name, command);
     this.#databases.add(database);
     this.#open.open(database, key, "busy");
   }
 
   noteDatabase(database?: number): void {
+    this.#large.noteDatabase(database);
     if (database === undefined) this.#isAllStale = true;
     else {
       this.#databases.add(database);
@@ -93,11 +117,22 @@ export class CutoverCheck implements WriteListener {
     }
   }
 
+  /** Throws UnsafeCutover if the large keys would prolong the pause too much, with `otherMs` of copying. */
+  requireShortPause(depth: Depth, otherMs = 0): void {
+    const { costs } = this.#large;
+    const ms = costs.reduce((sum, { costMs }) => sum + costMs, otherMs);
+    if (depth !== "complete" || costs.length === 0 || ms <= MAX_PAUSE_MS) return;
+    throw pauseTooLong(
+      `the source was not paused: a complete verification would pause it for about ${Math.ceil(ms / 1000)} s`,
+      costs,
+    );
+  }
+
   /**
    * Compares the open keys, and repairs a few that differ. The target must have all writes of the
-   * paused source. `isFull` treats large keys like all others. Rejects with UnsafeCutover.
+   * paused source. `pausedAt` is from performance.now(). Rejects with UnsafeCutover.
    */
-  async finish(isFull = false): Promise<void> {
+  async finish(depth: Depth = "complete", pausedAt = performance.now()): Promise<void> {
     await this.#preparing;
     if (this.#sides === undefined) return;
     await this.#repairFields().catch((error: unknown) => {
@@ -106,7 +141,10 @@ export class CutoverCheck implements WriteListener {
     const open = this.#open;
     if (this.#isAllStale) for (const database of this.#databases) open.staleDatabases.add(database);
     const comparison = new FinalComparison(this.#sides, this.#outcome, {
-      isFull,
+      depth,
+      pausedAt,
+      large: this.#large,
+      isExclusive: this.#parts.lease?.isUnbroken === true,
       shift: this.#parts.shift,
       mayHaveEvicted: this.#sides[1].servers.some(mayHaveEvicted),
       reasonOf: (database, key) => open.reasonOf(database, key),
@@ -185,6 +223,23 @@ export class CutoverCheck implements WriteListener {
       await this.#compareOpen();
     }
     await this.#examineLargeStreams();
+    if (this.#parts.depth === "short") return;
+    for (let round = 0; round < LARGE_KEY_ROUNDS && (await this.#prepareLargeKeys()); round++);
+  }
+
+  /** Resolves to true if it has found a large busy key that was not prepared yet. */
+  async #prepareLargeKeys(): Promise<boolean> {
+    let hasFound = false;
+    for (const [database, busy] of [...this.#open.batches("busy")]) {
+      await selectBoth(this.#sides, database);
+      const keys = busy.filter((key) => !this.#large.isMeasured(database, key));
+      const isLarge = await findLarge(this.#sides[0], keys);
+      for (const key of keys.filter((_, at) => isLarge[at])) {
+        await this.#large.prepare(this.#sides, database, key);
+        hasFound = true;
+      }
+    }
+    return hasFound;
   }
 
   #noteClocks(): void {
@@ -231,7 +286,7 @@ export class CutoverCheck implements WriteListener {
     const { shift } = this.#parts;
     await shift?.largeHashes.repair(async (database, key, fields) => {
       await selectBoth(this.#sides, database);
-      this.noteKey(database, key);
+      this.noteKey(database, key, "hdel", words(["HDEL", key, ...fields]));
       await copyFields(this.#sides, key, fields, (name, one) => shift.defer(name, one, database));
     });
   }

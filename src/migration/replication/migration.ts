@@ -35,11 +35,13 @@ import type { Codec } from "../../codec/codec.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { performance, sleep } from "../../runtime/node/real-time.ts";
+import { TargetLease } from "../target-lease.ts";
 import { ClusterFollower } from "./cluster/cluster-follower.ts";
 import { LayoutWatch } from "./cluster/layout-watch.ts";
+import type { Depth } from "./cutover/final-comparison.ts";
 import { countedKeys } from "./cutover/outcome.ts";
 import { noteWrite } from "./cutover/written-keys.ts";
-import { CutoverCheck, type OpenSides } from "./cutover-check.ts";
+import { CutoverCheck, depthOf, type OpenSides } from "./cutover-check.ts";
 import { DeferredExpiry } from "./deferred-expiry.ts";
 import { Follower, type Target } from "./follower.ts";
 import { type HasRestarted, watchRestarts } from "./restarts.ts";
@@ -63,8 +65,7 @@ interface Cutover {
   /** Undefined for a forced cut-over. */
   readonly pause: Pause | undefined;
   readonly check?: CutoverCheck;
-  /** True if large keys are compared completely too, however long that takes. */
-  readonly isFull?: boolean;
+  readonly depth?: Depth;
   readonly startedAt: number;
   /** The position that the target must reach, for each primary. Empty for a forced cut-over. */
   positions: readonly Position[];
@@ -90,6 +91,7 @@ export class Migration implements Target {
   readonly #parts: MigrationParts;
   readonly #id = randomUUID();
   readonly #expiry = new DeferredExpiry();
+  readonly #lease: TargetLease;
   #control: NodeConnection;
   /** One of these two is set while the migration runs. */
   #follower: Follower | undefined;
@@ -111,14 +113,22 @@ export class Migration implements Target {
   constructor(parts: MigrationParts) {
     this.#parts = parts;
     this.#control = parts.control;
+    this.#lease = new TargetLease(() => parts.connect());
   }
 
   /** Resolves to a summary after the cut-over. Rejects with RingletError. */
-  async run(replaces: boolean): Promise<string> {
+  run(replaces: boolean): Promise<string> {
+    return this.#run(replaces).finally(() => this.#lease.release());
+  }
+
+  async #run(replaces: boolean): Promise<string> {
     const { source, codec, progress } = this.#parts;
     const earlier = await this.#checkTarget(replaces);
     const watch = await checkSource(this.#parts);
     if (await readOwners(this.#control)) this.crossSlot = new CrossSlot();
+    // The lease follows the checks, so that a wrong address does not stop the writes of a server.
+    await this.#lease.start();
+    if (!replaces) await this.#requireEmpty(earlier);
     progress.note(USERS_NOTE);
     const link = { source, codec, progress, port: 0, retriesFirstAttempt: false };
     if (watch === undefined) this.#follower = new Follower(link, this);
@@ -181,7 +191,13 @@ export class Migration implements Target {
     }
     await awaitWritable(node);
     const marker = await requireNotRunning(node);
-    if (!replaces && (await hasData(node))) {
+    if (!replaces) await this.#requireEmpty(marker);
+    return marker;
+  }
+
+  async #requireEmpty(marker: Marker): Promise<void> {
+    const node = this.#control;
+    if (await hasData(node)) {
       const what = marker.state === undefined ? "keys or functions" : "an earlier migration";
       throw new MigrationError(
         "MIGRATION_TARGET_NOT_EMPTY",
@@ -189,7 +205,6 @@ export class Migration implements Target {
       );
     }
     await node.require("SELECT", 0);
-    return marker;
   }
 
   /** Leaves the target so that nobody takes it for complete. Resolves to what was done. */
@@ -414,6 +429,8 @@ export class Migration implements Target {
       return;
     }
     if (this.#check?.isReady === false) return;
+    const depth = depthOf(request);
+    this.#check?.requireShortPause(depth);
     if (hasShiftedFields && this.#check?.canRepairFields) {
       largeHashes.startRestoring();
       if (!(await largeHashes.advance(this.#control))) return;
@@ -436,13 +453,15 @@ export class Migration implements Target {
         openSides: (opened) => openSides(opened, primary),
         progress,
         shift: this.#expiry,
+        depth,
+        lease: this.#lease,
       });
       return;
     }
     this.#cutover = {
       pause,
       check: this.#check,
-      isFull: request === "full",
+      depth,
       startedAt,
       positions: [],
     };
@@ -468,7 +487,8 @@ export class Migration implements Target {
       return false;
     }
     if (cutover.writes === undefined) {
-      if (check !== undefined) await this.#whilePaused(pause!, check.finish(cutover.isFull));
+      if (check !== undefined)
+        await this.#whilePaused(pause!, check.finish(cutover.depth, cutover.startedAt));
       if (pause !== undefined) await this.#compareCounts(pause);
       await this.#cluster?.copyFunctions(node, pause === undefined);
       cutover.writes = this.#sum(({ writes }) => writes);
@@ -570,6 +590,7 @@ export class Migration implements Target {
     // The target has all data now. Whatever happens to the marker, it must not be copied again.
     this.#summary = detail;
     cutover.pause?.close();
+    await this.#lease.release();
     this.#summary = await completeMarker(this.#control, detail);
   }
 

@@ -11,9 +11,10 @@ import type { RingletError } from "../../base/errors.ts";
 import { replyError } from "../../client/plain-reply.ts";
 import { isPermanent } from "../../client/stream-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import { type Command, nameOf } from "../../native-snapshot/commands/read-commands.ts";
+import { type Command, nameOf, selected } from "../../native-snapshot/commands/read-commands.ts";
 import { itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { nextTurn } from "../../runtime/node/real-time.ts";
+import { howToGetDatabase } from "../../store/count-databases.ts";
 
 /** Matches errors that isPermanent() lets a client retry, but that a new copy would not fix. */
 const LASTING = /^(OOM|MISCONF) |^ERR Dynomite: .*(different owners|hash tag)/;
@@ -95,7 +96,9 @@ export class TargetWriter {
     const reason = shortClause(error.message.replace(/, with args beginning with.*/s, ""));
     const cause = createsValkeyFilter(nameOf(original), original)
       ? "Valkey's Bloom filters use another hash, and cannot be copied"
-      : reason;
+      : nameOf(original) === "select" && /out of range/.test(reason)
+        ? `${reason}. ${howToGetDatabase(selected(original))}`
+        : reason;
     this.#failure = isTemporary(error)
       ? new UnknownOutcome(`the outcome of ${shown(original)} is unknown: ${reason}`)
       : new MigrationError(

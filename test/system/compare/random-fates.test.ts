@@ -14,6 +14,7 @@ import {
   FOLLOWING,
   startMigration,
   startSource,
+  tamper,
 } from "../migration/migration.ts";
 import { relayTo } from "../migration/relay.ts";
 import {
@@ -92,7 +93,7 @@ describe.for(Array.from({ length: breadth(1, 10) }, (_, at) => SEED + at))("seed
     await runLines(source, ...expiring(Date.now() + 200), "WAIT 1 0");
     for (const { name, change, hasFields } of damaged) {
       const others = hasFields ? [] : [`DEL ${name}`, `PEXPIREAT ${name} ${LATER_MS + 2 ** 44}`];
-      await runLines(target, random.pick([change, ...others]));
+      await tamper(target, random.pick([change, ...others]));
     }
     // The pause of the cut-over blocks this client for good.
     const { client } = connect(source.port);

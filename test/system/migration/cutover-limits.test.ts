@@ -1,7 +1,9 @@
 /** The cut-over repairs keys of every type, but neither large keys in its pause, nor an eviction. */
-import { expect, it, onTestFinished, type TestContext } from "vitest";
+import { expect, it, onTestFinished, type TestContext, vi } from "vitest";
 import { Progress } from "../../../src/backup/progress.ts";
 import { openSide } from "../../../src/cli/compare/open-side.ts";
+import { Side } from "../../../src/migration/compare/side.ts";
+import { LargeKeyChecks } from "../../../src/migration/replication/cutover/large-key-checks.ts";
 import { CutoverCheck, type OpenSides } from "../../../src/migration/replication/cutover-check.ts";
 import { SourcePause } from "../../../src/migration/replication/source-pause.ts";
 import { TargetWriter } from "../../../src/migration/replication/target-writer.ts";
@@ -10,7 +12,15 @@ import { allCommands, LATER } from "../../unit/digest/values.ts";
 import { compare } from "../compare/data.ts";
 import { until } from "../helpers/until.ts";
 import { replace, textOf } from "../moves/faults.ts";
-import { askMigration, FOLLOWING, runMigrate, startMigration, startSource } from "./migration.ts";
+import {
+  askMigration,
+  FOLLOWING,
+  runMigrate,
+  startMigration,
+  startSource,
+  tamper,
+} from "./migration.ts";
+import { VERIFIED } from "./outbound.ts";
 import { type Endpoint, HOST, runLines, startStandalone } from "./servers.ts";
 
 /** These values are just above the limits. */
@@ -51,26 +61,80 @@ it("a repair copies every type", async () => {
   await startMigration(source, target).shows(FOLLOWING);
   const keys = await source.client.keys("*");
   await until(async () => Number(await target.client.exists(...keys)) === keys.length);
+  await tamper(target);
   await target.client.del(...keys);
   const summary = await askMigration("cutover", target, "--full-check");
   expect(summary).toContain(`${keys.length} keys were copied again`);
   expect(await compare(source, target)).toMatchObject({ code: 0, counts: { equal: keys.length } });
 });
 
-it("a large busy key is compared only by its outline, and named", async (context) => {
+it("--short-check compares a large busy key only by its outline, and names it", async (context) => {
   const { source, cutOver } = await followingLargeStream(context);
   beforePauses(source).push("CONFIG RESETSTAT", "XADD events * f v");
-  expect(await cutOver()).toMatch(
+  expect(await cutOver("--short-check")).toMatch(
     /1 key was large and busy, and not fully verified .*: "events"\. The other/,
   );
   expect(await source.client.info("commandstats")).not.toMatch(/cmdstat_(dump|xrange)/);
+});
+
+/** Makes keys busy during the comparison that precedes the pause. */
+function duringComparison(work: () => Promise<unknown>): void {
+  let done: Promise<unknown> | undefined;
+  replace(Side, "countKeys", async (count) => {
+    await (done ??= work());
+    return count();
+  });
+}
+
+it("the pause reads only the last changes of large busy keys, and verifies them", async (context) => {
+  const { source, target, cutOver } = await followingLargeStream(context);
+  await source.client.hset("hash", LARGE_HASH);
+  await runLines(source, "WAIT 1 0");
+  duringComparison(() => runLines(source, "XADD events * f v", "HSET hash a 1", "WAIT 1 0"));
+  const writes = [
+    "XADD events MAXLEN 10050 * f v",
+    "XDEL events 99-0",
+    "HDEL hash 7",
+    "HSET hash b 1",
+  ];
+  beforePauses(source).push("CONFIG RESETSTAT", ...writes);
+  expect(await cutOver()).toMatch(VERIFIED);
+  const calls = await source.client.info("commandstats");
+  expect(calls).not.toMatch(/cmdstat_(dump|hscan)/);
+  expect(Number(/cmdstat_xrange:calls=(\d+)/.exec(calls)![1])).toBeLessThan(6);
+  expect(await compare(source, target)).toMatchObject({ code: 0 });
+});
+
+it("an element that differs in a large busy key cancels the cut-over", async (context) => {
+  const { source, target, cutOver } = await followingLargeStream(context);
+  await source.client.hset("hash", LARGE_HASH);
+  await runLines(source, "WAIT 1 0");
+  // Neither change shows in the length or the last ID.
+  await tamper(target, "HSET hash 7 wrong", "XDEL events 7-0");
+  replace(
+    TargetWriter,
+    "send",
+    (send, command, original) => /^xdel$/i.test(textOf(command[0])) || send(command, original),
+  );
+  duringComparison(() => runLines(source, "XDEL events 8-0", "HSET hash a 1", "WAIT 1 0"));
+  expect(await cutOver()).toMatch(/^failed: .*2 keys differ: .*only with --full-check/);
+});
+
+it("a verification that would take too long cancels the cut-over before the pause", async (context) => {
+  const { source, cutOver } = await followingLargeStream(context);
+  duringComparison(() => runLines(source, "XADD events * f v", "WAIT 1 0", "CONFIG RESETSTAT"));
+  const costs = [{ database: 0, key: Buffer.from("events"), costMs: 5001 }];
+  vi.spyOn(LargeKeyChecks.prototype, "costs", "get").mockReturnValue(costs);
+  expect(await cutOver()).toMatch(/^failed: .*about 6 s.*"events".*--full-check.*--short-check/);
+  expect(await source.client.info("commandstats")).not.toContain("client|pause");
+  expect(await cutOver("--full-check")).toMatch(VERIFIED);
 });
 
 it("a large key that differs cancels the cut-over, unless --full-check is given", async (context) => {
   const { source, target, cutOver } = await followingLargeStream(context);
   const refusal = /^failed: .*1 key differs: "events" \(different\)\. .* only with --full-check/;
   // The outline does not show this, but the comparison before the pause does.
-  await runLines(target, "XGROUP SETID events g 5-0");
+  await tamper(target, "XGROUP SETID events g 5-0");
   expect(await cutOver()).toMatch(refusal);
   replace(
     TargetWriter,
@@ -102,7 +166,7 @@ it("a source without DUMP allows no repair, and needs none for an idle consumer"
   const target = await startStandalone();
   await runLines(source, "SET key 1", "XGROUP CREATE events g 0 MKSTREAM");
   await startMigration(source, target).shows(FOLLOWING);
-  await runLines(target, "XGROUP CREATECONSUMER events g idle", "SET key 2");
+  await tamper(target, "XGROUP CREATECONSUMER events g idle", "SET key 2");
   expect(await askMigration("cutover", target)).toMatch(/^failed: .*"key" .* refused DUMP/);
   await runLines(target, "SET key 1");
   expect(await askMigration("cutover", target)).toMatch(/complete .* without idle consumers/);
@@ -113,7 +177,7 @@ it("a key that the target may have evicted is not repaired", async (context) => 
   await evictKeys(target);
   await runLines(source, "SET key 1");
   await startMigration(source, target, "--replace").shows(FOLLOWING);
-  await runLines(target, "DEL key");
+  await tamper(target, "DEL key");
   expect(await askMigration("cutover", target)).toMatch(
     /^failed: .*"key" \(missing\)\. .* evicted/,
   );
@@ -146,9 +210,9 @@ it("the length of a large hash may differ only if its fields expire", async () =
   const check = await preparedCheck(source, target);
   check.noteKey(0, Buffer.from("hash"));
   await runLines(target, "HDEL hash 1");
-  await expect(check.finish()).rejects.toThrow('1 key differs: "hash"');
+  await expect(check.finish("short")).rejects.toThrow('1 key differs: "hash"');
   await runLines(source, "HEXPIRE hash 9999 FIELDS 1 1");
-  await check.finish();
+  await check.finish("short");
   expect(check.outcome).toContain("not fully verified");
 });
 

@@ -7,7 +7,7 @@ import { SourcePause } from "../../../src/migration/replication/source-pause.ts"
 import { breadth } from "../../breadth.ts";
 import { until } from "../helpers/until.ts";
 import { replace } from "../moves/faults.ts";
-import { askMigration, FOLLOWING, startMigration, startSource } from "./migration.ts";
+import { askMigration, FOLLOWING, startMigration, startSource, tamper } from "./migration.ts";
 import { expectEqual } from "./outbound.ts";
 import { relayTo } from "./relay.ts";
 import { type Endpoint, runLines, startStandalone } from "./servers.ts";
@@ -50,7 +50,7 @@ function beforePause(work: () => Promise<void>): void {
 
 /** Writes two fields that the target has expired just before the writes arrive. */
 async function writeTooLate(source: Endpoint, target: Endpoint): Promise<void> {
-  await runLines(target, "HDEL hash 1 2");
+  await tamper(target, "HDEL hash 1 2");
   await runLines(
     source,
     // This time shows the migration that fields are expiring on the target.

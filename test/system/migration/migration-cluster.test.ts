@@ -2,7 +2,7 @@
 import { expect, it, vi } from "vitest";
 import { ClusterPause } from "../../../src/migration/replication/cluster/cluster-pause.ts";
 import { until } from "../helpers/until.ts";
-import { askMigration, FOLLOWING, moreWrites, startMigration } from "./migration.ts";
+import { askMigration, FOLLOWING, moreWrites, startMigration, tamper } from "./migration.ts";
 import { connect, HOST, runLines, startStandalone } from "./servers.ts";
 import {
   beginMove,
@@ -56,15 +56,17 @@ it("a migration follows a cluster through a flush, a failover and a resharding",
   }
   expect(await askMigration("cutover", target)).toMatch(/continues: .* library new differs/);
   for (const { client } of now) await client.call("FUNCTION", "LOAD", "REPLACE", library("new", 7));
-  // The comparison would repair a key that appears before it.
+  // The comparison would find a key that appears before it.
   const { keys } = ClusterPause.prototype;
   vi.spyOn(ClusterPause.prototype, "keys").mockImplementationOnce(async function (
     this: ClusterPause,
   ) {
-    await runLines(target, "SET stray 1");
+    await tamper(target, "SET stray 1");
     return keys.call(this);
   });
   expect(await askMigration("cutover", target)).toMatch(/source has \d+ keys, but the target has/);
+  expect(await askMigration("cutover", target)).toContain('"stray" (extra)');
+  await tamper(target, "DEL stray");
   expect(await askMigration("cutover", target)).toContain("has every write of the cluster");
   await expectClusterData(now, target);
   // The promoted replica has continued the stream of its primary.

@@ -17,6 +17,7 @@ import {
   startLoad,
   startMigration,
   startSource,
+  tamper,
 } from "./migration.ts";
 import { connect, HOST, runLines, startStandalone } from "./servers.ts";
 
@@ -187,6 +188,7 @@ describe("a migration", () => {
     await startMigration(source, target).shows(FOLLOWING);
     const swaps = Array.from({ length: 15 }, (_, i) => `SWAPDB 0 ${i + 1}`);
     const swapped = runLines(source, ...swaps, "SET done 1");
+    await tamper(target);
     // The first write of `ringlet migrate cutover`.
     while (!(await target.client.get("done"))) {
       await target.client.hset("ringlet:migration", "refusal", "");

@@ -8,7 +8,7 @@ import { breadth } from "../../breadth.ts";
 import { temporaryFolder } from "../helpers/restartable-server.ts";
 import { until } from "../helpers/until.ts";
 import { contentsOf } from "./contents.ts";
-import { connect, type Endpoint, HOST, type ServerName, startServer } from "./servers.ts";
+import { connect, type Endpoint, HOST, runLines, type ServerName, startServer } from "./servers.ts";
 import { SHORT_MS, Workload } from "./workload.ts";
 
 export interface Run {
@@ -57,6 +57,10 @@ export const startMigration = (source: Port, target: Port, ...flags: string[]): 
 
 export const askMigration = (action: string, target: Port, ...flags: string[]): Promise<string> =>
   runMigrate([action, "--node", `${target.port}`, ...flags]).result;
+
+/** Writes to a Ringlet target past its refusal, as a fault of the migration would. */
+export const tamper = (target: Endpoint, ...lines: string[]): Promise<void> =>
+  runLines(target, "RINGLET MIGRATION JOIN", ...lines);
 
 export const FOLLOWING = "following the source";
 

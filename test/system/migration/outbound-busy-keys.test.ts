@@ -11,7 +11,7 @@ import { places } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";
 import { replace } from "../moves/faults.ts";
 import { fill, writerOf } from "./busy-keys.ts";
-import { askMigration, startSource } from "./migration.ts";
+import { askMigration, startSource, tamper } from "./migration.ts";
 import { COMPLETE, expectEqual, follow, isPaused, VERIFIED } from "./outbound.ts";
 import { relayTo } from "./relay.ts";
 import { connect, type Endpoint, runLines, startStandalone } from "./servers.ts";
@@ -103,7 +103,7 @@ it("a key is copied whole after it was replaced, or has expired on the target", 
   await follow(relay, target);
   reads.length = 0;
   beforePause(async () => {
-    await runLines(target, "DEL set");
+    await tamper(target, "DEL set");
     await runLines(source, "SADD set a", "HSET hash a b", "RENAME zset hash", "ZADD hash 1 a");
     await runLines(source, `SET string ${"shorter".repeat(150_000)}`);
     // XTRIM cannot stand for this XDEL.
@@ -138,7 +138,7 @@ it.runIf(breadth(false, true))("a large stream whose groups differ is copied aga
   await runLines(source, "XGROUP CREATE s g 0", "XREADGROUP GROUP g c COUNT 5 STREAMS s >");
   await follow(source, target);
   beforePause(async () => {
-    await runLines(target, "XACK s g 1-0");
+    await tamper(target, "XACK s g 1-0");
     await runLines(source, "XADD s * f v");
   });
   expect(await askMigration("cutover", target)).toContain('1 key differs: "s"');

@@ -5,7 +5,7 @@ import { breadth } from "../../breadth.ts";
 import { randomBytes, unfriendlyBytes } from "../../unfriendly-data.ts";
 import { CuttableProxy } from "../helpers/proxy.ts";
 import { until } from "../helpers/until.ts";
-import { askMigration, startLoad, startMigration, startSource } from "./migration.ts";
+import { askMigration, startLoad, startMigration, startSource, tamper } from "./migration.ts";
 import {
   COMPLETE,
   expectEqual,
@@ -151,6 +151,7 @@ describe("the cut-over", () => {
     const pairs = (value: string) => Array.from({ length: 500 }, (_, at) => [`k${at}`, value]);
     await source.client.mset(pairs("right").flat());
     await follow(source, target);
+    await tamper(target);
     await target.client.mset(pairs("wrong").flat());
     expect(await askMigration("cutover", target)).toMatch(/^failed: .*does not equal the source/);
     expect(await isPaused(source)).toBe(false);

@@ -50,6 +50,8 @@ const FAULTS = OF_SNAPSHOT.slice(0, breadth(1, Number.POSITIVE_INFINITY));
 
 const REPAIRED = "copied again from the source, and then verified";
 
+const JOIN: Command = ["RINGLET", "MIGRATION", "JOIN"];
+
 const pool = new Pool();
 afterAll(() => pool.stop());
 
@@ -94,9 +96,12 @@ describe.for(breadth<Mode[]>(["standalone"], ["standalone", "strict", "ring"]))(
         ["MOVE", "team", 2],
       ];
       beforePause(source, ["SREM", "team", "member-a"], ...moves);
-      const names =
-        '"team" (extra), "other" in database 1 (missing), "team" in database 2 (missing)';
-      expect(await cutOver()).toContain(`${REPAIRED}: ${names}`);
+      // A key that only the target has may be a client's.
+      expect(await cutOver()).toMatch(/^failed: .*1 key differs: "team" \(extra\)/);
+      await connected(target, (one) => one.askAll([JOIN, ["DEL", "team"]]));
+      const summary = await cutOver();
+      expect(summary).toContain(`2 keys were ${REPAIRED}`);
+      expect(summary).toContain('"other" in database 1 (missing), "team" in database 2 (missing)');
       expect(await verdictOf(source, target)).toEqual(expectedVerdict([]));
     });
 
@@ -104,13 +109,15 @@ describe.for(breadth<Mode[]>(["standalone"], ["standalone", "strict", "ring"]))(
       const { source, cutOver } = await following(context);
       dropCommandsOn("ASYNC");
       beforePause(source, ["FLUSHDB", "ASYNC"]);
-      expect(await cutOver()).toContain(`3 keys were ${REPAIRED}`);
+      expect(await cutOver()).toMatch(/^failed: .*3 keys differ: .*\(extra\)/);
     });
 
     it("is refused if many keys differ, and leaves the source writable", async (context) => {
       const { source, target, cutOver } = await following(context);
       const pairs = Array.from({ length: 101 }, (_, at) => [`extra:${at}`, at]);
-      await connected(target, (one) => one.askAll(pairs.map((pair) => ["SET", ...pair])));
+      await connected(target, (one) =>
+        one.askAll([JOIN, ...pairs.map((pair) => ["SET", ...pair])]),
+      );
       expect(await cutOver()).toMatch(/^failed: .* at least 101 keys differ: "extra:/);
       expect(await askOnce(source, "SET", "unpaused", 1)).toBe("OK");
     });

@@ -12,16 +12,18 @@ const PIPELINE_COMMANDS = 2000;
 
 /**
  * Resolves to false if the key must be copied whole, which also reports a lasting refusal. The key's
- * database must be selected. Rejects with Unavailable.
+ * database must be selected. Adds its commands to `sent`. Rejects with Unavailable.
  */
 export async function applyPatch(
   node: SideConnection,
   patched: Omit<PatchedKey, "run">,
   { copy, changes, expiry }: Patch,
+  sent: Words[],
 ): Promise<boolean> {
   const { key } = patched;
   const run = async (commands: readonly Words[]) => {
     const replies: RespValue[] = [];
+    for (const command of commands) sent.push(command);
     for (let at = 0; at < commands.length; at += PIPELINE_COMMANDS) {
       replies.push(...(await node.pipeline(commands.slice(at, at + PIPELINE_COMMANDS))));
     }

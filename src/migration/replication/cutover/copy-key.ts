@@ -1,11 +1,12 @@
 // Copies one key, or some fields, from the paused source to the target, with ordinary commands. It
 // uses the connections of the comparison, so it works however the first copy was made.
 
+import { joinMigration } from "../../../backup/migration-marker.ts";
 import { weightOf } from "../../../backup/rdb/commands-of.ts";
 import { dividedCommandsOf } from "../../../backup/rdb/long-values.ts";
 import { MemoryFile } from "../../../backup/rdb/memory-file.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
-import { words } from "../../../native-snapshot/commands/command-words.ts";
+import { expiring, words } from "../../../native-snapshot/commands/command-words.ts";
 import { expiringField } from "../../../native-snapshot/commands/key-commands.ts";
 import { type Command, nameOf } from "../../../native-snapshot/commands/read-commands.ts";
 import {
@@ -19,7 +20,7 @@ import { openValue } from "../../../rdb/digest-value.ts";
 import { openPayload } from "../../../rdb/payload.ts";
 import { RdbError } from "../../../rdb/rdb-error.ts";
 import { RdbInput } from "../../../rdb/rdb-input.ts";
-import type { Sides } from "../../compare/read-both.ts";
+import { readFlags, type Sides } from "../../compare/read-both.ts";
 import { CompareError, type Server } from "../../compare/server.ts";
 import { GONE, PAGE_FIELDS } from "./field-times.ts";
 
@@ -33,7 +34,9 @@ const NOW = 0;
 /** Both sides must have selected the key's database. Rejects with CompareError. */
 export async function copyKey(sides: Sides, key: Uint8Array, defer: Defer): Promise<void> {
   const [source, target] = await serversOf(sides, key);
-  const commands = sides[0].hasDatabase ? await readKey(source, target, key) : undefined;
+  const flags = (await readFlags(sides, [key]))?.[0]?.[0];
+  const read = () => (flags ? readItem(source, key, flags) : readKey(source, target, key));
+  const commands = sides[0].hasDatabase ? await read() : undefined;
   await writeAll(target, commands ?? [words(["DEL", key])], defer);
 }
 
@@ -69,6 +72,7 @@ async function serversOf(sides: Sides, key: Uint8Array): Promise<[Server, Server
     sides[1].serversOf([key]),
   ]);
   if (!sides[1].hasDatabase) throw new CompareError(`${target!.at} does not have its database`);
+  if (target!.isRinglet) await joinMigration(target!);
   // The next read must see the writes. A node outside a ring has no levels.
   if (target!.isRinglet) await target!.ask("RINGLET", "CONSISTENCY", "WRITE", "DC_QUORUM");
   return [source!, target!];
@@ -84,6 +88,15 @@ async function writeAll(target: Server, commands: Iterable<Command>, defer: Defe
     [batch, bytes] = [[], 0];
   }
   await write(target, batch);
+}
+
+/** Like readKey(), for a string with memcached flags. */
+async function readItem(source: Server, key: Uint8Array, flags: number) {
+  const value = await source.require("GET", key);
+  const time = integerOf(await source.require("PEXPIRETIME", key));
+  if (value.type !== "bulk" || time < -1n) return undefined;
+  const set = words(["RINGLET", "SET-WITH-FLAGS", key, String(flags), value.bytes]);
+  return [set, ...expiring(key, time < 0n ? 0n : time)];
 }
 
 /** Resolves to the commands that replace the key, or to undefined if the source does not have it. */

@@ -3,20 +3,36 @@
 
 import { UnsafeCutover } from "../../../backup/migration-errors.ts";
 import type { Difference } from "../../../digest/verification.ts";
-import { performance } from "../../../runtime/node/real-time.ts";
+import {
+  clearTimeout,
+  performance,
+  type RealTimer,
+  setTimeout,
+} from "../../../runtime/node/real-time.ts";
 import type { Mismatch } from "../../compare/findings.ts";
 import { mismatchOf, type Reading, verdictOf } from "../../compare/key-state.ts";
 import { readBoth, type Sides } from "../../compare/read-both.ts";
 import { CompareError } from "../../compare/server.ts";
 import type { DeferredExpiry } from "../deferred-expiry.ts";
 import { copyKey, type Defer } from "./copy-key.ts";
+import type { LargeKeyChecks } from "./large-key-checks.ts";
 import { findLarge } from "./large-keys.ts";
 import type { OpenReason } from "./open-keys.ts";
 import { type CutoverOutcome, countedKeys, type NamedKey } from "./outcome.ts";
 
+/**
+ * How large busy keys are verified: "short" by their outline, "complete" within MAX_PAUSE_MS, and
+ * "full" however long it takes. Only "full" copies large keys again.
+ */
+export type Depth = "short" | "complete" | "full";
+
 export interface FinalOptions {
-  /** Treats large keys like all others. */
-  readonly isFull: boolean;
+  readonly depth: Depth;
+  readonly large: LargeKeyChecks;
+  /** The time of performance.now() at which the source was paused. */
+  readonly pausedAt: number;
+  /** True if the target has refused the writes of other clients throughout the migration. */
+  readonly isExclusive: boolean;
   readonly shift: DeferredExpiry | undefined;
   /** True if eviction may explain a key that the target lacks. */
   readonly mayHaveEvicted: boolean;
@@ -29,10 +45,14 @@ interface DifferingKey extends NamedKey {
   readonly isTooLarge: boolean;
 }
 
+/** The longest pause that large keys may cause, unless the user has chosen --full-check. */
+export const MAX_PAUSE_MS = 5000;
 /** More differences than this are a fault of the copy, and cancel the cut-over. */
 const MAX_REPAIRS = 100;
 /** Streams that differ only in what a source does not replicate are copied for this long. */
 const UNREPLICATED_MS = 500;
+/** A large key gets at least this long, because other work may have taken up the pause. */
+const MIN_KEY_MS = 500;
 
 /** Rejects with CompareError. */
 export async function selectBoth(sides: Sides, database: number): Promise<void> {
@@ -58,6 +78,8 @@ export class FinalComparison {
   readonly #options: FinalOptions;
   readonly #damaged: DifferingKey[] = [];
   readonly #evicted: NamedKey[] = [];
+  /** The keys whose repair could destroy a write that the target has acknowledged. */
+  readonly #foreign: NamedKey[] = [];
   readonly #unreplicated: DifferingKey[] = [];
 
   constructor(sides: Sides, outcome: CutoverOutcome, options: FinalOptions) {
@@ -68,26 +90,32 @@ export class FinalComparison {
 
   /** True if the cut-over will be cancelled, so that further keys need not be compared. */
   get hasTooMany(): boolean {
-    return this.#damaged.length + this.#evicted.length > MAX_REPAIRS;
+    return this.#damaged.length + this.#evicted.length + this.#foreign.length > MAX_REPAIRS;
   }
 
   /** Both sides must have selected the database. */
   async compare(database: number, keys: readonly Uint8Array[]): Promise<void> {
-    const [inSource = [], inTarget = []] = this.#options.isFull
-      ? []
-      : await Promise.all(this.#sides.map((side) => findLarge(side, keys)));
+    const { depth, reasonOf } = this.#options;
+    const [inSource = [], inTarget = []] = await Promise.all(
+      this.#sides.map((side) => findLarge(side, keys)),
+    );
     const small = keys.filter((_, at) => !inSource[at] && !inTarget[at]);
     for (const reading of await readBoth(this.#sides, small, { needsTypes: true })) {
       await this.#compareWhole(database, reading);
     }
     for (const [at, key] of keys.entries()) {
-      if (inSource[at] || inTarget[at]) await this.#compareLarge(database, key, inSource[at]!);
+      if (!inSource[at] && !inTarget[at]) continue;
+      if (depth === "full") await this.#compareBusy(database, key, false);
+      else if (depth === "complete" && reasonOf(database, key) === "busy") {
+        await this.#inTime({ database, key }, this.#compareBusy(database, key, inSource[at]!));
+      } else await this.#compareOutline(database, key, inSource[at]!);
     }
   }
 
   /** Copies the keys that differ again, and verifies them. */
   async repair(): Promise<void> {
     const damaged = this.#damaged;
+    if (this.#foreign.length > 0) throw foreignWrites(this.#foreign, this.hasTooMany);
     if (this.#evicted.length > 0) {
       const reason = "The target may have evicted keys, and a repair would evict others";
       throw refusal(this.#evicted, `${reason}. Give it a higher maxmemory`);
@@ -105,7 +133,7 @@ export class FinalComparison {
     for (const key of damaged) await this.#copyAgain(key);
     const end = performance.now() + UNREPLICATED_MS;
     for (const key of this.#unreplicated) {
-      const hasTime = this.#options.isFull || performance.now() < end;
+      const hasTime = this.#options.depth === "full" || performance.now() < end;
       if (!(hasTime && (await this.#tryToCopy(key)))) this.#outcome.add("unreplicated", key);
     }
   }
@@ -122,17 +150,46 @@ export class FinalComparison {
     }
   }
 
-  async #compareWhole(database: number, reading: Reading): Promise<void> {
+  /** Rejects if a key takes longer than its trial run has shown, or has only just become busy. */
+  async #inTime(key: NamedKey, comparing: Promise<void>): Promise<void> {
+    const leftMs = this.#options.pausedAt + MAX_PAUSE_MS - performance.now();
+    let timer!: RealTimer;
+    const late = new Promise<never>((_, reject) => {
+      const finding = `the pause has exceeded ${MAX_PAUSE_MS / 1000} s`;
+      timer = setTimeout(() => reject(pauseTooLong(finding, [key])), Math.max(leftMs, MIN_KEY_MS));
+    });
+    await Promise.race([comparing, late]).finally(() => clearTimeout(timer));
+  }
+
+  async #compareBusy(database: number, key: Uint8Array, isTooLarge: boolean): Promise<void> {
+    const { large, depth } = this.#options;
+    const verdict = await large.finish(this.#sides, database, key);
+    if (verdict === "equal") return;
+    if (verdict === "unreplicated" && depth !== "full") {
+      return this.#outcome.add(verdict, { database, key });
+    }
+    const [reading] = await readBoth(this.#sides, [key], { needsTypes: true });
+    await this.#compareWhole(database, reading!, isTooLarge);
+  }
+
+  async #compareWhole(database: number, reading: Reading, isTooLarge = false): Promise<void> {
     const { key, a, b } = reading;
     const mismatch = mismatchOf(a, b, 0);
     if (!this.#isDamaged(database, reading, mismatch)) return;
     const mayBeUnreplicated = mismatch.kind === "value" && a.type === "stream" && !this.hasTooMany;
     const isHarmless = mayBeUnreplicated && (await isUnreplicated(this.#sides, key));
-    const list = isHarmless ? this.#unreplicated : this.#damaged;
-    list.push({ database, key, how: howOf(mismatch), isTooLarge: false });
+    const differing = { database, key, how: howOf(mismatch), isTooLarge };
+    if (!isHarmless) this.#noteDifference(differing);
+    else if (isTooLarge) this.#outcome.add("unreplicated", { database, key });
+    else this.#unreplicated.push(differing);
   }
 
-  async #compareLarge(database: number, key: Uint8Array, isTooLarge: boolean): Promise<void> {
+  #noteDifference(key: DifferingKey): void {
+    const isForeign = key.how === "extra" || (key.how !== "missing" && !this.#options.isExclusive);
+    (isForeign ? this.#foreign : this.#damaged).push(key);
+  }
+
+  async #compareOutline(database: number, key: Uint8Array, isTooLarge: boolean): Promise<void> {
     const isOfReplica = this.#options.shift !== undefined;
     const outline = { needsTypes: true, isOutline: true, isOfReplica };
     const [reading] = (await readBoth(this.#sides, [key], outline)) as [Reading];
@@ -145,7 +202,7 @@ export class FinalComparison {
     if (mismatch === undefined) {
       this.#outcome.add(reason === "unreplicated" ? reason : "large", { database, key });
     } else if (this.#isDamaged(database, reading, mismatch)) {
-      this.#damaged.push({ database, key, how: howOf(mismatch), isTooLarge });
+      this.#noteDifference({ database, key, how: howOf(mismatch), isTooLarge });
     }
   }
 
@@ -190,6 +247,16 @@ export class FinalComparison {
 
 const howOf = ({ kind }: Mismatch): Difference =>
   kind === "missingInB" ? "missing" : kind === "missingInA" ? "extra" : "different";
+
+export const pauseTooLong = (finding: string, keys: readonly NamedKey[]): UnsafeCutover =>
+  new UnsafeCutover(
+    `${finding}, because ${countedKeys(keys.length, keys, ["is large and busy", "are large and busy"])}. Stop the writes to such keys, and cut over again. Or add --full-check to accept the long pause, or --short-check to compare them only by length, last ID and expiry`,
+  );
+
+const foreignWrites = (keys: readonly NamedKey[], hasMore: boolean): UnsafeCutover =>
+  new UnsafeCutover(
+    `a client may have written to the target: ${hasMore ? "at least " : ""}${countedKeys(keys.length, keys, ["differs", "differ"])}. The cut-over has changed none of them. Stop that client, and write what you need of these keys to the source. Then delete them on the target (a Ringlet target allows that after RINGLET MIGRATION JOIN), and cut over again. To discard all such writes, restart the migration with --replace`,
+  );
 
 const refusal = (keys: readonly NamedKey[], reason: string, bound = ""): UnsafeCutover =>
   new UnsafeCutover(

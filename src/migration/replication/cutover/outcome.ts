@@ -15,7 +15,9 @@ const withWas = (rest: string): Predicate => [`was ${rest}`, `were ${rest}`];
 
 const PREDICATES = {
   repaired: withWas("copied again from the source, and then verified"),
-  large: withWas("large and busy, and not fully verified (only by length, last ID and expiry)"),
+  large: withWas(
+    "large and busy, and not fully verified (--short-check compares length, last ID and expiry)",
+  ),
   unreplicated: withWas(
     "verified without idle consumers and delivery counts, which the source does not replicate",
   ),

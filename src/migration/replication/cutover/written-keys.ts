@@ -6,7 +6,8 @@ import { nodeCommands } from "../../../runtime/node/all-commands.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 
 export interface WriteListener {
-  noteKey(database: number, key: Uint8Array): void;
+  /** Without a command, the whole value may have changed. `name` is in lower case. */
+  noteKey(database: number, key: Uint8Array, name?: string, command?: Command): void;
   /** Without a database, any key may have changed. */
   noteDatabase(database?: number): void;
 }
@@ -38,5 +39,6 @@ export function noteWrite(
   // A command that only the source has is translated into commands on its first argument.
   const positions =
     row === undefined ? [1] : (row.subcommands ?? [row]).flatMap((one) => keyIndexes(one, command));
-  for (const key of positions.flatMap((at) => command[at] ?? [])) listener.noteKey(database, key);
+  for (const key of positions.flatMap((at) => command[at] ?? []))
+    listener.noteKey(database, key, name, command);
 }
