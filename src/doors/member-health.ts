@@ -15,6 +15,7 @@ import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
+import { configurationWarning } from "../server/configuration-warning.ts";
 import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../server/disk-use.ts";
 import { leaveGroupWithoutDirectory } from "../server/lost-directory.ts";
 import { memoryWarning } from "../server/memory-use.ts";
@@ -101,6 +102,7 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     isRingFull: isRingFull || undefined,
     memoryWarning: memoryWarning(served.dispatcher),
     diskWarning: diskWarning(served.dispatcher),
+    configurationWarning: configurationWarning(served.dispatcher),
     hasRewriteFailure: keepsFailingRewrites(served.dispatcher) || undefined,
     isOutOfDiskSpace: isOutOfDiskSpace(served.dispatcher) || undefined,
     isFullOfTombstones: (isRingFull && hasMostlyTombstones(served.node.store)) || undefined,

@@ -30,6 +30,8 @@ export interface MemberCondition extends WriteFindings {
   readonly memoryWarning?: string | undefined;
   /** Set if the member is low on disk space: a clause that continues "The member …". */
   readonly diskWarning?: string | undefined;
+  /** Set if a configured value is not in effect: a clause that continues "The member …". */
+  readonly configurationWarning?: string | undefined;
   /** True if the snapshots or rewrites of the member's data files keep failing. */
   readonly hasRewriteFailure?: boolean | undefined;
   /** True if the member refuses writes because a majority of its strict group lacks disk space. */

@@ -225,8 +225,8 @@ export class Access {
 
   /** Without a password, the default user accepts any password unless tickets are required. */
   #accepts(name: string, given: Uint8Array): boolean {
-    const user = this.users?.get(name);
-    if (name !== DEFAULT_USER) return user?.accepts(given) === true;
+    if (name !== DEFAULT_USER) return this.users?.get(name)?.accepts(given) === true;
+    const user = this.#defaultUser;
     if (this.#hasNoPassword) return this.isOpen && !this.#namesUser(given);
     return (
       user?.accepts(given) ?? sameBytes(TEXT.encode(this.#parts.settings.get("password")), given)
@@ -245,8 +245,12 @@ export class Access {
   }
 
   get #hasNoPassword(): boolean {
-    const user = this.users?.get(DEFAULT_USER);
-    return user?.needsNoPassword ?? this.#parts.settings.get("password") === "";
+    return this.#defaultUser?.needsNoPassword ?? this.#parts.settings.get("password") === "";
+  }
+
+  /** Undefined if the `password` setting decides. */
+  get #defaultUser(): User | undefined {
+    return this.users?.get(DEFAULT_USER) ?? this.users?.keptDefault;
   }
 
   hasUser(name: string): boolean {

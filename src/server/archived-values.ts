@@ -6,7 +6,8 @@
  *   users       a UserTable as JSON, with the hashes of the passwords
  *   settings    the cluster-wide settings that were changed at run time, as a JSON object
  *
- * All other settings describe a process rather than its data, and some are secrets.
+ * A home has no disk, so its users and settings also have the record of its configuration, in the
+ * field `start`. All other settings describe a process rather than its data, and some are secrets.
  */
 import { FieldWriter } from "../base/fields.ts";
 import { fromLatin1 } from "../base/latin1.ts";
@@ -17,7 +18,7 @@ import {
   type SettingValues,
   settingNames,
 } from "../base/settings/setting-table.ts";
-import { SettingError } from "../base/settings/settings.ts";
+import { SettingError, type Settings } from "../base/settings/settings.ts";
 import { functionsIn, type ServerValues, type ValueSource } from "../bucket/table/server-values.ts";
 import { TableArchive } from "../bucket/table/table-archive.ts";
 import { standaloneSource, type TableSource } from "../bucket/table/table-source.ts";
@@ -26,7 +27,10 @@ import { MemoryPersistence } from "../store/memory-persistence.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictSource } from "../strict/machine/archive-source.ts";
 import { DEFAULT_USER } from "./client-state.ts";
+import { homeContradiction } from "./configuration-warning.ts";
+import { isOutdated } from "./configured-changes.ts";
 import type { CommandHost } from "./session-command.ts";
+import type { StartRecord } from "./users/configured-users.ts";
 import { lineOf } from "./users/rules.ts";
 import { storeUsers, type UserTable, usersOf } from "./users/users.ts";
 
@@ -48,20 +52,28 @@ export function archiveOf(host: CommandHost, loadedValues?: ServerValues): Table
     : host.ring === undefined && host.backend === undefined;
   if (!isOneTable) throw new Error("a bucket needs a node that has all data in one table");
   const source = strict ? strictSource(strict.machine) : standaloneSource(store);
-  return new TableArchive({ runtime, source, values: valuesOf(host, source), loadedValues });
+  return new TableArchive({
+    runtime,
+    source,
+    values: valuesOf(host, source, loadedValues),
+    loadedValues,
+  });
 }
 
-function valuesOf(host: CommandHost, source: TableSource): ValueSource {
+function valuesOf(host: CommandHost, source: TableSource, ofHome?: ServerValues): ValueSource {
   const { settings } = host;
+  let start = ofHome && settingsStart(host, ofHome).record;
   const users = usersOf(host);
   const libraries = () => (source.store?.scripts as Scripts | undefined)?.libraries;
   return {
     read(kind) {
       if (kind === "functions") return new FieldWriter().list(libraries()?.codes ?? []).done();
-      if (kind === "users") return TEXT.encode(JSON.stringify(users.table));
+      if (kind === "users") {
+        return TEXT.encode(JSON.stringify({ ...users.table, start: ofHome && users.startRecord }));
+      }
       const names = ARCHIVED_SETTINGS.filter((name) => settings.changed.has(name));
       const changed = Object.fromEntries(names.map((name) => [name, settings.get(name)]));
-      return TEXT.encode(JSON.stringify(changed));
+      return TEXT.encode(JSON.stringify({ ...changed, start }));
     },
     onChange(listener) {
       const watchLibraries = () => {
@@ -70,6 +82,11 @@ function valuesOf(host: CommandHost, source: TableSource): ValueSource {
       };
       watchLibraries();
       source.onStore?.(watchLibraries);
+      settings.onReconfigure.push(() => {
+        if (start === undefined) return;
+        start = { ...start, values: configuredOf(settings) };
+        listener("settings");
+      });
       users.onChange = () => listener("users");
       for (const name of ARCHIVED_SETTINGS) settings.onChange(name, () => listener("settings"));
     },
@@ -78,25 +95,66 @@ function valuesOf(host: CommandHost, source: TableSource): ValueSource {
 
 /**
  * Gives a standalone node without a disk the loaded functions and settings. Resolves to the
- * persistence from which openUsers() must then read the users, so that a changed ACL file takes
- * precedence as it does with a disk.
+ * persistence from which openUsers() must then read the users, so that a changed password or ACL
+ * file takes effect as it does with a disk.
  */
 export async function restoreValues(host: CommandHost, values: ServerValues): Promise<Persistence> {
   host.scripts?.libraries.remember(functionsIn(values));
-  restoreSettings(host, values);
+  const { changed, record } = settingsStart(host, values);
+  restoreSettings(host, values, changed);
+  host.settings.unapplied = record.unapplied;
+  const contradiction = homeContradiction(host.settings);
+  if (contradiction !== undefined) host.log.warn(`This node ${contradiction}.`);
   const persistence = new MemoryPersistence();
-  await storeUsers(persistence, usersIn(values));
+  await storeUsers(persistence, usersIn(values), startIn<StartRecord>(values.users));
   return persistence;
 }
 
-/** Gives a standalone node the loaded settings. */
-export function restoreSettings({ settings, log }: CommandHost, values: ServerValues): void {
+/** The cluster-wide settings with which the writer of a home was configured. */
+interface SettingsStart {
+  readonly values: Partial<SettingValues>;
+  /** The settings whose configured values have never been applied. */
+  readonly unapplied: readonly SettingName[];
+  /** Settings.configuredAt of the process that made the last change. */
+  readonly at?: number | undefined;
+}
+
+const startIn = <T>(value: Uint8Array | undefined): T | undefined =>
+  value && JSON.parse(UTF8.decode(value)).start;
+
+const configuredOf = ({ configured }: Settings): Partial<SettingValues> =>
+  Object.fromEntries(ARCHIVED_SETTINGS.map((name) => [name, configured[name]]));
+
+/** Returns the settings that the operator has changed since a home's last start, and the new record. */
+function settingsStart({ settings, runtime }: CommandHost, loaded: ServerValues) {
+  const recorded = startIn<SettingsStart>(loaded.settings);
+  const values = configuredOf(settings);
+  const at = settings.configuredAt;
+  const contradicted = settingsIn(loaded)
+    .filter(([name, value]) => (values[name] ?? value) !== value)
+    .map(([name]) => name);
+  if (recorded === undefined)
+    return { changed: [], record: { values, unapplied: contradicted, at } };
+  if (isOutdated(at, recorded.at, runtime.now())) return { changed: [], record: recorded };
+  const differing = ARCHIVED_SETTINGS.filter((name) => values[name] !== recorded.values[name]);
+  const changed = differing.filter((name) => values[name] !== undefined);
+  const unapplied = recorded.unapplied.filter(
+    (name) => contradicted.includes(name) && !changed.includes(name),
+  );
+  return { changed, record: { values, unapplied, at: differing.length > 0 ? at : recorded.at } };
+}
+
+/** Gives a standalone node the loaded settings, except those in `omitted`. */
+export function restoreSettings(
+  { settings, log }: CommandHost,
+  values: ServerValues,
+  omitted: readonly SettingName[] = [],
+): void {
   for (const [name, value] of settingsIn(values)) {
+    if (omitted.includes(name)) continue;
     const fields = { setting: flagOf(name), value };
-    const given = settings.get(name);
     try {
       settings.set(name, value);
-      if (given !== value && given !== settings.defaultOf(name)) log.warn(OVERRIDDEN, fields);
     } catch (error) {
       if (!(error instanceof SettingError)) throw error;
       log.warn(`This node cannot use a setting from the bucket: ${error.reason}.`, fields);
@@ -104,11 +162,11 @@ export function restoreSettings({ settings, log }: CommandHost, values: ServerVa
   }
 }
 
-const OVERRIDDEN =
-  "A setting has the value of an earlier CONFIG SET from the bucket, which takes precedence over flags and the configuration file. To change it, run CONFIG SET again.";
-
-export const usersIn = ({ users }: ServerValues): UserTable =>
-  users === undefined ? { users: [] } : JSON.parse(UTF8.decode(users));
+export function usersIn({ users }: ServerValues): UserTable {
+  if (users === undefined) return { users: [] };
+  const { start: _, ...table } = JSON.parse(UTF8.decode(users));
+  return table;
+}
 
 /** Returns the names and values of the settings, except those that this release does not know. */
 export function settingsIn(values: ServerValues): [SettingName, SettingValues[SettingName]][] {

@@ -10,7 +10,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["requirepass"],
     atRunTime: true,
     description:
-      "Password that clients must send with AUTH or HELLO before any other command. If empty, no password is required.",
+      "Password that clients must send with AUTH or HELLO before any other command. If empty, the node keeps the password that its data directory or home has, and otherwise requires none.",
   },
   aclFile: {
     type: "text",
@@ -20,7 +20,7 @@ export const CLIENT_SETTINGS = {
     redisNames: ["aclfile"],
     atRunTime: false,
     description:
-      "File with ACL users, in the format of Redis. ACL LOAD reads it again, and ACL SAVE writes it. Once a cluster has users, they take precedence over the file.",
+      "File with ACL users, in the format of Redis. ACL LOAD reads it again, and ACL SAVE writes it. A start applies the users that were added, changed or removed since the last start.",
   },
   aclUsers: {
     type: "text",

@@ -4,7 +4,7 @@ import type { SettingName } from "./setting-table.ts";
 import type { Settings } from "./settings.ts";
 
 /** The settings that are cluster-wide only with `--one-server`. */
-const SHARED: readonly string[] = [
+export const ONE_SERVER_SETTINGS: readonly string[] = [
   "maxMemoryBytes",
   "maxClients",
   "idleTimeoutSeconds",
@@ -38,4 +38,4 @@ export const isImplied = (settings: Settings, name: SettingName): boolean =>
 
 /** Returns true if a setting is cluster-wide on this member because of `--one-server`. */
 export const isSharedByOneServer = (settings: Settings, name: string): boolean =>
-  isOneServer(settings) && SHARED.includes(name);
+  isOneServer(settings) && ONE_SERVER_SETTINGS.includes(name);

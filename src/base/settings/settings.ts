@@ -9,10 +9,24 @@ export { SettingError } from "./setting-error.ts";
 
 type MutableValues = { -readonly [N in SettingName]: SettingValues[N] };
 
+/** A reload is a change by the operator. A rewrite only stores values that are already in effect. */
+export type Reconfiguration = "reload" | "rewrite";
+
 /** The settings of one node. Listeners are notified after each change. */
 export class Settings {
   /** The settings that have been set since the start. */
   readonly changed = new Set<SettingName>();
+  /**
+   * The values of the flags, options and configuration file, without those of CONFIG SET. The owner
+   * of a node whose initial values include earlier changes must correct them before the node starts.
+   */
+  configured: Partial<SettingValues>;
+  /** For a node of a home: when its process read the configuration, in ms since the epoch. */
+  configuredAt: number | undefined;
+  /** For a node of a home: the settings whose configured values have never been applied. */
+  unapplied: readonly SettingName[] = [];
+  /** Called after reconfigure(). */
+  readonly onReconfigure: ((cause: Reconfiguration) => void)[] = [];
   /** Runtime.advice, for messages about settings. */
   readonly advice: Advice | undefined;
   readonly #values: MutableValues;
@@ -28,6 +42,7 @@ export class Settings {
   ) {
     this.advice = advice;
     this.#defaults = defaults;
+    this.configured = initial;
     const values: Record<string, unknown> = {};
     for (const name of settingNames) {
       const value = initial[name] ?? this.defaultOf(name);
@@ -93,6 +108,15 @@ export class Settings {
       this.changed.add(name);
       this.#explicit.add(name);
     }
+  }
+
+  /** Records that the configuration file has these values, which must be in effect. */
+  reconfigure(
+    values: { [N in SettingName]?: SettingValues[N] | undefined },
+    cause: Reconfiguration,
+  ) {
+    this.configured = { ...this.configured, ...values } as Partial<SettingValues>;
+    for (const listener of this.onReconfigure) listener(cause);
   }
 
   /** Applies a value that the cluster has decided, even if clients cannot change the setting. */

@@ -98,6 +98,8 @@ export interface MemberCalls {
   /** Does nothing. Its reply shows that all earlier calls have been handled or lost. */
   ping(): void;
   configure(changes: Partial<SettingValues>): void;
+  /** Like configure(), for the changes of a reloaded configuration file. */
+  reconfigure(changes: Partial<SettingValues>): void;
   /** Stores a membership plan for RINGLET MEMBER COMMIT. */
   plan(plan: Plan): void;
   /** Handles a message from another member. Returns undefined while this member is starting. */

@@ -52,6 +52,8 @@ export class LocalMembers {
   /** The member that writes the RDB file while the server stops. */
   #lastSaver: Child | undefined;
   #changes: Partial<SettingValues> = {};
+  /** The changes that came from the configuration file. */
+  #reloaded: Partial<SettingValues> = {};
   #phase: "starting" | "running" | "stopping" = "starting";
   #resolve!: () => void;
   #reject!: (error: unknown) => void;
@@ -149,6 +151,7 @@ export class LocalMembers {
 
   /** Applies the changes of a reload to all members, and makes them reload their files. */
   reload(changes: Partial<SettingValues>, logLevel: LogLevel | undefined): void {
+    this.#reloaded = { ...this.#reloaded, ...changes };
     void this.#share(undefined, changes);
     if (logLevel !== undefined) this.#setLogLevel(logLevel);
     for (const { channel } of this.#all) channel?.notify("reloadFiles");
@@ -203,7 +206,11 @@ export class LocalMembers {
       machine: plan.machine,
       publicPort: plan.publicPort,
       statsAddress: plan.statsAddress,
-      options: { ...options, logLevel: log.level },
+      options: {
+        ...options,
+        settings: { ...options.settings, ...this.#reloaded },
+        logLevel: log.level,
+      },
       changes: this.#changes,
       rdb: this.#saves && { target: this.#saves.target, status: this.#saves.status },
     };
@@ -222,7 +229,7 @@ export class LocalMembers {
     );
     // The sender gets them too, so that concurrent changes take effect in one order everywhere.
     const applied = this.#all.map(({ channel, index }) =>
-      channel?.call("configure", changes).then(
+      channel?.call(from === undefined ? "reconfigure" : "configure", changes).then(
         () => unconfirmed.delete(index),
         (error: Error) => {
           if (channel !== this.#all[index]!.channel) {

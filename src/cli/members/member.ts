@@ -133,6 +133,10 @@ class Member implements Machine {
       adopt: (entrance, handle) => this.#adopt(entrance, handle!),
       ping: () => {},
       configure: (changes) => this.apply(changes),
+      reconfigure: (changes) => {
+        this.apply(changes);
+        this.#settings?.reconfigure(changes, "reload");
+      },
       plan: (plan) => {
         const { memberRequests } = this.#ring.keeper;
         if (typeof plan === "string") memberRequests.planHash(plan);
@@ -216,7 +220,9 @@ class Member implements Machine {
     const { index, machine, options, changes } = given;
     this.#start = given;
     this.#changes = changes;
-    const settings = { ...options.settings, ...changes };
+    // A password from CONFIG SET must not look like a changed flag. #attach() applies it.
+    const { password: _, ...others } = changes;
+    const settings = { ...options.settings, ...others };
     this.maxMemoryBytes = settings.maxMemoryBytes ?? 0;
     try {
       this.#log = openLog(options.logLevel, options.logFile, { local_member: index });

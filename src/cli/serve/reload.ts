@@ -111,6 +111,8 @@ export class Reload {
     for (const name of Object.keys(values) as SettingName[]) {
       if (wanted[name] === undefined) settings.markDefault(name);
     }
+    const names = Object.keys(values) as SettingName[];
+    settings.reconfigure(Object.fromEntries(names.map((name) => [name, wanted[name]])), "reload");
     if (changes.some(({ kind }) => kind === "log-level")) this.#log.setLevel(logLevel);
     return true;
   }

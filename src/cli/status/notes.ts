@@ -68,10 +68,10 @@ export function memberNote(member: MemberDescription, now: number): string {
   return parts.join("; ").replaceAll(".; ", "; ");
 }
 
-/** Returns a warning for each setting in which the members differ. */
+/** Returns warnings about settings that differ, between members or from their configuration. */
 export function settingsNotes({ differingSettings = [], members }: RingDescription): string[] {
   const addressOf = (index: number) => members.find((one) => one.index === index)?.address;
-  return differingSettings.map(({ name, values }) => {
+  const differences = differingSettings.map(({ name, values }) => {
     const clauses = values.map((one) => `${one.value} on ${one.members.map(addressOf).join(", ")}`);
     const effect =
       name === "maxmemory"
@@ -79,6 +79,16 @@ export function settingsNotes({ differingSettings = [], members }: RingDescripti
         : "Clients then notice which member they reach.";
     return `Warning: the members differ in ${name}: ${clauses.join("; ")}. ${effect} Set the same value on all members.`;
   });
+  const running = members.filter((one) => one.configurationWarning && one.state !== "down");
+  const contradictions = [...new Set(running.map((one) => one.configurationWarning))].map(
+    (text) => {
+      const all = running
+        .filter((one) => one.configurationWarning === text)
+        .map((one) => one.address);
+      return `Warning: ${all.length > 1 ? "each of " : ""}${all.join(", ")} ${text}.`;
+    },
+  );
+  return [...differences, ...contradictions];
 }
 
 /** Returns a member's role in the Raft group of the strict databases. */

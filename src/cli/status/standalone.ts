@@ -25,7 +25,9 @@ export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): 
       ? `Proxy mode: the data is stored in the backend at ${field("server_address")}.`
       : `${count(keysOf(report.info), "key")}, ${memoryText(report.info)} of memory used.\n${persistence}`,
     ...memoryWarningLines("the node", report.info),
-    ...(report.info.has("disk_warning") ? [`Warning: the node ${field("disk_warning")}.`] : []),
+    ...["disk_warning", "configuration_warning"]
+      .filter((name) => report.info.has(name))
+      .map((name) => `Warning: the node ${field(name)}.`),
     ...bucketLines(report.info),
     ...[standaloneBottleneckNote(report.info)].filter(Boolean),
   ];

@@ -29,6 +29,12 @@ export function enforcePasswordRule({ settings, access }: CommandHost, servedBy:
       `ACL users are defined, but memcached clients cannot log in, so ${servedBy} would be open to everyone: delete the users or leave out ${servedBy}`,
     );
   }
+  if (access.users?.keptDefault !== undefined) {
+    throw new SettingError(
+      "password",
+      `this node keeps the password that it had before, but memcached clients cannot send one: start without ${servedBy}, and remove the password with CONFIG SET requirepass ""`,
+    );
+  }
   if (access.users !== undefined) {
     access.users.veto = `serves memcached clients, which cannot log in. Restart it without ${servedBy}`;
   }

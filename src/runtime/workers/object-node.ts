@@ -124,6 +124,7 @@ export async function start(
       cluster: met?.cluster,
     });
   const node = await ISOLATE.admit(isolateMemoryBytes, runtime, id.toString(), make);
+  node.settings.configured = settings;
   const share = node.share!;
   node.store.valueFormat = redisValues;
   const served = new ServedNode({
@@ -143,10 +144,11 @@ export async function start(
       await persistFunctions(engine, persistence);
     }
     await served.dispatcher.ring?.search?.catalog.persistIn(persistence);
-    await served.dispatcher.ring?.sharedSettings?.persistIn(persistence);
     await usersOf(served.dispatcher).open(
       persistence,
       sourceOfLines(node.settings.get("aclUsers")),
+      // An object that is only read stores nothing. Without its password, it is in protected mode.
+      { isLazy: true },
     );
     warnOfIneffectiveSettings(settings, node);
     await node.start();

@@ -11,7 +11,6 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { SILENT } from "../../../src/base/logger.ts";
 import { connect, startAll, startOne, threeMembers } from "../acl/nodes.ts";
 import { testDirectory } from "../helpers/certificates.ts";
 import { startNode } from "../helpers/harness.ts";
@@ -146,7 +145,7 @@ describe("CONFIG REWRITE", () => {
   });
 });
 
-it("cluster-wide settings survive a restart of all members, and rank above flags", async () => {
+it("cluster-wide settings survive a restart of all members, unless their flag has changed", async () => {
   const dir = testDirectory();
   const start = await threeMembers();
   const first = await startAll((at) => start(at, { data: join(dir, String(at)) }));
@@ -154,12 +153,9 @@ it("cluster-wide settings survive a restart of all members, and rank above flags
   expect(await send("CONFIG SET split-transactions yes search-timeout 700 timeout 900")).toBe("OK");
   await Promise.all(first.map((node) => node.close()));
 
-  const warnings: string[] = [];
-  const log = { ...SILENT, warn: (text: string) => void warnings.push(text) };
   // This member did not receive the command, and starts without the others.
-  const again = connect(await start(2, { data: join(dir, "2"), searchTimeout: 5, log })).send;
+  const again = connect(await start(2, { data: join(dir, "2"), searchTimeout: 5 })).send;
   expect(await again("CONFIG GET split-transactions")).toEqual(["split-transactions", "yes"]);
-  expect(await again("CONFIG GET search-timeout")).toEqual(["search-timeout", "700"]);
+  expect(await again("CONFIG GET search-timeout")).toEqual(["search-timeout", "5"]);
   expect(await again("CONFIG GET timeout")).toEqual(["timeout", "0"]);
-  expect(warnings.filter((text) => text.includes("precedence over flags"))).toHaveLength(1);
 });

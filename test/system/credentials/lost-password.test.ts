@@ -20,7 +20,7 @@ it("resets a lost admin password as the manual says, and keeps the data and othe
   const [makeKey, reset] = page.split("## Resetting")[1]!.match(/(?<=```sh\n).*?(?=```)/gs)!;
   const cwd = testDirectory();
   const shell = (script: string) => promisify(exec)(script, { cwd });
-  const { log, logged } = collectingLog();
+  const { log } = collectingLog();
   log.info = () => 0;
   const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const start = async (index: number, more = {}) => {
@@ -39,9 +39,8 @@ it("resets a lost admin password as the manual says, and keeps the data and othe
 
   await shell(makeKey!);
   await nodes[0]!.close();
-  nodes[0] = await start(0, { requirepass: "a-new-password", ticketKeys: join(cwd, "reset.key") });
+  nodes[0] = await start(0, { ticketKeys: join(cwd, "reset.key") });
   await expect(read(0, "a-new-password")).rejects.toThrow();
-  expect(logged()).toMatch(/--requirepass is not used.*--ticket-keys.*credentials\.md/);
   const command = `node "${pathOf("dist/cli/main.js")}" cli --node 127.0.0.1:${nodes[0].address.port}`;
   expect((await shell(reset!.replace(/ringlet cli --node \S+/, command))).stdout).toBe("OK\n");
 

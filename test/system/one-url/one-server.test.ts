@@ -176,7 +176,7 @@ it("works while a member is down, and after its restart", async () => {
 
   await down.stop();
   await down.start();
-  await down.logs("takes precedence over flags");
+  await down.logs("has the value that the cluster has stored");
   await down.linkedTo([first, second]);
   expect(await ask(down, "CLIENT UNPAUSE")).toBe("OK");
   expect(await ask(first, "SET resumed 1")).toBe("OK");

@@ -19,10 +19,11 @@ import { Precedence } from "../../../bucket/precedence.ts";
 import type { BucketStatus, WriterStatus } from "../../../bucket/status.ts";
 import type { TakeoverWait } from "../../../bucket/takeover.ts";
 import type { Node } from "../node-api.ts";
+import { nodeRuntime } from "../node-runtime.ts";
 import { sleep } from "../real-time.ts";
 import type { BucketHooks } from "./bucket-hooks.ts";
 import type { BucketLink } from "./bucket-link.ts";
-import { HomeTerm } from "./home-term.ts";
+import { HomeTerm, type TermOptions } from "./home-term.ts";
 
 export type KeptNode = Pick<Node, "served" | "closed" | "close">;
 
@@ -64,6 +65,8 @@ export class HomeKeeper<Started extends KeptNode> {
   /** The status and the settings while there is no node. */
   #idle: WriterStatus = { state: "starting" };
   #settings: Settings;
+  /** What the operator has configured, without the changes that each node passes on to the next. */
+  #configuration: TermOptions["configuration"];
   #values: Partial<SettingValues>;
   #hasServed = false;
   #stopTimeoutMs: number | undefined;
@@ -80,6 +83,7 @@ export class HomeKeeper<Started extends KeptNode> {
     this.#parts = parts;
     this.#precedence = new Precedence(parts.link.wantsHandover);
     this.#values = parts.settings;
+    this.#configuration = { configured: parts.settings, configuredAt: nodeRuntime.now() };
     this.#settings = new Settings(parts.settings);
     this.closed = this.#run().finally(() => {
       this.#idle = { state: "stopped" };
@@ -161,6 +165,7 @@ export class HomeKeeper<Started extends KeptNode> {
     return HomeTerm.open(link, {
       ...rules,
       settings: this.#settings,
+      configuration: this.#configuration,
       log,
       signal: rules.signal ? AbortSignal.any([signal, rules.signal]) : signal,
       writer: this.#precedence.identify(rules.writer),
@@ -217,6 +222,10 @@ export class HomeKeeper<Started extends KeptNode> {
     node.served.dispatcher.scripts?.abort("ERR the node has stopped");
     await node.close();
     this.#settings = new Settings(this.#keepChanges(node.served.node.settings));
+    this.#configuration = {
+      ...this.#configuration,
+      configured: node.served.node.settings.configured,
+    };
     this.#current = undefined;
     changed();
     const trap = await node.closed;

@@ -34,6 +34,7 @@ export interface TermOptions
   extends Omit<HomeOptions, "loaded" | "archive" | "isSynchronous" | "retentionMs"> {
   /** The settings and the logger of the node. */
   readonly settings: Settings;
+  readonly configuration: Pick<Settings, "configured" | "configuredAt">;
   readonly log: Logger;
 }
 
@@ -46,19 +47,23 @@ const READ_SHARE = 1 / 3;
 export class HomeTerm implements BucketHooks {
   readonly #link: BucketLink;
   readonly #loaded: LoadedData;
+  readonly #configuration: TermOptions["configuration"];
   /** Passes the table to openHome(), which then resolves. Undefined once it has been called. */
   #archive: ((table: ArchivedTable) => void) | undefined;
   readonly #opened: Promise<Home>;
   #home: Home | undefined;
 
   /** Resolves when this process is the writer. Rejects like openHome(). */
-  static open(link: BucketLink, { settings, log, ...options }: TermOptions): Promise<HomeTerm> {
+  static open(
+    link: BucketLink,
+    { settings, configuration, log, ...options }: TermOptions,
+  ): Promise<HomeTerm> {
     const { bucket, isSynchronous, retentionMs } = link;
     const loaded = new TableLoader({ kernel: loadTypes(), runtime: nodeRuntime, log, settings });
     return new Promise((resolve, reject) => {
       const archive = () =>
         new Promise<ArchivedTable>((pass) =>
-          resolve(new HomeTerm(link, loaded.finish(), pass, opened)),
+          resolve(new HomeTerm(link, loaded.finish(), configuration, pass, opened)),
         );
       const opened = openHome(bucket, { ...options, loaded, archive, isSynchronous, retentionMs });
       opened.catch(reject);
@@ -68,11 +73,13 @@ export class HomeTerm implements BucketHooks {
   private constructor(
     link: BucketLink,
     loaded: LoadedData,
+    configuration: TermOptions["configuration"],
     archive: (table: ArchivedTable) => void,
     opened: Promise<Home>,
   ) {
     this.#link = link;
     this.#loaded = loaded;
+    this.#configuration = configuration;
     this.#archive = archive;
     this.#opened = opened;
   }
@@ -82,6 +89,7 @@ export class HomeTerm implements BucketHooks {
   }
 
   restore({ dispatcher }: ServedNode): Promise<Persistence> {
+    Object.assign(dispatcher.settings, this.#configuration);
     return restoreValues(dispatcher, this.#loaded.values);
   }
 

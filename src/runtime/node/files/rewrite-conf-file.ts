@@ -97,6 +97,12 @@ export async function rewriteConfFile(
       await usersOf(host).noteSaved(source?.read() ?? "");
     }
   }
+  const written = set.filter((name) => !overridden.has(confKeyOf(SETTINGS[name])!));
+  const isInFile = (name: SettingName) =>
+    differing.includes(name) || before.settings[name] !== undefined;
+  const inFile = written.filter(isInFile).map((name) => [name, current(name)]);
+  settings.reconfigure(Object.fromEntries(inFile), "rewrite");
+  await host.access.users?.startRecordStored;
   for (const key of keysOf(set)) {
     if (!overridden.has(key)) continue;
     const message =

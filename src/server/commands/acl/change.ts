@@ -76,7 +76,7 @@ export const load = subcommand(
   },
   (call) => {
     const users = withFile(call);
-    return changeUsers(call, () => users.readFile());
+    return runChange(call, () => users.loadFile());
   },
 );
 
@@ -103,14 +103,18 @@ function withFile({ host }: SessionCall): Users {
   );
 }
 
-/** If the change closes the caller's own connection, the caller still gets the reply. */
-function changeUsers(
+type WriteReply = Parameters<typeof replyAfterChange>[2];
+
+const changeUsers = (
   call: SessionCall,
   edit: (table: UserTable) => UserTable,
-  write?: Parameters<typeof replyAfterChange>[2],
-) {
+  write?: WriteReply,
+) => runChange(call, () => usersOf(call.host).change(edit), write);
+
+/** If the change closes the caller's own connection, the caller still gets the reply. */
+function runChange(call: SessionCall, run: () => Promise<void>, write?: WriteReply) {
   const { host, session } = call;
-  const change = () => host.access.changeFor(session, () => usersOf(host).change(edit));
+  const change = () => host.access.changeFor(session, run);
   return replyAfterChange(call, change, (reply) => {
     if (write === undefined) reply.ok();
     else write(reply);

@@ -99,7 +99,12 @@ export function shareSettings(
   { host, reply, inTransaction }: SessionCall,
   changes: Partial<SettingValues>,
 ): LaterReply | undefined {
-  const shared = host.ring?.sharedSettings?.share(changes);
+  const stored = [
+    host.ring?.sharedSettings?.share(changes),
+    changes.password === undefined ? undefined : host.access.users?.startRecordStored,
+  ].filter((result) => result !== undefined);
+  const shared =
+    stored.length === 0 ? undefined : Promise.all(stored).then((all) => all.every(Boolean));
   const local = host.state.machine?.share(changes);
   const defer = host.wholeServer?.deferred.defer;
   if ((shared ?? local) === undefined || (inTransaction && defer === undefined)) {

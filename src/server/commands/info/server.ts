@@ -2,6 +2,7 @@
 
 import { uptimeMs } from "../../../base/application-time.ts";
 import { certificateProblem } from "../../certificate-status.ts";
+import { configurationWarning } from "../../configuration-warning.ts";
 import { VALKEY_VERSION } from "../../valkey-libraries.ts";
 import { reportedVersion } from "../../withheld.ts";
 import type { Section } from "./section.ts";
@@ -16,6 +17,7 @@ export const server: Section = {
     const mode = host.clustering.modeOf(session);
     const uptime = Math.floor(uptimeMs(host) / 1000);
     const problem = certificateProblem(host.state.certificates?.());
+    const warning = configurationWarning(host);
     return [
       // Clients check this version to decide which commands they can use.
       ["redis_version", reportedVersion(host, session)],
@@ -48,6 +50,7 @@ export const server: Section = {
       ["config_file", withoutLineBreaks(host.state.confFile?.path)],
       ["io_threads_active", 0],
       ...(problem === undefined ? [] : [["certificate_problem", problem] as const]),
+      ...(warning === undefined ? [] : [["configuration_warning", warning] as const]),
     ];
   },
 };

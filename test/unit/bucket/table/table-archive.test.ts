@@ -355,7 +355,10 @@ describe("loading", () => {
     expect(textOf(frames)).not.toMatch(/secret|maxClients/);
     const home = await expectRestored(client, frames);
     expect(home.served.node.store.devices!.get("device")).toBeDefined();
-    expect(archiveOf(home.served.dispatcher, home.loaded.values).hasChanges).toBe(false);
+    // A new home stores the record of its configuration once.
+    const started = archiveOf(home.served.dispatcher, home.loaded.values).cut().frames;
+    const again = await restored(client.world, [...frames, ...started]);
+    expect(archiveOf(again.served.dispatcher, again.loaded.values).hasChanges).toBe(false);
 
     const { runtime } = client.served.node;
     const loaded = load(loaderOf(runtime), frames);
