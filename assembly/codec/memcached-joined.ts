@@ -250,7 +250,7 @@ function writeEnds(to: u32, count: u32): u32 {
 
 /** Returns the address of the word after the word at `key`. */
 function afterKey(key: u32): u32 {
-  while (load<u8>(key) > 32) key++;
+  while (!isKeyEnd(key)) key++;
   return key + 1;
 }
 
@@ -261,5 +261,10 @@ function isKey(key: u32, name: u32, nameEnd: u32): bool {
     key += 8;
   }
   for (; name < nameEnd; name++) if (load<u8>(key++) != load<u8>(name)) return false;
-  return load<u8>(key) <= 32;
+  return isKeyEnd(key);
+}
+
+/** A key can contain control characters, including CR. */
+function isKeyEnd(at: u32): bool {
+  return load<u8>(at) == 32 || load<u8>(at) == 10 || load<u16>(at) == 0x0a0d;
 }

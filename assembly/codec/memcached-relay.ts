@@ -40,6 +40,7 @@ import {
   MEMCACHED_REPLY_LONG_LINE,
 } from "./memcached-reply";
 import {
+  isGet,
   MEMCACHED_COMPLETE,
   MEMCACHED_INCOMPLETE,
   MEMCACHED_LONG_LINE,
@@ -116,7 +117,7 @@ function hasQuietFlag(pos: u32, end: u32): bool {
 function reasonToStop(pos: u32): u32 {
   const command = memcachedCommand;
   if (command == QUIT) return STOP_QUIT;
-  if (memcachedLineEnd - pos > MAX_SERVER_LINE_BYTES && (command > GETS || load<u8>(pos) != 103)) {
+  if (memcachedLineEnd - pos > MAX_SERVER_LINE_BYTES && !isGet(pos)) {
     return command > GETS && command <= GATS ? STOP_LONG_GAT : STOP_SERVER_LINE;
   }
   return command == MS && memcachedWords - 1 > MAX_MS_FLAGS ? STOP_MANY_FLAGS : 0;
@@ -154,7 +155,7 @@ export function memcachedRun(input: u32, length: u32, maxBytes: u32, lines: u32)
     if (status == MEMCACHED_INCOMPLETE && memcachedDataBytes < 0) break;
     if (status == MEMCACHED_COMPLETE || status == MEMCACHED_INCOMPLETE) {
       reason = reasonToStop(at);
-      stopEnd = reason == STOP_MANY_FLAGS ? memcachedLineEnd : memcachedPos;
+      stopEnd = reason == STOP_MANY_FLAGS ? <u64>memcachedLineEnd + <u64>memcachedDataBytes + 2 : <u64>memcachedPos;
       if (reason == 0 && status == MEMCACHED_INCOMPLETE) {
         store<u32>(result, memcachedNoreply ? 0 : 1, MEMCACHED_RUN.blockAnswered * 4);
         store<u32>(result, isUnsure(at) ? 1 : 0, MEMCACHED_RUN.blockIsMarked * 4);
@@ -165,7 +166,7 @@ export function memcachedRun(input: u32, length: u32, maxBytes: u32, lines: u32)
       // irrelevant.
     } else {
       reason = <u32>status;
-      stopEnd = <u64>memcachedPos + (status == 9 /* MEMCACHED_TOO_LARGE */ ? memcachedDiscard : 0);
+      stopEnd = <u64>memcachedPos + memcachedDiscard;
       if (status == MEMCACHED_LONG_LINE) stopEnd = end;
     }
     if (reason != 0) {

@@ -15,7 +15,7 @@
 // meta command or stats. Parsed numbers and noreply are not included.
 
 import { MEMCACHED, MEMCACHED_REQUEST_AT, MEMCACHED_STATUS, PARSED_AT } from "../generated/codec";
-import { decimal, findByte, findWord, MAX_LINE_BYTES, readDecimal, readSigned, signed } from "./text";
+import { decimal, findByte, findWord, MAX_LINE_BYTES, readDecimal } from "./text";
 
 /** Status of memcachedRequest(): a complete request was read. */
 export const MEMCACHED_COMPLETE: i32 = 0;
@@ -25,7 +25,7 @@ export const MEMCACHED_INCOMPLETE: i32 = 1;
 export const MEMCACHED_BAD_COMMAND: i32 = 2;
 /** "CLIENT_ERROR bad command line format" */
 export const MEMCACHED_BAD_LINE: i32 = 3;
-/** Same reply as MEMCACHED_BAD_LINE, for a key that is too long or contains control characters. */
+/** Same reply as MEMCACHED_BAD_LINE, for a key that is too long or contains NUL. */
 export const MEMCACHED_BAD_KEY: i32 = 4;
 /** "CLIENT_ERROR bad command line format.  Usage: delete <key> [noreply]" */
 export const MEMCACHED_BAD_DELETE: i32 = 5;
@@ -35,12 +35,9 @@ export const MEMCACHED_BAD_DELTA: i32 = 6;
 export const MEMCACHED_BAD_EXPTIME: i32 = 7;
 /** "CLIENT_ERROR bad data chunk": the data block is not followed by CR LF. */
 export const MEMCACHED_BAD_CHUNK: i32 = 8;
-/**
- * "SERVER_ERROR object too large for cache". The `memcachedDiscard` bytes after the line are the
- * data block.
- */
+/** "SERVER_ERROR object too large for cache" */
 export const MEMCACHED_TOO_LARGE: i32 = 9;
-/** A line is longer than MAX_LINE_BYTES. The connection must be closed. */
+/** A line is too long, or has too many keys. The connection must be closed. */
 export const MEMCACHED_LONG_LINE: i32 = MEMCACHED_STATUS.longLine;
 /** The output buffer has no space for the record. */
 export const MEMCACHED_RECORD_FULL: i32 = MEMCACHED_STATUS.recordFull;
@@ -56,8 +53,8 @@ export let memcachedPos: u32 = 0;
 /** After MEMCACHED_INCOMPLETE, the minimum number of bytes needed past `end`. */
 export let memcachedWanted: u32 = 0;
 /**
- * After MEMCACHED_TOO_LARGE, the number of bytes at `memcachedPos` that belong to the rejected data
- * block.
+ * After an error that affects only one line, the number of bytes at `memcachedPos` that belong to
+ * the data block of the refused request.
  */
 export let memcachedDiscard: u64 = 0;
 /** The index in COMMANDS of the command in the last line read. */
@@ -80,6 +77,12 @@ const RECORD_BYTES: u32 = MEMCACHED_REQUEST_AT.arguments;
 const IN_ERROR: u32 = MEMCACHED.inError;
 
 const COMMAND_COUNT: i32 = 25;
+/** Indexes into COMMANDS. */
+const GETS: i32 = 1;
+const SET: i32 = 4;
+const CAS: i32 = 9;
+const DELETE: i32 = 13;
+const MS: i32 = 20;
 
 /**
  * Command names, zero-padded to 16 bytes. The order must match SHAPES and the names in
@@ -119,6 +122,8 @@ const COMMANDS: usize = memory.data<u8>([
  *   k key   K one or more keys   f client flags   b data length   c cas   d delta   l level
  *   0 the digit 0   x exptime or delay   X like x, but an invalid value is reported as a bad line
  *   * any number of arbitrary words   ? the next argument is optional   n optional noreply
+ *
+ * As in memcached, gat and gats need no key, and another word in the place of noreply is ignored.
  */
 const SHAPES: usize = memory.data<u8>([
   75, 0, 0, 0, 0, 0, 0, 0, // get K
@@ -150,8 +155,8 @@ const SHAPES: usize = memory.data<u8>([
 
 /** The largest data block that a line may declare, as in memcached. A larger size is a bad line. */
 const MAX_ANNOUNCED_BYTES: u64 = 0x7ffffffd;
-/** Maximum absolute exptime, in seconds: the largest safe integer in JavaScript. */
-const MAX_EXPTIME: i64 = 0x1fffffffffffff;
+/** A larger absolute exptime is reduced to this one: the largest safe integer in JavaScript. */
+const MAX_EXPTIME: u64 = 0x1fffffffffffff;
 
 /**
  * Reads one request between `pos` and `end` and returns a MEMCACHED_ status. The record is written
@@ -161,10 +166,12 @@ const MAX_EXPTIME: i64 = 0x1fffffffffffff;
 export function memcachedRequest(pos: u32, end: u32, maxBytes: u32, out: u32, outEnd: u32, base: u32): i32 {
   memcachedNoreply = false;
   memcachedDataBytes = -1;
-  const limit = end - pos > MAX_LINE_BYTES ? pos + MAX_LINE_BYTES + 1 : end;
+  memcachedDiscard = 0;
+  const most: u32 = end - pos > MAX_LINE_BYTES && isGet(pos) ? MEMCACHED.maxGetLineBytes : MAX_LINE_BYTES;
+  const limit = end - pos > most ? pos + most + 1 : end;
   const lineFeed = findByte(pos, limit, 10);
   if (lineFeed == limit) {
-    if (limit - pos > MAX_LINE_BYTES) return MEMCACHED_LONG_LINE;
+    if (limit - pos > most) return MEMCACHED_LONG_LINE;
     memcachedWanted = 1;
     return MEMCACHED_INCOMPLETE;
   }
@@ -176,15 +183,23 @@ export function memcachedRequest(pos: u32, end: u32, maxBytes: u32, out: u32, ou
     memory.fill(out, 0, RECORD_BYTES);
   }
 
-  let word = skipSpaces(pos, lineEnd);
-  let wordEnd = findSpace(word, lineEnd);
-  const command = findWord(word, wordEnd, COMMANDS, COMMAND_COUNT);
+  const name = skipSpaces(pos, lineEnd);
+  const nameEnd = findSpace(name, lineEnd);
+  const command = findWord(name, nameEnd, COMMANDS, COMMAND_COUNT);
   if (command < 0) return MEMCACHED_BAD_COMMAND;
+  memcachedCommand = command;
+  const status = readArguments(command, nameEnd, lineEnd, out, outEnd, base);
+  if (status == MEMCACHED_COMPLETE) return readData(command, end, maxBytes, out, base);
+  if (status < MEMCACHED_LONG_LINE && findRefusedLength(command, nameEnd, lineEnd)) memcachedDiscard = decimal + 2;
+  return status;
+}
+
+/** Reads the words in [wordEnd, lineEnd), which follow the command name. */
+function readArguments(command: i32, wordEnd: u32, lineEnd: u32, out: u32, outEnd: u32, base: u32): i32 {
   let shape = SHAPES + (<usize>command << 3);
   let words: u32 = 0;
-  memcachedCommand = command;
   while (true) {
-    word = skipSpaces(wordEnd, lineEnd);
+    const word = skipSpaces(wordEnd, lineEnd);
     if (word == lineEnd) break;
     wordEnd = findSpace(word, lineEnd);
     let letter = <u32>load<u8>(shape);
@@ -200,8 +215,9 @@ export function memcachedRequest(pos: u32, end: u32, maxBytes: u32, out: u32, ou
       case 107 /* k */:
       case 75 /* K */:
       case 42 /* * */: {
-        if (!isPrintable(word, wordEnd)) return letter == 42 ? MEMCACHED_BAD_LINE : MEMCACHED_BAD_KEY;
+        if (hasNul(word, wordEnd)) return letter == 42 ? MEMCACHED_BAD_LINE : MEMCACHED_BAD_KEY;
         if (letter != 42 && wordEnd - word > MAX_MEMCACHED_KEY_BYTES) return MEMCACHED_BAD_KEY;
+        if (words == <u32>MEMCACHED.maxGetKeys) return MEMCACHED_LONG_LINE;
         if (letter != 107) shape--;
         if (out != 0) {
           const entry = out + RECORD_BYTES + (words << 3);
@@ -217,30 +233,33 @@ export function memcachedRequest(pos: u32, end: u32, maxBytes: u32, out: u32, ou
       }
       case 102 /* f */:
       case 108 /* l */:
-        if (!readDecimal(word, wordEnd, 0xffffffff)) return MEMCACHED_BAD_LINE;
+        // Like memcached, store the low 32 bits of a larger number.
+        if (!readUnsigned(word, wordEnd, 0xffffffffffffffff)) return MEMCACHED_BAD_LINE;
         if (out != 0) store<u32>(out, <u32>decimal, MEMCACHED_REQUEST_AT.flags);
         break;
       case 120 /* x */:
       case 88 /* X */:
-        if (!readSigned(word, wordEnd, false) || signed > MAX_EXPTIME || signed < -MAX_EXPTIME) {
-          return letter == 120 ? MEMCACHED_BAD_EXPTIME : MEMCACHED_BAD_LINE;
-        }
-        if (out != 0) store<i64>(out, signed, MEMCACHED_REQUEST_AT.exptime);
+        if (!readNumber(word, wordEnd, 0x7fffffffffffffff)) return letter == 120 ? MEMCACHED_BAD_EXPTIME : MEMCACHED_BAD_LINE;
+        if (out != 0) store<i64>(out, <i64>min(decimal, MAX_EXPTIME) * (isNegative ? -1 : 1), MEMCACHED_REQUEST_AT.exptime);
         break;
       case 98 /* b */:
-        if (!readDecimal(word, wordEnd, MAX_ANNOUNCED_BYTES)) return MEMCACHED_BAD_LINE;
+        if (!readUnsigned(word, wordEnd, MAX_ANNOUNCED_BYTES)) return MEMCACHED_BAD_LINE;
         memcachedDataBytes = <i64>decimal;
         break;
       case 99 /* c */:
       case 100 /* d */:
-        if (!readDecimal(word, wordEnd, 0xffffffffffffffff)) return letter == 100 ? MEMCACHED_BAD_DELTA : MEMCACHED_BAD_LINE;
+        if (!readUnsigned(word, wordEnd, 0xffffffffffffffff)) return letter == 100 ? MEMCACHED_BAD_DELTA : MEMCACHED_BAD_LINE;
         if (out != 0) store<u64>(out, decimal, MEMCACHED_REQUEST_AT.number);
         break;
       case 48 /* 0 */:
         if (wordEnd - word != 1 || load<u8>(word) != 48) return MEMCACHED_BAD_DELETE;
         break;
       case 110 /* n */:
-        if (!isNoreply(word, wordEnd)) return MEMCACHED_BAD_COMMAND;
+        if (!isNoreply(word, wordEnd)) {
+          if (command == DELETE) return MEMCACHED_BAD_DELETE;
+          if (hasNul(word, wordEnd)) return MEMCACHED_BAD_LINE;
+          break;
+        }
         memcachedNoreply = true;
         if (out != 0) store<u32>(out, 1, MEMCACHED_REQUEST_AT.noreply);
         break;
@@ -250,11 +269,17 @@ export function memcachedRequest(pos: u32, end: u32, maxBytes: u32, out: u32, ou
     shape++;
   }
   const missing = <u32>load<u8>(shape);
-  if (missing != 0 && missing != 63 && missing != 42 && missing != 110 && !(missing == 75 && words != 0)) {
+  if (missing != 0 && missing != 63 && missing != 42 && missing != 110 && !(missing == 75 && (words != 0 || command > GETS))) {
     return MEMCACHED_BAD_COMMAND;
   }
 
   memcachedWords = words;
+  return MEMCACHED_COMPLETE;
+}
+
+/** Reads the data block of a valid line, if it has one, and completes the record. */
+function readData(command: i32, end: u32, maxBytes: u32, out: u32, base: u32): i32 {
+  const words = memcachedWords;
   if (memcachedDataBytes >= 0) {
     const data = memcachedPos;
     const length = <u32>memcachedDataBytes;
@@ -292,13 +317,71 @@ function findSpace(pos: u32, end: u32): u32 {
   return pos;
 }
 
-/** Returns true if [pos, end) contains no control characters. */
-function isPrintable(pos: u32, end: u32): bool {
-  for (; pos < end; pos++) {
-    const byte = <u32>load<u8>(pos);
-    if (byte < 32 || byte == 127) return false;
+/** Returns true if the long line at `pos` is a get or gets. Reads up to 105 bytes. */
+export function isGet(pos: u32): bool {
+  // memcached looks for the command of a long line only after up to 100 spaces.
+  const name = skipSpaces(pos, pos + 100);
+  return <u32>findWord(name, findSpace(name, name + 5), COMMANDS, COMMAND_COUNT) <= <u32>GETS;
+}
+
+/** Returns true if [pos, end) contains NUL, at which memcached would cut the line off. */
+function hasNul(pos: u32, end: u32): bool {
+  for (; pos < end; pos++) if (load<u8>(pos) == 0) return true;
+  return false;
+}
+
+/** True if the number that readNumber() has read has a minus sign. */
+let isNegative = false;
+
+/**
+ * Reads the magnitude of a number into `decimal`. Like memcached, it accepts white space and a sign
+ * before the digits, and ignores the rest of the word after further white space.
+ */
+function readNumber(pos: u32, end: u32, max: u64): bool {
+  while (pos < end && isWhiteSpace(pos)) pos++;
+  if (pos == end) return false;
+  isNegative = load<u8>(pos) == 45;
+  if (isNegative || load<u8>(pos) == 43) pos++;
+  let digitsEnd = pos;
+  while (digitsEnd < end && !isWhiteSpace(digitsEnd)) digitsEnd++;
+  return readDecimal(pos, digitsEnd, max) && !hasNul(digitsEnd, end);
+}
+
+function readUnsigned(pos: u32, end: u32, max: u64): bool {
+  return readNumber(pos, end, max) && (!isNegative || decimal == 0);
+}
+
+function isWhiteSpace(pos: u32): bool {
+  return <u32>load<u8>(pos) - 9 < 5;
+}
+
+/**
+ * Reads the length of the data block of a refused line into `decimal`, and returns false if there
+ * is none. [pos, end) has the words after the command name. A key that is empty or contains spaces
+ * shifts the other words, so the length is then counted from the end of the line.
+ */
+function findRefusedLength(command: i32, pos: u32, end: u32): bool {
+  if (command != MS && (command < SET || command > CAS)) return false;
+  let count: u32 = 0;
+  let last = pos;
+  for (let word = skipSpaces(pos, end); word < end; word = skipSpaces(findSpace(word, end), end)) {
+    if (command == MS && count != 0 && readUnsigned(word, findSpace(word, end), MAX_ANNOUNCED_BYTES)) return true;
+    last = word;
+    count++;
   }
-  return true;
+  if (command == MS) return false;
+  if (isNoreply(last, findSpace(last, end))) count--;
+  const expected: u32 = command == CAS ? 5 : 4;
+  const hasSpaces = count > expected && !(isLengthAt(pos, end, 1) && isLengthAt(pos, end, 2));
+  const isEmpty = count == expected - 1 && isLengthAt(pos, end, 0);
+  return ((hasSpaces || isEmpty) && isLengthAt(pos, end, count + 3 - expected)) || isLengthAt(pos, end, 3);
+}
+
+/** Reads the word with this index into `decimal`, and returns true if it could be a length. */
+function isLengthAt(pos: u32, end: u32, index: u32): bool {
+  pos = skipSpaces(pos, end);
+  for (; index != 0; index--) pos = skipSpaces(findSpace(pos, end), end);
+  return readUnsigned(pos, findSpace(pos, end), MAX_ANNOUNCED_BYTES);
 }
 
 function isNoreply(pos: u32, end: u32): bool {
@@ -334,7 +417,7 @@ export function memcachedIndex(input: u32, length: u32, maxBytes: u32, most: u32
       store<u32>(record, line - input, MEMCACHED_REQUEST_AT.data);
       store<u32>(record, memcachedLineEnd - line, MEMCACHED_REQUEST_AT.dataLength);
       store<u32>(record, 0, MEMCACHED_REQUEST_AT.argumentCount);
-      if (status == MEMCACHED_TOO_LARGE) {
+      if (memcachedDiscard != 0) {
         const have = <u64>(end - pos);
         discard = memcachedDiscard > have ? <u32>(memcachedDiscard - have) : 0;
         pos = discard != 0 ? end : pos + <u32>memcachedDiscard;

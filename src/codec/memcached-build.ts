@@ -56,7 +56,7 @@ const BAD_LINE = "CLIENT_ERROR bad command line format";
 const LINE_ERRORS: readonly (readonly [code: string, reply: string, text: string])[] = [
   ["MEMCACHED_BAD_COMMAND", "ERROR", "unknown command, or wrong number of arguments"],
   ["MEMCACHED_BAD_LINE", BAD_LINE, "an argument is malformed"],
-  ["MEMCACHED_BAD_KEY", BAD_LINE, "a key is longer than 250 bytes, or has control characters"],
+  ["MEMCACHED_BAD_KEY", BAD_LINE, "a key is longer than 250 bytes, or contains NUL"],
   [
     "MEMCACHED_BAD_DELETE",
     `${BAD_LINE}.  Usage: delete <key> [noreply]`,

@@ -17,7 +17,10 @@ export function writeMemcachedRequest(request: MemcachedRequest): Uint8Array {
   switch (command) {
     case "get":
     case "gets":
-      return line([command, ...request.keys.map(checkedKey)]);
+      if (request.keys.length > MEMCACHED.maxGetKeys) {
+        throw longLine(`${request.keys.length} keys`, MEMCACHED.maxGetKeys);
+      }
+      return line([command, ...request.keys.map(checkedKey)], MEMCACHED.maxGetLineBytes - 1);
     case "gat":
     case "gats":
       return line([command, seconds(request.exptime), ...request.keys.map(checkedKey)]);
@@ -80,16 +83,16 @@ export function writeMemcachedReply(reply: MemcachedReply): Uint8Array {
     }
     case "stats": {
       const parts = reply.stats.map(([name, value]) =>
-        line(value === "" ? ["STAT", name] : ["STAT", name, value]),
+        textLine(value === "" ? ["STAT", name] : ["STAT", name, value]),
       );
       return concat([...parts, line(["END"])]);
     }
     case "number":
       return line([String(reply.value)]);
     case "version":
-      return line(["VERSION", reply.version]);
+      return textLine(["VERSION", reply.version]);
     case "error":
-      return line(reply.text === "" ? [reply.kind] : [reply.kind, reply.text]);
+      return textLine(reply.text === "" ? [reply.kind] : [reply.kind, reply.text]);
     case "meta":
       return line([reply.code, ...reply.tokens.map(checkedToken)]);
     case "meta-value":
@@ -106,19 +109,23 @@ function withData(words: string[], data: Uint8Array): Uint8Array {
   return concat([line(words), data, CRLF]);
 }
 
-/**
- * Joins words with spaces and appends CRLF. Any CR or LF inside a word is replaced by a space,
- * because the reader would treat it as the end of the line.
- */
-function line(words: readonly string[]): Uint8Array {
-  const text = words.join(" ").replace(/[\r\n]/g, " ");
-  if (text.length > MAX_LINE_BYTES) {
-    throw new CodecError(
-      "MEMCACHED_LONG_LINE",
-      `cannot write a line of ${text.length} bytes, the limit is ${MAX_LINE_BYTES}: request fewer keys at once`,
-    );
-  }
+/** Joins words with spaces and appends CRLF. An LF inside a word would end the line. */
+function line(words: readonly string[], maxBytes = MAX_LINE_BYTES): Uint8Array {
+  const text = words.join(" ").replaceAll("\n", " ");
+  if (text.length > maxBytes) throw longLine(`${text.length} bytes`, maxBytes);
   return fromLatin1(`${text}\r\n`);
+}
+
+/** Like line(), for free text, in which each CR also becomes a space. */
+function textLine(words: readonly string[]): Uint8Array {
+  return line(words.map((word) => word.replaceAll("\r", " ")));
+}
+
+function longLine(size: string, limit: number): CodecError {
+  return new CodecError(
+    "MEMCACHED_LONG_LINE",
+    `cannot write a line of ${size}, the limit is ${limit}: request fewer keys at once`,
+  );
 }
 
 function seconds(time: number): string {
@@ -131,7 +138,7 @@ function checkedKey(key: Uint8Array): string {
   if (key.length === 0 || key.length > MEMCACHED.maxKeyBytes || !isWord(text)) {
     throw new CodecError(
       "MEMCACHED_BAD_KEY",
-      `a key of ${key.length} bytes cannot be written: a key must have 1 to ${MEMCACHED.maxKeyBytes} bytes and no spaces or control characters`,
+      `a key of ${key.length} bytes cannot be written: a key must have 1 to ${MEMCACHED.maxKeyBytes} bytes and no space, LF or NUL`,
     );
   }
   return text;
@@ -141,7 +148,7 @@ function checkedToken(token: string): string {
   if (token === "" || !isWord(token)) {
     throw new CodecError(
       "MEMCACHED_BAD_TOKEN",
-      `the token ${JSON.stringify(token)} cannot be written: a token must be non-empty and have no spaces or control characters`,
+      `the token ${JSON.stringify(token)} cannot be written: a token must be non-empty and have no space, LF or NUL`,
     );
   }
   return token;
@@ -149,9 +156,8 @@ function checkedToken(token: string): string {
 
 /**
  * Returns true if `text` would be parsed back as one word: every character fits in a byte, and none
- * is whitespace or a control character.
+ * ends a word or a line.
  */
 function isWord(text: string): boolean {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-  return !/[\x00-\x20\x7f]/.test(text) && /^[\x21-\xff]*$/.test(text);
+  return !/[\0\n \u0100-\uffff]/.test(text);
 }

@@ -53,9 +53,10 @@ export interface MemcachedReplies extends Ending {
 export interface MemcachedFace {
   /**
    * Parses all complete requests starting at `offset` (memcached, doc/protocol.txt). A key can have
-   * up to 250 bytes and no control characters. A line can have up to 64 KiB. The returned keys and
-   * values are views of `bytes`.
+   * up to 250 bytes, and any byte except space, LF and NUL. A line can have up to 64 KiB, and that
+   * of get or gets up to 64 MiB and 1,048,576 keys. The returned keys and values are views of `bytes`.
    *
+   * The value of an invalid request is skipped if its length can be read.
    * An invalid line has one of these codes: MEMCACHED_BAD_COMMAND, MEMCACHED_BAD_LINE,
    * MEMCACHED_BAD_KEY, MEMCACHED_BAD_DELETE, MEMCACHED_BAD_DELTA, MEMCACHED_BAD_EXPTIME,
    * MEMCACHED_BAD_CHUNK, MEMCACHED_TOO_LARGE. The only fatal error is MEMCACHED_LONG_LINE.
@@ -128,7 +129,7 @@ const replyErrorOf = errorsOf("memcached reply", [
 const longLine = () =>
   new CodecError(
     "MEMCACHED_LONG_LINE",
-    "CLIENT_ERROR line too long: a command line is longer than 64 KiB, the connection cannot be read any further",
+    "CLIENT_ERROR line too long: a command line is longer than 64 KiB, or a get has more than 64 MiB or 1,048,576 keys; the connection cannot be read any further",
   );
 
 const REQUEST_HEADER_WORDS = 6;

@@ -81,6 +81,8 @@ export interface ClientRequests<Run extends RequestRun> {
   passLong(held: HeldRequests, end: number): boolean;
   /** Continues parsing a long request (see RespRelay.rest()). */
   rest(bytes: Uint8Array, left: number): CommandRest;
+  /** Returns HeldRequests.continues for an incomplete request whose length is unknown. */
+  continuationOf?(bytes: Uint8Array): HeldRequests["continues"];
   /** Rejects a long request with a malformed end. Returns false if reading stops or must wait. */
   refuseLong(): boolean;
   /** The reply to a request that exceeds the size limit. */

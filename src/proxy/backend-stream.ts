@@ -243,6 +243,7 @@ export class BackendStream<Run extends RequestRun>
           }
           this.#keep(bytes, at);
           this.#held.expect(wanted, resumeAt - at, left);
+          this.#held.continues = requests.continuationOf?.(bytes.subarray(at));
           this.#checkLength();
           return;
         case "stop":

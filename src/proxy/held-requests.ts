@@ -33,6 +33,8 @@ export class HeldRequests {
   #inArgument = false;
   /** The end offset of the long command, or 0 if it is not known yet. */
   #end = 0;
+  /** Returns true if a chunk cannot complete the buffered command, which then has `totalBytes`. */
+  continues: ((chunk: Uint8Array, totalBytes: number) => boolean) | undefined;
 
   /** `rest` continues parsing a long command. `count` receives each change of the buffered size. */
   constructor(
@@ -48,6 +50,8 @@ export class HeldRequests {
     this.#parts.push(bytes.slice());
     this.bytes += bytes.length;
     this.#count(bytes.length);
+    if (this.continues?.(bytes, this.bytes)) this.needed = this.bytes + 1;
+    else this.continues = undefined;
   }
 
   clear(): void {
@@ -122,6 +126,7 @@ export class HeldRequests {
 
   #forget(): void {
     this.needed = 0;
+    this.continues = undefined;
     this.#left = 0;
     this.#inArgument = false;
     this.#end = 0;

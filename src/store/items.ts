@@ -119,6 +119,27 @@ export function expiryOfExptime(exptime: number, now: number): number {
   return expiry <= now ? EXPIRED : Math.min(expiry, MAX_EXPIRY_MS);
 }
 
+/**
+ * Parses a 64-bit number as memcached does, or returns undefined. White space and a sign can precede
+ * the digits, and the text after further white space is ignored.
+ */
+export function integerOf(text: string): bigint | undefined {
+  const match = /^[\t-\r ]*([+-]?)0*(\d{1,20})(?:$|[\0\t-\r ])/.exec(text);
+  if (match === null || BigInt(match[2]!) > MAX_NUMBER) return undefined;
+  return BigInt(match[1]! + match[2]!);
+}
+
+/** Like integerOf(), but also returns undefined for a negative number. */
+export function unsignedOf(text: string): bigint | undefined {
+  const number = integerOf(text);
+  return number !== undefined && number >= 0n ? number : undefined;
+}
+
+/** Returns the result of an increment, which wraps around, or of a decrement, which stops at 0. */
+export function counted(number: bigint, { down, delta }: { down: boolean; delta: bigint }): bigint {
+  return down ? (delta > number ? 0n : number - delta) : (number + delta) & MAX_NUMBER;
+}
+
 /** The largest exptime that is relative to now: 30 days. */
 const MAX_RELATIVE_SECONDS = 60 * 60 * 24 * 30;
 const MAX_EXPIRY_MS = 2 ** 48 - 1;
@@ -208,7 +229,7 @@ function count(
   key: Key,
   operation: Extract<ItemOperation, { do: "count" }>,
 ): ItemOutcome {
-  const { delta, down, cas, exptime, vivify } = operation;
+  const { cas, exptime, vivify } = operation;
   const entry = database.find(key);
   if (entry === 0) {
     if (vivify === undefined) return MISSING;
@@ -218,7 +239,7 @@ function count(
   if (cas !== undefined && database.stamp(entry) !== cas) return { status: "exists" };
   const number = database.isObject(entry) ? undefined : numberOf(database, entry);
   if (number === undefined) return { status: "notANumber" };
-  const next = down ? (delta > number ? 0n : number - delta) : (number + delta) & MAX_NUMBER;
+  const next = counted(number, operation);
   const expiry = exptime === undefined ? database.expiry(entry) : storedExptime(exptime, store.now);
   return write(store, database, key, fromLatin1(String(next)), database.tag(entry), expiry);
 }

@@ -6,7 +6,9 @@ import type { MemcachedReply, MemcachedRequest } from "../../src/codec/memcached
 import { Incomplete, latin1, readAll, type SlowStream } from "./cut.ts";
 
 const MAX_LINE = 65536;
-const MAX_EXPTIME = 2n ** 53n - 1n;
+const MAX_GET_LINE = 64 * 1024 * 1024;
+const MAX_LENGTH = 0x7ffffffdn;
+const MAX_EXPTIME = Number.MAX_SAFE_INTEGER;
 
 /** An invalid line. `discard` is the number of its data bytes that have not arrived yet. */
 export interface SlowInvalid {
@@ -23,12 +25,13 @@ export function readMemcachedRequests(
 ): SlowStream<MemcachedRequest | SlowInvalid> {
   const text = latin1(bytes);
   const read = (at: number) => {
-    const [line, next] = readLine(text, at);
+    const isGet = /^ {0,100}gets? /.test(text.slice(at, at + 105));
+    const [line, next] = readLine(text, at, isGet ? MAX_GET_LINE : MAX_LINE);
     try {
       return readRequest(bytes, text, line, next, maxValueBytes);
     } catch (reason) {
       if (!(reason instanceof LineError)) throw reason;
-      const behind = next + reason.passed;
+      const behind = next + (reason.passed || refusedBytes(line));
       const end = Math.min(behind, text.length);
       const invalid = { command: "invalid", code: reason.code, discard: behind - end } as const;
       return [invalid, end] as const;
@@ -48,11 +51,38 @@ class LineError {
   }
 }
 
+/** Parses a number like strtoll(), after which only white space may follow. */
+function integer(word = ""): bigint | undefined {
+  const match = /^[\t-\r]*([+-]?[0-9]+)([\t-\r][^\0]*)?$/.exec(word);
+  return match === null ? undefined : BigInt(match[1]!);
+}
+
+function lengthIn(word: string | undefined): number | undefined {
+  const value = integer(word);
+  return value === undefined || value < 0n || value > MAX_LENGTH ? undefined : Number(value);
+}
+
+/** Returns the size of the data block that follows a refused line. */
+function refusedBytes(line: string): number {
+  const [command = "", ...words] = line.split(" ").filter((word) => word !== "");
+  const lengths = words.map(lengthIn);
+  let length: number | undefined;
+  if (command === "ms") length = lengths.slice(1).find((one) => one !== undefined);
+  else if (/^(set|add|replace|append|prepend|cas)$/.test(command)) {
+    const count = words.length - (words.at(-1) === "noreply" ? 1 : 0);
+    const surplus = count - (command === "cas" ? 5 : 4);
+    const hasSpaces = surplus > 0 && (lengths[1] === undefined || lengths[2] === undefined);
+    const hasNoKey = surplus === -1 && lengths[0] !== undefined;
+    length = (hasSpaces || hasNoKey ? lengths[3 + surplus] : undefined) ?? lengths[3];
+  }
+  return length === undefined ? 0 : length + 2;
+}
+
 /** Returns a line without its terminator, and the offset of the next line. */
-function readLine(text: string, at: number): [line: string, next: number] {
+function readLine(text: string, at: number, most = MAX_LINE): [line: string, next: number] {
   const lf = text.indexOf("\n", at);
-  if (lf < 0 || lf - at > MAX_LINE) {
-    if (text.length - at > MAX_LINE) throw "MEMCACHED_LONG_LINE";
+  if (lf < 0 || lf - at > most) {
+    if (text.length - at > most) throw "MEMCACHED_LONG_LINE";
     throw new Incomplete(text.length + 1);
   }
   return [text.slice(at, lf).replace(/\r$/, ""), lf + 1];
@@ -73,20 +103,18 @@ function readRequest(
     return word;
   };
   const key = (word = take()) => {
-    if (word.length > 250 || !isPrintable(word)) throw new LineError("MEMCACHED_BAD_KEY");
+    if (word.length > 250 || word.includes("\0")) throw new LineError("MEMCACHED_BAD_KEY");
     return binary(word);
   };
   const exptime = (code: string) => {
-    const word = take();
-    if (!/^-?[0-9]+$/.test(word)) throw new LineError(code);
-    const value = BigInt(word);
-    if (value > MAX_EXPTIME || value < -MAX_EXPTIME) throw new LineError(code);
-    return Number(value);
+    const value = integer(take());
+    if (value === undefined || value >= 2n ** 63n || -value >= 2n ** 63n) throw new LineError(code);
+    return Math.max(-MAX_EXPTIME, Math.min(Number(value), MAX_EXPTIME));
   };
   const unsigned = (bits: number, code = "MEMCACHED_BAD_LINE") => {
-    const word = take();
-    if (!/^[0-9]+$/.test(word) || BigInt(word) >= 1n << BigInt(bits)) throw new LineError(code);
-    return BigInt(word);
+    const value = integer(take());
+    if (value === undefined || value < 0n || value >= 2n ** 64n) throw new LineError(code);
+    return BigInt.asUintN(bits, value);
   };
   const keys = () => {
     const all = [key()];
@@ -94,17 +122,20 @@ function readRequest(
     return all;
   };
   const tokens = () => {
-    for (const word of words) if (!isPrintable(word)) throw new LineError("MEMCACHED_BAD_LINE");
+    for (const word of words) if (word.includes("\0")) throw new LineError("MEMCACHED_BAD_LINE");
     return words;
   };
   const length = () => {
     const value = unsigned(64);
-    if (value > 0x7ffffffdn) throw new LineError("MEMCACHED_BAD_LINE");
+    if (value > MAX_LENGTH) throw new LineError("MEMCACHED_BAD_LINE");
     return Number(value);
   };
   const noreply = () => {
     const quiet = words[0] === "noreply";
-    if (words.length > (quiet ? 1 : 0)) throw missing();
+    if (command === "delete" && words.length > 0 && !quiet)
+      throw new LineError("MEMCACHED_BAD_DELETE");
+    if (words[0]?.includes("\0")) throw new LineError("MEMCACHED_BAD_LINE");
+    if (words.length > 1) throw missing();
     return quiet;
   };
   const data = (size: number): [Uint8Array, number] => {
@@ -120,7 +151,14 @@ function readRequest(
       return [{ command, keys: keys() }, next];
     case "gat":
     case "gats":
-      return [{ command, exptime: exptime("MEMCACHED_BAD_EXPTIME"), keys: keys() }, next];
+      return [
+        {
+          command,
+          exptime: exptime("MEMCACHED_BAD_EXPTIME"),
+          keys: words.map((word) => key(word)),
+        },
+        next,
+      ];
     case "set":
     case "add":
     case "replace":
@@ -296,11 +334,6 @@ function readReply(
 
 function fits(digits: string, bits: number): boolean {
   return /^[0-9]+$/.test(digits) && BigInt(digits) < 1n << BigInt(bits);
-}
-
-function isPrintable(word: string): boolean {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-  return !/[\x00-\x1f\x7f]/.test(word);
 }
 
 function binary(text: string): Uint8Array {

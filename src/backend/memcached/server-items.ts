@@ -345,7 +345,7 @@ const STATUSES = {
 
 /** Encodes a key for a meta command, using base64 if it cannot appear in a command line. */
 function nameOf(key: Uint8Array): { readonly key: Uint8Array; readonly tokens: string[] } {
-  const isText = key.length <= MAX_KEY_BYTES && key.every((byte) => byte > 0x20 && byte !== 0x7f);
+  const isText = key.length <= MAX_KEY_BYTES && !/[\0\n ]/.test(latin1(key));
   if (isText) return { key, tokens: [] };
   return { key: new TextEncoder().encode(btoa(latin1(key))), tokens: ["b"] };
 }

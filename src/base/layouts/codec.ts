@@ -85,6 +85,9 @@ export const MEMCACHED_STATUS = {
 
 export const MEMCACHED = {
   maxKeyBytes: 250,
+  /** The limits of a get or gets request, whose line can be longer than other lines. */
+  maxGetLineBytes: 64 * 1024 * 1024,
+  maxGetKeys: 1024 * 1024,
   /** The flag in a request's `command` that marks an invalid line. The other bits are a status. */
   inError: 0x80,
   /** The lengths of a reply's record, and of a group of joined gets. */

@@ -4,6 +4,7 @@
 import { ABANDONED } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
 import type { MemcachedRequests } from "../../codec/memcached.ts";
+import { continuesLine, isInLongLine } from "../../codec/memcached-line.ts";
 import type { MemcachedInvalid, MemcachedRequest } from "../../codec/memcached-message.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { type BasicSession, ClientConnection, type ConnectionDoor } from "../client-connection.ts";
@@ -28,6 +29,8 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #neededBytes = 0;
+  /** True if that input is a long line, which is not parsed again before its end. */
+  #isInLongLine = false;
   /** Parsed requests. Those from #next on have not run yet. They occupy #queuedBytes bytes. */
   #requests: readonly (MemcachedRequest | MemcachedInvalid)[] = [];
   #next = 0;
@@ -115,6 +118,8 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
     if (this.waiting || this.#pendingBytes !== 0) {
       this.#pending.push(rest.slice());
       this.#setPending(this.#pending, this.#pendingBytes + rest.length);
+      this.#isInLongLine &&= continuesLine(rest, this.#pendingBytes);
+      if (this.#isInLongLine) this.#neededBytes = this.#pendingBytes + 1;
       if (this.waiting) this.pauseWhileWaiting(this.#pendingBytes);
       else if (this.#pendingBytes >= this.#neededBytes) this.#advance();
       return;
@@ -139,6 +144,7 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
       const rest = bytes.slice(end);
       this.#setPending([rest], rest.length);
       this.#neededBytes = rest.length + wanted;
+      this.#isInLongLine = isInLongLine(rest);
     } else if (error !== null) {
       // The rest of the input cannot be parsed, so reply with an error and close.
       this.#requests = [

@@ -14,7 +14,8 @@ const LF = 10;
 /** Splits a request into lines of at most MAX_LINE_BYTES. */
 export function partsOfGat(line: Uint8Array): Uint8Array[] {
   const [command, exptime, ...keys] = latin1(line)
-    .split(/[ \r\n]+/)
+    .replace(/\r?\n$/, "")
+    .split(" ")
     .filter((word) => word !== "");
   const parts: string[] = [];
   const head = `${command} ${exptime}`;

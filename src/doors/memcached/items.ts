@@ -15,6 +15,7 @@ import type { RingCommands } from "../../ring/ring-commands.ts";
 import type { SessionLevels } from "../../server/client-state.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { bytesNeeded, type ItemOperation, type ItemOutcome, runItem } from "../../store/items.ts";
+import { countLoosely } from "./loose-numbers.ts";
 
 /** An operation failed, or its outcome is unknown. The message is the ring's error text. */
 export class ItemError extends Error {}
@@ -68,6 +69,20 @@ export class Items {
     operation: ItemOperation,
     versions = false,
     origin?: Origin,
+  ): ItemOutcome | Promise<ItemOutcome> {
+    // A memcached backend parses the number itself.
+    if (operation.do !== "count" || this.#ring?.server !== undefined) {
+      return this.#runOnce(key, operation, versions, origin);
+    }
+    const copy = key.slice();
+    return countLoosely(operation, (step) => this.#runOnce(copy, step, versions, origin));
+  }
+
+  #runOnce(
+    key: Uint8Array,
+    operation: ItemOperation,
+    versions: boolean,
+    origin: Origin | undefined,
   ): ItemOutcome | Promise<ItemOutcome> {
     const ring = this.#ring;
     const strict = this.#strict();

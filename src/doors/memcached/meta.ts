@@ -3,7 +3,14 @@
 import { decodeBase64 } from "../../base/base64.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { MemcachedRequest } from "../../codec/memcached-message.ts";
-import type { Item, ItemOperation, ItemOutcome, StoreMode } from "../../store/items.ts";
+import {
+  type Item,
+  type ItemOperation,
+  type ItemOutcome,
+  integerOf,
+  type StoreMode,
+  unsignedOf,
+} from "../../store/items.ts";
 import { factsOf } from "./command-facts.ts";
 
 export type MetaRequest = Extract<
@@ -29,21 +36,21 @@ interface MetaFlag {
 
 /**
  * The flags that every command accepts. As in memcached, a flag that does not apply to a command is
- * ignored. The flags for stale items, recaching and hit tracking (I, R, h, and N for mg) are not
- * supported.
+ * ignored, and so are P and L, which are meant for proxies. The flags for stale items, recaching and
+ * hit tracking (I for ms and md, and N, R and h for mg) are not supported.
  */
-const KNOWN = "bcfklOqstvTCDFJM";
+const KNOWN = "bcfklOqstuvTCDFJLMP";
 const KNOWN_BESIDE: Readonly<Record<MetaRequest["command"], string>> = {
-  mg: "",
-  md: "",
+  mg: "I",
+  md: "NRh",
   me: "",
-  ms: "N",
-  ma: "N",
+  ms: "NRh",
+  ma: "INRh",
 };
 
 /** Flags whose argument is a 64-bit number. The flags in SECONDS take a time in seconds. */
 const NUMBERS = "CDJ";
-const SECONDS = "NT";
+const SECONDS = "NRT";
 
 const MODES: Readonly<Record<string, StoreMode>> = {
   S: "set",
@@ -54,13 +61,15 @@ const MODES: Readonly<Record<string, StoreMode>> = {
 };
 const COUNT_MODES: Readonly<Record<string, boolean>> = { I: false, "+": false, D: true, "-": true };
 
-const MAX_NUMBER = 0xffff_ffff_ffff_ffffn;
+const MAX_SECONDS = Number.MAX_SAFE_INTEGER;
 
 /** Parses a request. Returns the error line if the request is invalid. */
 export function readMeta(request: MetaRequest): MetaCommand | string {
   const { command } = request;
   const flags: MetaFlag[] = [];
-  for (const token of request.tokens) {
+  // The only flag of me is b, and memcached ignores other words.
+  const tokens = command === "me" ? request.tokens.filter((word) => word === "b") : request.tokens;
+  for (const token of tokens) {
     const [letter, argument] = [token[0]!, token.slice(1)];
     if (!KNOWN.includes(letter) && !KNOWN_BESIDE[command].includes(letter)) {
       return refusal(command, "CLIENT_ERROR invalid flag");
@@ -97,15 +106,15 @@ function refusal(command: MetaRequest["command"], text: string): string {
 /** Returns the error line for an invalid flag argument, or undefined if it is valid. */
 function wrongArgument(letter: string, argument: string): string | undefined {
   if (NUMBERS.includes(letter)) {
-    const isNumber = /^\d{1,20}$/.test(argument) && BigInt(argument) <= MAX_NUMBER;
+    const isNumber = unsignedOf(argument) !== undefined;
     return isNumber ? undefined : "CLIENT_ERROR bad token in command line format";
   }
   if (SECONDS.includes(letter)) {
-    const isSeconds = /^-?\d{1,15}$/.test(argument);
+    const isSeconds = integerOf(argument) !== undefined;
     return isSeconds ? undefined : "CLIENT_ERROR bad token in command line format";
   }
   if (letter === "F") {
-    const isFlags = /^\d{1,10}$/.test(argument) && Number(argument) <= 0xffff_ffff;
+    const isFlags = unsignedOf(argument) !== undefined;
     return isFlags ? undefined : "CLIENT_ERROR bad command line format";
   }
   if (letter === "O" && argument.length > MAX_OPAQUE) return LONG_OPAQUE;
@@ -120,8 +129,11 @@ const MAX_OPAQUE = 31;
 type Has = (letter: string) => MetaFlag | undefined;
 
 function operationOf(request: MetaRequest, has: Has): ItemOperation | string {
-  const seconds = (letter: string) => optional(has(letter), Number);
-  const number = (letter: string) => optional(has(letter), BigInt);
+  const seconds = (letter: string) =>
+    optional(has(letter), (text) =>
+      Math.max(-MAX_SECONDS, Math.min(Number(integerOf(text)), MAX_SECONDS)),
+    );
+  const number = (letter: string) => optional(has(letter), unsignedOf);
   const mode = has("M")?.argument;
   switch (request.command) {
     case "mg": {
@@ -139,7 +151,7 @@ function operationOf(request: MetaRequest, has: Has): ItemOperation | string {
       return {
         do: "store",
         mode: storeMode,
-        flags: seconds("F") ?? 0,
+        flags: Number(BigInt.asUintN(32, number("F") ?? 0n)),
         exptime: seconds("T") ?? 0,
         value: request.value,
         cas: number("C"),

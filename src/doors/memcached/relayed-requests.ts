@@ -5,6 +5,7 @@ import type { Backend } from "../../backend/backend.ts";
 import type { BackendConnection, ReplySink } from "../../backend/connection.ts";
 import { type BackendError, failureText } from "../../backend/failure.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
+import { continuesLine, isInLongLine } from "../../codec/memcached-line.ts";
 import type { MemcachedRelay, MemcachedRun } from "../../codec/memcached-relay.ts";
 import type { CommandRest } from "../../codec/resp-relay.ts";
 import {
@@ -76,6 +77,10 @@ export class RelayedRequests implements ClientRequests<MemcachedRun>, ReplySink 
     const head = held.head(HEAD_BYTES);
     const { block } = this.read(head, 0, head.length);
     return this.#pass(held.peek(end), { answered: 1, isMarked: false, ...block, versions: 0 });
+  }
+
+  continuationOf(bytes: Uint8Array): HeldRequests["continues"] {
+    return isInLongLine(bytes) ? continuesLine : undefined;
   }
 
   /** A request has only one data block, so there is never more to read after it. */

@@ -31,8 +31,10 @@ export class Retrieval {
       const key = keys[client.keysDone]!;
       const outcome = this.#runItem(key, operation, cas, client);
       if (outcome instanceof Promise) {
-        const all = keys.slice(client.keysDone).map((each) => each.slice());
-        return this.#getElsewhere(all, outcome, operation, cas, client);
+        // One more key than a batch shows whether the request continues after the batch.
+        const next = keys.slice(client.keysDone, client.keysDone + KEYS_AT_ONCE + 1);
+        const copies = next.map((each) => each.slice());
+        return this.#getElsewhere(copies, outcome, operation, cas, client);
       }
       if (client.mustWait?.(outcome.item?.value.length)) return "held";
       this.#value(key, outcome, operation, cas, client);

@@ -17,9 +17,14 @@ export function generateMemcachedRequests(random: Random, out: FuzzBuffer): void
 /** Writes one request, which is usually valid. */
 export function generateMemcachedRequest(random: Random, out: FuzzBuffer): void {
   if (random.oneIn(LONG_ONE_IN)) {
-    out.text(random.pick(["get ", "", "set a 0 0 1 ", "stats "]));
+    out.text(random.pick(["get ", "  gets ", "gat 0 ", "", "set a 0 0 1 ", "stats "]));
     out.fill(random.pick([97, 32, 13]), 65536 + random.between(-8, 2));
     out.text(random.pick(["", "\r\n", "\n"]));
+    return;
+  }
+  if (random.oneIn(LONG_ONE_IN)) {
+    // The relay splits a gat of more than 2 KiB.
+    out.text(`gat 0${` ${"k".repeat(200)}`.repeat(11)}\r\n`);
     return;
   }
   const command = random.pick(MEMCACHED_COMMANDS);
@@ -103,7 +108,9 @@ export function generateMemcachedRequest(random: Random, out: FuzzBuffer): void 
 function word(random: Random, out: FuzzBuffer, text: string): void {
   if (random.oneIn(80)) return;
   out.text(random.oneIn(40) ? "  " : " ");
+  if (random.oneIn(40)) out.text(random.pick(["+", "-", "\t", "\r+"]));
   out.text(text);
+  if (random.oneIn(60)) out.text(random.pick(["\t", "\tx", "\r", "\0", "\t\0", " x"]));
 }
 
 function key(random: Random, out: FuzzBuffer): void {
@@ -123,7 +130,7 @@ function key(random: Random, out: FuzzBuffer): void {
       "noreply",
       "0",
       "-1",
-      random.oneIn(6) ? "a\tb" : "a",
+      random.pick(["a", "a", "a\tb", "a\r", "a b", "a\0", ""]),
       "\x7f",
     ]),
   );

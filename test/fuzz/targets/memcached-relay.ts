@@ -66,14 +66,16 @@ export function memcachedRelayRequestTarget(): FuzzTarget {
       const request = slow.messages[next];
       const isLong = (request === undefined ? input.length : slow.ends[next]!) - at;
       if (request === undefined || run.stop.kind === "fatal") {
-        if (isLong <= MAX_SERVER_LINE) throw new Mismatch("a short line was refused");
+        const hasManyFlags = run.stop.kind === "reply" && run.stopEnd > input.length;
+        if (isLong <= MAX_SERVER_LINE && !hasManyFlags)
+          throw new Mismatch("a short line was refused");
         return;
       }
       if (request.command === "invalid") {
         expectSame("end", run.stopEnd, slow.ends[next]! + request.discard);
       } else if (request.command === "ms" && run.stop.kind === "reply") {
         if (request.tokens.length <= MAX_MS_FLAGS) throw new Mismatch("an ms was refused");
-        return;
+        expectSame("end", run.stopEnd, slow.ends[next]!);
       } else if (run.stop.kind === "reply") {
         throw new Mismatch(`${request.command} was refused: ${run.stop.line}`);
       }
@@ -84,7 +86,17 @@ export function memcachedRelayRequestTarget(): FuzzTarget {
 
   return {
     name: "relayed memcached requests",
-    states: ["end", "incomplete", "stop", "marked", "counted", "reply", "fatal", "quit"],
+    states: [
+      "end",
+      "incomplete",
+      "stop",
+      "marked",
+      "counted",
+      "reply",
+      "fatal",
+      "quit",
+      "long gat",
+    ],
     codes: [],
     generate: generateMemcachedRequests,
     check,

@@ -103,8 +103,8 @@ it("forwards very long get lines, and refuses requests that could harm other cli
   expect(await client.ask(get + gat)).toBe(`${items}END\r\n${items}END\r\n`);
   // memcached takes the data of this one for requests.
   const flags = Array.from({ length: 20 }, (_, i) => `O${i}`).join(" ");
-  expect(await client.ask(`ms key 7 ${flags}\r\nversion\r\n`)).toMatch(
-    /^CLIENT_ERROR options flags too long\r\nVERSION \S+\r\n$/,
+  expect(await client.ask(`ms key 7 ${flags}\r\nversion\r\n`)).toBe(
+    "CLIENT_ERROR options flags too long\r\n",
   );
   for (const line of ["shutdown", "watch", "lru_crawler metadump all", "cache_memlimit 1"]) {
     expect(await client.ask(`${line}\r\n`)).toBe("ERROR\r\n");

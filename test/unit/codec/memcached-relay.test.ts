@@ -30,14 +30,18 @@ describe("a batch of relayed memcached requests", () => {
     const stops: [string, object, number?][] = [
       ["quit\r\n", { kind: "quit" }],
       ["shutdown\r\n", { kind: "reply", line: "ERROR" }],
-      ["set a x 0 1\r\n", { kind: "reply", line: format }],
+      ["set a x 0 1\r\n", { kind: "reply", line: format }, 3],
       ["set a 0 0 1\r\nxyz", { kind: "reply", line: "CLIENT_ERROR bad data chunk" }],
       [
         "set a 0 0 1001\r\n",
         { kind: "reply", line: "SERVER_ERROR object too large for cache" },
         1003,
       ],
-      [`ms a 1 ${flags(17)}\r\n`, { kind: "reply", line: "CLIENT_ERROR options flags too long" }],
+      [
+        `ms a 1 ${flags(17)}\r\n`,
+        { kind: "reply", line: "CLIENT_ERROR options flags too long" },
+        3,
+      ],
       [`mg a O${"o".repeat(2048)}\r\n`, { kind: "fatal", line: "CLIENT_ERROR line too long" }],
       [`${" ".repeat(2048)}get a\r\n`, { kind: "fatal", line: "CLIENT_ERROR line too long" }],
       [`gat 0 ${keys}\r\n`, { kind: "long gat" }],

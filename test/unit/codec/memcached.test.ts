@@ -75,6 +75,12 @@ describe("memcached requests", () => {
       { command: "set", key, flags: 0, exptime: 0, value: ascii("x"), noreply: false },
     ],
     ["version 1\r\n", { command: "version" }],
+    ["get a\tb c\r\r\n", { command: "get", keys: [ascii("a\tb"), ascii("c\r")] }],
+    ["gat 0\r\n", { command: "gat", exptime: 0, keys: [] }],
+    [
+      "set k 4294967297 +60 \t1 extra\r\nx\r\n",
+      { command: "set", key, flags: 1, exptime: 60, value: ascii("x"), noreply: false },
+    ],
   ])("%j is read as memcached reads it", (bytes, request) => {
     expect(parse(bytes).requests).toEqual([request]);
   });
@@ -96,17 +102,17 @@ describe("memcached requests", () => {
     ["\r\n", "MEMCACHED_BAD_COMMAND", "ERROR"],
     ["set k 0 0\r\n", "MEMCACHED_BAD_COMMAND", "ERROR"],
     ["incr k 1 noreply x\r\n", "MEMCACHED_BAD_COMMAND", "ERROR"],
-    ["set k -1 0 1\r\n", "MEMCACHED_BAD_LINE", "CLIENT_ERROR bad command line format"],
+    ["set k -1 0 1\r\nx\r\n", "MEMCACHED_BAD_LINE", "CLIENT_ERROR bad command line format"],
     ["set k 0 0 -1\r\n", "MEMCACHED_BAD_LINE", "CLIENT_ERROR bad command line format"],
     ["set k 0 0 2147483646\r\n", "MEMCACHED_BAD_LINE", "CLIENT_ERROR bad command line format"],
     [
-      "cas k 0 0 1 18446744073709551616\r\n",
+      "cas k 0 0 1 18446744073709551616\r\nx\r\n",
       "MEMCACHED_BAD_LINE",
       "CLIENT_ERROR bad command line format",
     ],
-    ["mg k a\x01\r\n", "MEMCACHED_BAD_LINE", "CLIENT_ERROR bad command line format"],
+    ["mg k a\0\r\n", "MEMCACHED_BAD_LINE", "CLIENT_ERROR bad command line format"],
     [`get ${"k".repeat(251)}\r\n`, "MEMCACHED_BAD_KEY", "CLIENT_ERROR bad command line format"],
-    ["get a\tb\r\n", "MEMCACHED_BAD_KEY", "CLIENT_ERROR bad command line format"],
+    ["get a\0b\r\n", "MEMCACHED_BAD_KEY", "CLIENT_ERROR bad command line format"],
     [
       "delete k x\r\n",
       "MEMCACHED_BAD_DELETE",
@@ -115,7 +121,7 @@ describe("memcached requests", () => {
     ["incr k -1\r\n", "MEMCACHED_BAD_DELTA", "CLIENT_ERROR invalid numeric delta argument"],
     ["touch k x\r\n", "MEMCACHED_BAD_EXPTIME", "CLIENT_ERROR invalid exptime argument"],
     [
-      "touch k 9007199254740992\r\n",
+      "touch k 9223372036854775808\r\n",
       "MEMCACHED_BAD_EXPTIME",
       "CLIENT_ERROR invalid exptime argument",
     ],
@@ -155,12 +161,17 @@ describe("memcached requests", () => {
   });
 
   it("stop parsing with MEMCACHED_LONG_LINE when a line is too long", () => {
-    expect(parse(`mn\r\nget ${"k ".repeat(33_000)}`)).toMatchObject({
+    expect(parse(`mn\r\ngat 0 ${"k ".repeat(33_000)}`)).toMatchObject({
       requests: [{ command: "mn" }],
       status: "error",
       end: 4,
       error: { code: "MEMCACHED_LONG_LINE" },
     });
+  });
+
+  it("stop parsing at a get with too many keys", () => {
+    const { error } = parse(`get${" k".repeat(2 ** 20 + 1)}\r\n`);
+    expect(error).toMatchObject({ code: "MEMCACHED_LONG_LINE" });
   });
 
   it("may be longer than the window and have more words than the index holds", () => {
@@ -180,13 +191,15 @@ describe("memcached requests", () => {
 
   it("fail to encode with an invalid key or token, or an overlong line", () => {
     const code = (request: MemcachedRequest) => codeOf(() => codec.writeMemcachedRequest(request));
+    const keys = Array.from({ length: 300 }, () => ascii(`\t\r${"k".repeat(248)}`));
     expect(code({ command: "get", keys: [ascii("a b")] })).toBe("MEMCACHED_BAD_KEY");
     expect(code({ command: "get", keys: [ascii("a\r\nflush_all\r\n")] })).toBe("MEMCACHED_BAD_KEY");
     expect(code({ command: "get", keys: [ascii("k".repeat(251))] })).toBe("MEMCACHED_BAD_KEY");
     expect(code({ command: "md", key, tokens: ["q\r\nflush_all"] })).toBe("MEMCACHED_BAD_TOKEN");
-    expect(
-      code({ command: "get", keys: Array.from({ length: 300 }, () => ascii("k".repeat(250))) }),
-    ).toBe("MEMCACHED_LONG_LINE");
+    expect(code({ command: "gat", exptime: 0, keys })).toBe("MEMCACHED_LONG_LINE");
+    expect(parse(text(codec.writeMemcachedRequest({ command: "get", keys }))).requests).toEqual([
+      { command: "get", keys },
+    ]);
   });
 });
 
