@@ -33,7 +33,7 @@ export interface Disk {
   checkLost?(): boolean;
   /** The result of the latest checkLost(). */
   readonly isLost?: boolean;
-  /** True if another node has opened the directory after its lock was deleted. All changes then fail. */
+  /** True if the lock was deleted, and another node has taken it or it cannot be created. All changes then fail. */
   readonly isContested?: boolean;
   /** Measures the writes and syncs, if the runtime has a clock that advances during them. */
   readonly meter?: DiskMeter | undefined;
@@ -80,4 +80,4 @@ export interface DiskFile {
 
 /** The error reply to writes while Disk.isLost is true. */
 export const DIRECTORY_LOST =
-  "MISCONF the data directory of this node was deleted, moved or replaced, or another node has opened it; nothing was written. Reads still work. See the log of the node before you stop it";
+  "MISCONF the data directory of this node was deleted, moved or replaced, or another node has opened it, or its lock was lost; nothing was written. Reads still work. See the log of the node before you stop it";

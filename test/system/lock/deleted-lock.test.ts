@@ -1,7 +1,9 @@
 // A data directory has one writer, even if the lock sockets of a running node are deleted.
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { Server } from "node:net";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { openDataFolder } from "../../../src/runtime/node/disk/data-folder.ts";
@@ -141,6 +143,52 @@ it("a node refuses writes while another holds the lock, and resumes if that one 
   await node.close();
   expect(await (await open(data)).run("GET key")).toBe("value");
   expect(errors.join()).toContain("Another node has opened");
+});
+
+it.for(MODES)("$mode has its lock again when it acknowledges a write", async ({ options }) => {
+  const data = await newDirectory();
+  const { run } = await open(data, options);
+  deleteSockets(data);
+  // A write may rely on a check of the last 5 ms.
+  await sleep(10);
+  expect(await run("SET key value")).toBe("OK");
+  expect(socketsIn(data).join()).toContain(".lock-");
+});
+
+it("a node that cannot create its lock again refuses writes until it can", async () => {
+  const data = (await newDirectory()) + "x".repeat(100);
+  const { run } = await open(data);
+  const listen = vi.spyOn(Server.prototype, "listen").mockImplementation(() => {
+    throw new Error("no space left on device");
+  });
+  onTestFinished(() => listen.mockRestore());
+  deleteSockets(data);
+  await sleep(10);
+  expect(await run("SET key value")).not.toBe("OK");
+  await expect.poll(() => run("SET key value")).toContain("its lock was lost");
+  listen.mockRestore();
+  await expect.poll(() => run("SET key value")).toBe("OK");
+});
+
+it("a starting node changes nothing after the running node has taken its lock back and written", async () => {
+  const data = await newDirectory();
+  const first = await open(data);
+  await first.run("SET key value");
+  await first.node.close();
+  const folder = await openDataFolder(data, { log: SILENT, hasOthers: true, acceptsLoss: false });
+  onTestFinished(() => folder.close());
+  deleteSockets(data);
+  const changes = readdirSync(data).filter((name) => /^changes-\d+$/.test(name));
+  appendFileSync(join(data, changes[0]!), "a write of the other node");
+  expect(() => folder.disk.create("changes-00000099")).toThrow("another node has opened");
+});
+
+it("a node acknowledges no write after its directory was deleted", async () => {
+  const data = await newDirectory();
+  const { run } = await open(data);
+  rmSync(data, { recursive: true });
+  await sleep(10);
+  expect(await run("SET key value")).not.toBe("OK");
 });
 
 it("LMDB, which has its own file descriptor, accepts no write while another node holds the lock", async () => {

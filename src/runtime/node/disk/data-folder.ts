@@ -182,6 +182,7 @@ async function openLocked(
   const path = join(folder, LMDB_FILE);
   const hasPendingSnapshot = isPresent(join(folder, PENDING_SNAPSHOT));
   const disk = new DiskFolder(folder);
+  disk.noteLogs();
   const found = readManifest(disk);
   const hasRecordsFile = chooseRecordsFile(disk, found, isStandalone);
   const isFirst = !isPresent(path);
@@ -292,6 +293,7 @@ function guardWrites(lmdb: Persistence, disk: DiskFolder): Persistence {
     write: async (changes, sync) => {
       disk.refuseIfContested();
       await lmdb.write(changes, sync);
+      disk.refuseIfContested();
     },
     sync: () => lmdb.sync(),
     usedBytes: () => lmdb.usedBytes(),

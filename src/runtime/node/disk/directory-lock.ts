@@ -26,7 +26,7 @@ import { isOutOfDescriptors, isPresent } from "../files/file-errors.ts";
 import { processWide } from "../process-wide.ts";
 import { sleep } from "../real-time.ts";
 import { closeServer, listenAt, type Probe, probe } from "./lock-socket.ts";
-import { fitsSocket, withShortPath } from "./short-path.ts";
+import { fitsSocket, withShortPath, withShortPathSync } from "./short-path.ts";
 
 /** The methods other than release() serve LockGuard, and throw the errors of the file system. */
 export interface DirectoryLock {
@@ -42,6 +42,8 @@ export interface DirectoryLock {
    * RingletError DATA_IN_USE if there is another owner.
    */
   renew(): Promise<boolean>;
+  /** Creates the socket that excludes other nodes again at once, unless hasRival() is true. */
+  renewAtOnce(): void;
 }
 
 type Release = () => unknown;
@@ -92,11 +94,27 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     await release();
     throw error;
   }
+  const hasRival = (ownName?: string) =>
+    readdirSync(real).some(
+      (name) => LOCK_NAME.test(name) && name !== candidate && name !== ownName,
+    );
   return {
     release,
     isHeld: () => !isDeleted(own),
     isComplete: () => !isDeleted(own) && !isDeleted(fixed),
-    hasRival: () => readdirSync(real).some((name) => LOCK_NAME.test(name) && name !== candidate),
+    hasRival,
+    renewAtOnce() {
+      const name = newLockName();
+      const next = listenAtOnce(real, name);
+      let unused = next;
+      try {
+        if (hasRival(name) || isDeleted(next)) return;
+        chmodSync(join(real, name), 0o600);
+        [unused, own] = [own, next];
+      } finally {
+        unused.release();
+      }
+    },
     async renew() {
       if (isDeleted(own)) {
         const name = newLockName();
@@ -192,6 +210,29 @@ async function tryToLock(
   } finally {
     if (!isOwner) await release();
   }
+}
+
+/** Starts to listen as the owner. The socket exists on return, unless it could not be created. */
+function listenAtOnce(real: string, name: string): LockSocket {
+  const path = join(real, name);
+  const listening = withShortPathSync(real, name, (base) =>
+    listenAt(join(base, name), () => String(process.pid)).catch(() => undefined),
+  );
+  const remove = () => {
+    try {
+      removeSync(path, { force: true });
+    } catch {
+      // A socket without a listener locks nothing, and the next owner removes it.
+    }
+  };
+  const release = async () => {
+    // Until the server is closed, a starting node would take it for the owner.
+    remove();
+    const server = await listening;
+    if (server !== undefined) await closeServer(server);
+    remove();
+  };
+  return { path, release };
 }
 
 /** A candidate replies with an empty string. A listener that does not reply may be the owner. */

@@ -17,7 +17,6 @@ import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { Disk, DiskFile } from "../../../store/disk/disk.ts";
 import { DiskMeter, type FileMeter } from "../../../store/disk/disk-meter.ts";
-import { persistedFiles } from "../../../store/disk/files.ts";
 import type { RecordsContents } from "../../../store/disk/manifest.ts";
 import { removeSync, renameSync, whileBusy } from "../files/busy-files.ts";
 import { isOutOfDescriptors, tooManyOpenFiles } from "../files/file-errors.ts";
@@ -36,8 +35,8 @@ export class DiskFolder implements Disk {
   #isReplaced = false;
   #anchor: { readonly path: string; readonly id: string } | undefined;
   #guard: LockGuard | undefined;
-  /** The highest number of a changes file that existed at guard(), or that this node has created. */
-  #ownChanges = 0;
+  /** The lengths of the files as noteLogs() has found them, or as this node has left them. */
+  readonly #known = new Map<string, { readonly length: number }>();
 
   get isLost(): boolean {
     return this.#isReplaced || this.isContested;
@@ -69,14 +68,23 @@ export class DiskFolder implements Disk {
     this.#anchor = { path, id: fileIdOf(path) };
   }
 
-  /** Keeps `lock` from now on, and refuses all changes while another node contests it. */
+  /** Records the logs, by which guard() recognizes the writes of another node. Call it before any read. */
+  noteLogs(): void {
+    for (const name of this.#logs()) this.#known.set(name, { length: this.size(name) });
+  }
+
+  #logs(): string[] {
+    return this.names().filter((name) => LOG_NAME.test(name));
+  }
+
+  /** Keeps `lock` from now on, and refuses all changes while the node does not hold it. */
   guard(lock: DirectoryLock, log: Logger): LockGuard {
-    this.#ownChanges = newestChangesIn(this.names());
     const directory = {
       place: this.place,
       isReplaced: () => this.#checkReplaced(),
-      // Every start of every release creates a changes file with a higher number.
-      hasForeignWrites: () => newestChangesIn(this.names()) > this.#ownChanges,
+      // Every start of every release creates a changes file, and a running node extends its logs.
+      hasForeignWrites: () =>
+        this.#logs().some((name) => this.#known.get(name)?.length !== this.size(name)),
     };
     this.#guard = new LockGuard(lock, directory, log);
     return this.#guard;
@@ -86,10 +94,20 @@ export class DiskFolder implements Disk {
     return this.#checkReplaced() || this.#guard?.check() === true;
   }
 
-  /** Throws RingletError DISK_FAILED if another node may be writing to the same files. */
+  /** Throws RingletError DISK_FAILED if the directory is in its place, but the node cannot get its lock. */
   readonly refuseIfContested = (): void => {
-    if (this.#guard?.checkIfDue() === true) throw contested(this.place);
+    if (this.#guard?.secureIfDue() === false && this.isContested) throw contested(this.place);
   };
+
+  /** Like refuseIfContested(), but also throws if the directory was deleted, moved or replaced. */
+  readonly #requireLock = (): void => {
+    if (this.#guard?.secureIfDue() === false) throw this.#lostError();
+  };
+
+  #lostError(): RingletError {
+    if (this.isContested) return contested(this.place);
+    return new RingletError("DISK_FAILED", `${this.place} was deleted, moved or replaced`);
+  }
 
   #checkReplaced(): boolean {
     if (this.#anchor === undefined) return false;
@@ -105,13 +123,22 @@ export class DiskFolder implements Disk {
 
   /** Returns the path of a file to change. Files that have replaced the node's own stay untouched. */
   #pathToChange(name: string): string {
-    if (!this.checkLost()) return join(this.place, name);
-    if (this.isContested) throw contested(this.place);
-    throw new RingletError("DISK_FAILED", `${this.place} was deleted, moved or replaced`);
+    if (this.#checkReplaced() || this.#guard?.secure() === false) throw this.#lostError();
+    return join(this.place, name);
   }
 
-  #noteOwn(name: string): void {
-    this.#ownChanges = Math.max(this.#ownChanges, newestChangesIn([name]));
+  #adopt(name: string, descriptor: number, bytes: number): DiskFile {
+    // A strict member without its directory needs its Raft log until it has left its group.
+    const check = name.startsWith("changes-") ? this.#requireLock : this.refuseIfContested;
+    const file = new FolderFile(
+      join(this.place, name),
+      descriptor,
+      bytes,
+      this.meter.file(name),
+      check,
+    );
+    this.#known.set(name, file);
+    return file;
   }
 
   /** Is read on first use, because that may run a program. */
@@ -127,15 +154,14 @@ export class DiskFolder implements Disk {
   create(name: string): DiskFile {
     const path = this.#pathToChange(name);
     const file = trying(path, () => openFile(path, "wx"));
-    this.#noteOwn(name);
-    return new FolderFile(path, file, 0, this.meter.file(name), this.refuseIfContested);
+    return this.#adopt(name, file, 0);
   }
 
   open(name: string): DiskFile {
     const path = this.#pathToChange(name);
     const bytes = this.size(name);
     const file = trying(path, () => openFile(path, "r+"));
-    return new FolderFile(path, file, bytes, this.meter.file(name), this.refuseIfContested);
+    return this.#adopt(name, file, bytes);
   }
 
   size(name: string): number {
@@ -164,7 +190,9 @@ export class DiskFolder implements Disk {
   rename(from: string, to: string): void {
     const path = this.#pathToChange(from);
     trying(path, () => renameSync(path, join(this.place, to)));
-    this.#noteOwn(to);
+    const known = this.#known.get(from);
+    this.#known.delete(from);
+    if (LOG_NAME.test(to)) this.#known.set(to, known ?? { length: this.size(to) });
   }
 
   remove(name: string, isSpaceNeeded = false): void {
@@ -172,6 +200,7 @@ export class DiskFolder implements Disk {
     // On Windows, an open file keeps its name until it is closed.
     if (isSpaceNeeded || process.platform === "win32") {
       trying(path, () => removeSync(path));
+      this.#known.delete(name);
       return;
     }
     // Freeing the blocks of a large file takes tens of milliseconds and happens on the last close.
@@ -184,6 +213,7 @@ export class DiskFolder implements Disk {
     }
     try {
       trying(path, () => removeSync(path));
+      this.#known.delete(name);
     } finally {
       if (file !== undefined) close(file, () => {});
     }
@@ -219,30 +249,38 @@ class FolderFile implements DiskFile {
   readonly #path: string;
   readonly #file: number;
   readonly #meter: FileMeter;
-  readonly #beforeAppend: () => void;
+  readonly #checkLock: () => void;
   #bytes: number;
+  /** The bytes after #bytes that were written without the lock. The next append replaces them. */
+  #unconfirmedBytes = 0;
   /** The number of syncs in progress. The file is closed only after they finish. */
   #syncing = 0;
   #isClosed = false;
 
   /** `bytes` is the current length of the file. */
-  constructor(
-    path: string,
-    file: number,
-    bytes: number,
-    meter: FileMeter,
-    beforeAppend: () => void,
-  ) {
-    this.#beforeAppend = beforeAppend;
+  constructor(path: string, file: number, bytes: number, meter: FileMeter, checkLock: () => void) {
+    this.#checkLock = checkLock;
     this.#meter = meter;
     this.#path = path;
     this.#file = file;
     this.#bytes = bytes;
   }
 
+  get length(): number {
+    return this.#bytes + this.#unconfirmedBytes;
+  }
+
   append(bytes: Uint8Array): void {
-    this.#beforeAppend();
+    this.#checkLock();
+    if (this.#unconfirmedBytes !== 0) {
+      trying(this.#path, () => ftruncateSync(this.#file, this.#bytes));
+      this.#unconfirmedBytes = 0;
+    }
     this.#meter.append(bytes.length, () => this.#append(bytes));
+    // The process may have been frozen since the first check, while another node loaded the file.
+    this.#checkLock();
+    this.#bytes += bytes.length;
+    this.#unconfirmedBytes = 0;
   }
 
   #append(bytes: Uint8Array): void {
@@ -259,7 +297,7 @@ class FolderFile implements DiskFile {
       trying(this.#path, () => ftruncateSync(this.#file, this.#bytes));
       throw reasonOf(this.#path, cause);
     }
-    this.#bytes += written;
+    this.#unconfirmedBytes = written;
   }
 
   async sync(): Promise<void> {
@@ -286,11 +324,14 @@ const OWNER_ONLY = 0o600;
 const openFile = (path: string, flags: string): number =>
   whileBusy(path, () => openSync(path, flags, OWNER_ONLY));
 
-const newestChangesIn = (names: readonly string[]): number =>
-  persistedFiles(names).findLast(({ kind }) => kind === "changes")?.number ?? 0;
+/** The files that grow with each write: the changes of a table, and the Raft log. */
+const LOG_NAME = /^(changes|strict-log)-\d+$/;
 
 const contested = (place: string): RingletError =>
-  new RingletError("DISK_FAILED", `another node has opened ${place}; nothing was written`);
+  new RingletError(
+    "DISK_FAILED",
+    `another node has opened ${place}, or its deleted lock cannot be created again; nothing was stored`,
+  );
 
 /** Returns a string that identifies the file or directory at `path` while it exists. */
 export function fileIdOf(path: string): string {

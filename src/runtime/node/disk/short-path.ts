@@ -31,6 +31,17 @@ export async function withShortPath<T>(
   }
 }
 
+/** Like withShortPath(), for a function that needs the path only until it returns. */
+export function withShortPathSync<T>(folder: string, name: string, use: (short: string) => T): T {
+  if (fitsSocket(join(folder, name))) return use(folder);
+  const link = shortLinkTo(folder, name);
+  try {
+    return use(link);
+  } finally {
+    unlinkSync(link);
+  }
+}
+
 function shortLinkTo(folder: string, name: string): string {
   let cause: unknown;
   for (const temporary of [tmpdir(), "/tmp", "/dev/shm"]) {
