@@ -140,9 +140,11 @@ describe.each(KINDS)("a %s object", (kind) => {
       await expect.poll(() => run("SET key old")).toBe("OK");
       const client = await awaitingExpiry();
       const forwards = !REPLACING.includes(variant);
-      const remedy = forwards ? /in another Durable Object/ : /callsSuper = \["alarm"/;
-      // A member uses none of the handlers.
-      const warnings = kind === "member" ? [] : [expect.stringMatching(remedy)];
+      const forOwnHandler = kind === "region" ? /as a method/ : /callsSuper = \["alarm"/;
+      const remedy = forwards ? /in another Durable Object/ : forOwnHandler;
+      // A member uses none of the handlers, and a region shares the alarm with a method.
+      const isShared = kind === "region" && ["ownMethods", "callsSuper"].includes(variant);
+      const warnings = kind === "member" || isShared ? [] : [expect.stringMatching(remedy)];
       await expect.poll(() => control("warnings")).toEqual(warnings);
       expect(await inObject("hibernatingSockets")).toBe(Number(hibernates && forwards));
       if (hibernates) {
@@ -355,6 +357,29 @@ it("a standalone object keeps the retry of a failed alarm, and then sets its own
   await expect.poll(() => inObject("storage", "get", "runs")).toBe(2);
   await expect.poll(alarm).toBeGreaterThan(Date.now() + 60_000);
   await idle();
+});
+
+it.each(breadth(["wrappedOwnFields"], ["wrappedOwnFields", "ownMethods", "assignedAlarm"]))(
+  "a region delivers after a restart in the variant %s",
+  async (variant) => {
+    await create("region", variant);
+    await strandWrite();
+    await replicated(null);
+  },
+);
+
+it("a region delivers before the later alarm of its subclass, which runs only at its time", async () => {
+  const runs = () => inObject("storage", "get", "runs");
+  await create("region", "countsAlarms");
+  const time = Date.now() + HOUR;
+  await inObject("storage", "setAlarm", time);
+  await inObject("storage", "put", "runs", 0);
+  await strandWrite();
+  await replicated(null);
+  expect([await runs(), await alarm()]).toEqual([0, time]);
+  await inObject("storage", "setAlarm", Date.now() + 200);
+  await expect.poll(runs).toBe(1);
+  expect(await control("warnings")).toEqual([]);
 });
 
 it("a region with invalid options renews its alarm, and delivers when they are valid", async () => {

@@ -2,10 +2,10 @@
  * Finds out whether the platform's events still reach Ringlet after an application has wrapped or
  * extended the class. Instrumentation reads a handler from the instance and then replaces it. A
  * subclass defines a method or field without reading the handler, so it must state that it calls
- * `super`.
+ * `super`. A region needs no such statement, because its work runs around the subclass's alarm().
  */
 import type { Logger } from "../../base/logger.ts";
-import { AlarmHandler } from "./alarm-handler.ts";
+import { AlarmHandler, type Sharing } from "./alarm-handler.ts";
 import { visibleLog } from "./ineffective-settings.ts";
 import type { SharedAlarm } from "./shared-alarm.ts";
 
@@ -18,23 +18,27 @@ export type HandlerUse = "original" | "wrapped" | "replaced";
 type Instance = Partial<Record<HandlerName, unknown>>;
 
 export class Handlers {
-  readonly alarm = new AlarmHandler();
+  readonly alarm: AlarmHandler;
   readonly #class: object & { readonly callsSuper?: unknown };
   readonly #uses = new Map<HandlerName, () => HandlerUse>();
   readonly #warned: WeakSet<object>;
 
   /**
    * Call it while `instance` is constructed. `original` is the prototype of Ringlet's class, and
-   * `warned` holds the subclasses that have had their warning.
+   * `warned` holds the subclasses that have had their warning. Only regions pass `sharing`.
    */
-  constructor(instance: Instance, original: Instance, warned: WeakSet<object>) {
+  constructor(instance: Instance, original: Instance, warned: WeakSet<object>, sharing?: Sharing) {
+    this.alarm = new AlarmHandler(sharing);
     this.#warned = warned;
     this.#class = instance.constructor;
     for (const name of ["alarm", ...SOCKET_HANDLERS] as const) {
       if (!(name in original)) continue;
       const isInherited = instance[name] === original[name];
-      this.#uses.set(name, isInherited ? watch(instance, name) : () => "replaced");
       if (name === "alarm" && !isInherited) this.alarm.follow(instance);
+      if (name === "alarm" && sharing !== undefined) {
+        const wrap = (own: unknown) => this.alarm.wrap(own as () => unknown);
+        this.#uses.set(name, watch(instance, name, isInherited ? "original" : "wrapped", wrap));
+      } else this.#uses.set(name, isInherited ? watch(instance, name) : () => "replaced");
     }
   }
 
@@ -61,6 +65,15 @@ export class Handlers {
     );
   }
 
+  /** Warns once for each class whose alarm() cannot be wrapped, because it is a class field. */
+  warnIfField(log: Logger, effect: string): void {
+    if (this.reachesNode("alarm")) return;
+    this.#warn(
+      log,
+      `This class defines alarm as a field, so ${effect}. Define alarm() as a method.`,
+    );
+  }
+
   /** Warns once for each class whose own alarm is in the way of Ringlet's. */
   warnIfDelayed(alarm: SharedAlarm, log: Logger, effect: string): void {
     const message = `This class has set its own alarm, which Ringlet never replaces. Until that alarm has run, ${effect}. Set your alarms in another Durable Object class.`;
@@ -74,10 +87,18 @@ export class Handlers {
   }
 }
 
-/** Observes the reads and replacements of a handler. Returns a function that reports its use. */
-function watch(instance: Instance, name: HandlerName): () => HandlerUse {
+/**
+ * Observes the reads and replacements of a handler. Returns a function that reports its use. `wrap`
+ * makes an assigned handler reach Ringlet.
+ */
+function watch(
+  instance: Instance,
+  name: HandlerName,
+  firstUse: HandlerUse = "original",
+  wrap?: (handler: unknown) => unknown,
+): () => HandlerUse {
   let handler = instance[name];
-  let use: HandlerUse = "original";
+  let use = firstUse;
   let wasRead = false;
   const useAfterChange = () => (wasRead && use !== "replaced" ? "wrapped" : "replaced");
   const get = () => {
@@ -87,6 +108,7 @@ function watch(instance: Instance, name: HandlerName): () => HandlerUse {
   const set = (next: unknown) => {
     use = useAfterChange();
     handler = next;
+    if (use === "replaced" && wrap !== undefined) [handler, use] = [wrap(next), "wrapped"];
     wasRead = false;
   };
   Object.defineProperty(instance, name, { get, set, configurable: true });

@@ -77,6 +77,20 @@ export const VARIANTS = {
         throw new Error("the application's alarm has failed");
       }
     },
+  /** Counts the runs of its alarm, and never calls super. */
+  countsAlarms: (Base) =>
+    class extends Base {
+      async alarm() {
+        await this.ctx.storage.put("runs", (await this.ctx.storage.get("runs")) + 1);
+      }
+    },
+  assignedAlarm: (Base) =>
+    class extends Base {
+      constructor(ctx, env) {
+        super(ctx, env);
+        this.alarm = () => {};
+      }
+    },
   ownMethods,
   wrappedOwnFields: (Base) => assigned(ownFields(Base)),
 };

@@ -16,6 +16,7 @@ import { type RegionalObjectOptions, readRegionalOptions } from "./options.ts";
 import type { Region } from "./region.ts";
 import { RegionHost } from "./region-host.ts";
 import { type RegionalClient, regionalClient } from "./regional-client.ts";
+import { readLedger } from "./sql-ledger.ts";
 
 /** A Durable Object class for a Worker to export, with the functions that reach its regions. */
 export interface RegionalObjectClass<Env>
@@ -86,8 +87,14 @@ export function regionalObject<Env = AnyEnv>(
 
     constructor(state: ObjectState, env: Env) {
       super(state, env);
-      const handlers = new Handlers(this, RegionalObject.prototype, warned);
+      const sharing = { storage: state.storage, sharer: () => this[HOST]() };
+      const handlers = new Handlers(this, RegionalObject.prototype, warned, sharing);
       this[HOST] = untilErased(() => new RegionHost(this.ctx, handlers, () => configOf(this.env)));
+      // The fields of a subclass are defined after this constructor, where nothing can wrap them.
+      queueMicrotask(() => {
+        if (handlers.reachesNode("alarm") || !readLedger(state.storage)?.isPending) return;
+        void this[HOST]().alarm();
+      });
     }
 
     async fetch(request: Request): Promise<Response> {
