@@ -119,7 +119,7 @@ export class ClientState implements Client {
   /** The values set by CLIENT SETNAME and CLIENT SETINFO. */
   name = "";
   #library = "";
-  libraryVersion = "";
+  #libraryVersion = "";
   /** Set if `library` is one of Valkey's. */
   valkeyLibrary: ValkeyLibrary | undefined;
   needsResp2 = false;
@@ -192,7 +192,19 @@ export class ClientState implements Client {
   }
   set library(name: string) {
     this.#library = name;
-    this.valkeyLibrary = valkeyLibraryOf(name);
+    this.#recognizeLibrary();
+  }
+
+  get libraryVersion(): string {
+    return this.#libraryVersion;
+  }
+  set libraryVersion(version: string) {
+    this.#libraryVersion = version;
+    this.#recognizeLibrary();
+  }
+
+  #recognizeLibrary(): void {
+    this.valkeyLibrary = valkeyLibraryOf(this.#library, this.#libraryVersion);
     const { bytes } = this.#store.memory;
     const at = this.kernelConnection + CONNECTION_AT.gate;
     if (this.valkeyLibrary?.readsOnlyResp2) bytes[at]! |= GATE.hostJson;

@@ -30,9 +30,17 @@ const GLIDE: ValkeyLibrary = {
   dispatchedCommands: new Set(["json.toggle", ...RESP2_JSON]),
 };
 
-/** Recognizes names such as GlideJS, GlidePySync(…) and valkey-py. */
-export function valkeyLibraryOf(name: string): ValkeyLibrary | undefined {
-  if (/^glide/i.test(name)) return GLIDE;
+/** The libraries that are not GLIDE, whatever their version and the suffix of their name. */
+const NOT_GLIDE =
+  /^(go-redis|ioredis|iovalkey|jedis|lettuce|node-redis|phpredis|predis|redis-(py|rb|rs)|rueidis|se\.redis|valkey-(go|java|py))/i;
+
+/**
+ * Recognizes names such as GlideJS, GlidePySync(…) and valkey-py. GLIDE's option libName replaces
+ * the name, but not the version, which GLIDE for Node.js reports as "unknown".
+ */
+export function valkeyLibraryOf(name: string, version: string): ValkeyLibrary | undefined {
+  const mayBeGlide = version === "unknown" || /(^|[^a-z])glide/i.test(name);
+  if (mayBeGlide && !NOT_GLIDE.test(name)) return GLIDE;
   return /^valkey/i.test(name) ? OTHER : undefined;
 }
 

@@ -31,5 +31,15 @@ describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
     const batch = new Batch(true).hset("{item:1}", { a: "b" }).hgetall("{item:1}");
     JsonBatch.type(batch, "item:1");
     expect(await client.exec(batch, true)).toEqual([1, [{ key: "a", value: "b" }], "object"]);
+
+    const renamed = await GlideClient.createClient({
+      addresses,
+      requestTimeout: 30_000,
+      libName: "shop",
+    });
+    context.onTestFinished(() => renamed.close());
+    expect(await GlideFt.search(renamed, "shop", "*")).toEqual(
+      await GlideFt.search(client, "shop", "*"),
+    );
   });
 });

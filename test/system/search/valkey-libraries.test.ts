@@ -69,6 +69,20 @@ describe.each([
     expect(await glide("MULTI", "HGETALL item:1", "EXEC")).toContain(hash);
   });
 
+  it("recognizes GLIDE under another name, and no other library", async () => {
+    for (const [name, version, reply] of [
+      ["shop", "unknown", "*"],
+      ["shop-glide", "2.5.3", "*"],
+      ["shop", "2.5.3", "~"],
+      ["jedis", "unknown", "~"],
+      ["node-redis(glide)", "5.0.0", "~"],
+    ] as const) {
+      const send = await as(name);
+      await send(`CLIENT SETINFO LIB-VER ${version}`);
+      expect((await send("FT._LIST"))[0], `${name} ${version}`).toBe(reply);
+    }
+  });
+
   it("sends pushes to GLIDE in RESP3, also those that such a command causes", async () => {
     const glide = await as("GlideJS");
     await glide("JSON.SET count $ 1", "CLIENT TRACKING ON");
