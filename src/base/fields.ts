@@ -6,9 +6,9 @@ import { RingletError } from "./errors.ts";
 import type { KnownNames } from "./known-names.ts";
 import { latin1 } from "./latin1.ts";
 import { u32At } from "./little-endian.ts";
+import { decodeUtf8 } from "./utf8.ts";
 
 const TEXT = new TextEncoder();
-const UTF8 = new TextDecoder();
 /**
  * ASCII strings up to this length are converted by hand, because one call to TextEncoder or
  * TextDecoder costs more than processing a whole message.
@@ -131,8 +131,8 @@ export class FieldReader {
 
   text(): string {
     const bytes = this.bytes();
-    if (bytes.length > SHORT_TEXT) return UTF8.decode(bytes);
-    for (let at = 0; at < bytes.length; at++) if (bytes[at]! > ASCII_END) return UTF8.decode(bytes);
+    if (bytes.length > SHORT_TEXT) return decodeUtf8(bytes);
+    for (let at = 0; at < bytes.length; at++) if (bytes[at]! > ASCII_END) return decodeUtf8(bytes);
     return latin1(bytes);
   }
 

@@ -1,6 +1,8 @@
 // Interns names that recur in many messages, such as member names. Creating and hashing a new
 // string takes longer than reading the rest of a message.
 
+import { decodeUtf8 } from "./utf8.ts";
+
 interface Name {
   readonly bytes: Uint8Array;
   readonly text: string;
@@ -9,7 +11,6 @@ interface Name {
 /** The number of cached names, and the maximum length of each. */
 const MOST_NAMES = 16;
 const MOST_BYTES = 256;
-const UTF8 = new TextDecoder();
 
 export class KnownNames {
   readonly #names: Name[] = [];
@@ -28,7 +29,7 @@ export class KnownNames {
       if (at === length) return name.text;
     }
     const view = bytes.subarray(start, start + length);
-    const text = UTF8.decode(view);
+    const text = decodeUtf8(view);
     if (length > MOST_BYTES) return text;
     names[this.#next] = { bytes: Uint8Array.from(view), text };
     this.#next = (this.#next + 1) % MOST_NAMES;

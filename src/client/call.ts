@@ -6,6 +6,7 @@ import type { Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { AnySetOptions, ExecuteOptions } from "./call-options.ts";
 import { commandRejection } from "./command-error.ts";
+import { type Conversion, conversionOf } from "./json-replies.ts";
 import type { LongReplyTaker, NodeConnection, Waiter } from "./pipelined-client.ts";
 import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
 import { type AnyFormat, formatReply } from "./reply-format.ts";
@@ -31,7 +32,10 @@ export function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
 /** A call of several commands resolves to an array of their replies, including error replies. */
 export class Call implements Waiter, LongReplyTaker {
   readonly promise: Promise<unknown>;
+  /** The format in which take() expects replies. */
   readonly format: AnyFormat;
+  /** Converts a reply from bytes, if the format is "json" and the reply has names. */
+  readonly #conversion: Conversion | undefined;
   /** The name of the last command. */
   readonly #name: unknown;
   readonly #result: Result;
@@ -49,7 +53,8 @@ export class Call implements Waiter, LongReplyTaker {
 
   constructor(commands: Commands, result: Result, format: AnyFormat, yielder: Yielder | undefined) {
     this.#name = commands[commands.length - 1]![0];
-    this.format = format;
+    this.#conversion = format === "json" ? conversionOf(commands.at(-1)) : undefined;
+    this.format = this.#conversion === undefined ? format : "bytes";
     this.#result = result;
     this.#yielder = yielder;
     this.promise = new Promise((resolve) => {
@@ -125,7 +130,7 @@ export class Call implements Waiter, LongReplyTaker {
     }
     let formatted: unknown;
     try {
-      formatted = formatReply(reply, this.format, this.#name);
+      formatted = formatReply(reply, this.format);
     } catch (error) {
       this.#fail(true, error);
       return;
@@ -134,7 +139,8 @@ export class Call implements Waiter, LongReplyTaker {
   }
 
   /** Takes a reply that is already in `format`. `isNull` tells a null reply from JSON's null. */
-  take(reply: unknown, isNull: boolean): void {
+  take(taken: unknown, isNull: boolean): void {
+    const reply = this.#conversion === undefined ? taken : this.#conversion(taken as Reply);
     const replies = this.#replies;
     if (replies === undefined) this.#end(true, this.#resolve, this.#resultOf(reply, isNull));
     else if (replies.push(reply) === this.#commandCount) this.#end(true, this.#resolve, replies);

@@ -6,6 +6,7 @@
 import type { RingletError } from "../base/errors.ts";
 import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { CHANGES_TOPIC, type Change, type FollowedChanges } from "./changes.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
@@ -27,8 +28,6 @@ export interface ChangeSourceParts {
 /** Buffer limits. Above either limit, the connection is closed until the reader has caught up. */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_BYTES = 1024 * 1024;
-
-const UTF8 = new TextDecoder();
 
 interface Reader {
   readonly resolve: (result: IteratorResult<Change>) => void;
@@ -183,6 +182,6 @@ function readPush([kind, position, key, value]: readonly RespValue[]): Change {
 }
 
 const fieldText = (value: RespValue): string =>
-  value.type === "bulk" ? UTF8.decode(value.bytes) : String(plainReply(value));
+  value.type === "bulk" ? decodeUtf8(value.bytes) : String(plainReply(value));
 
 const END: IteratorResult<Change> = { value: undefined, done: true };

@@ -34,7 +34,7 @@ import { type SetValue, setValueOf } from "./json-values.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 import type { Reply } from "./plain-reply.ts";
-import { type AnyFormat, formatReply, type PlainReply, type TextReply } from "./reply-format.ts";
+import { type AnyFormat, formatResults, type PlainReply, type TextReply } from "./reply-format.ts";
 import type {
   CommandsOrBuilder,
   Completed,
@@ -360,7 +360,11 @@ export class CommandClient<F extends AnyFormat = "bytes"> {
       const callOptions = isJson ? { ...read, as: "bytes" as const } : read;
       const replies = await this.#transact(commands, callOptions, enclose);
       const results = resultsOf(replies as Reply[], built);
-      return checkResults(isJson ? formatReply(results, "json") : results, read.errors, built);
+      return checkResults(
+        isJson ? formatResults(results, "json", built) : results,
+        read.errors,
+        built,
+      );
     } catch (error) {
       return this.#refuse(error);
     }

@@ -97,7 +97,7 @@ export class DirectReader extends LineReader {
     const entries = new Map<string, unknown>();
     for (let i = 0; i < length; i++) {
       const name = this.read(bytes, this.end, "text", depth);
-      if (typeof name !== "string" || name.charCodeAt(0) === BYTE_ORDER_MARK) return UNREAD;
+      if (typeof name !== "string") return UNREAD;
       const item = this.read(bytes, this.end, format, depth);
       if (item === UNREAD) return UNREAD;
       entries.set(name, item);

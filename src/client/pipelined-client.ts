@@ -3,6 +3,7 @@
 
 import { callEach, throwLater } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import { joined } from "../codec/concat.ts";
 import { checkRequest, type RequestArgument, type RequestLimits } from "../codec/request-writer.ts";
@@ -401,7 +402,7 @@ export abstract class PipelinedClient {
   #takePush(value: RespValue & { readonly type: "push" }): void {
     const [topic, ...items] = value.items;
     if (topic?.type !== "bulk") return;
-    const name = UTF8.decode(topic.bytes);
+    const name = decodeUtf8(topic.bytes);
     const waiter = this.#waiters[this.#answered];
     if (waiter?.confirmations === undefined || !SUBSCRIBES.test(name)) {
       this.#listeners.get(name)?.pushed(items);
@@ -414,7 +415,6 @@ export abstract class PipelinedClient {
   }
 }
 
-const UTF8 = new TextDecoder();
 const SETTLED = Promise.resolve();
 
 /** A new connection on which the handshake is performed. */

@@ -3,6 +3,7 @@
 import { RingletError } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
 import { HALF_WRITTEN, UNKNOWN } from "../base/outcome-texts.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { Elements, ReplyMaker } from "./reply-reader.ts";
 
@@ -21,8 +22,6 @@ export type Reply =
   | readonly Reply[]
   | ReadonlyMap<string, Reply>;
 
-const UTF8 = new TextDecoder();
-
 /** Converts a reply, copying any views. Errors inside arrays are returned as values. */
 export function plainReply(value: RespValue): Reply {
   switch (value.type) {
@@ -31,11 +30,11 @@ export function plainReply(value: RespValue): Reply {
     case "error":
       return replyError(value.text);
     case "bulk-error":
-      return replyError(UTF8.decode(value.bytes));
+      return replyError(decodeUtf8(value.bytes));
     case "bulk":
       return value.bytes.slice();
     case "verbatim":
-      return UTF8.decode(value.bytes);
+      return decodeUtf8(value.bytes);
     case "integer":
     case "boolean":
     case "double":
@@ -132,15 +131,13 @@ class MapElements implements Elements<Reply> {
   }
 }
 
-const BYTE_ORDER_MARK_START = 0xef;
-
 /** Identifies a name that may not be recoverable from its text. Returns undefined for other names. */
 function originalOf(name: Reply, text: string): string | undefined {
   if (typeof name === "string") return undefined;
   if (!(name instanceof Uint8Array)) return typeof name;
-  return name[0] === BYTE_ORDER_MARK_START || text.includes("\ufffd") ? latin1(name) : undefined;
+  return text.includes("\ufffd") ? latin1(name) : undefined;
 }
 
 /** Decodes a binary reply as UTF-8, and converts any other reply with String(). */
 export const plainText = (reply: Reply): string =>
-  reply instanceof Uint8Array ? UTF8.decode(reply) : String(reply);
+  reply instanceof Uint8Array ? decodeUtf8(reply) : String(reply);

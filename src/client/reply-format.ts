@@ -1,5 +1,7 @@
 /** Converts a reply to the format that the `as` option requests. */
 import { RingletError } from "../base/errors.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
+import { asText, asValues, conversionOf, parseValue } from "./json-replies.ts";
 import type { Reply } from "./plain-reply.ts";
 
 export const REPLY_FORMATS = ["bytes", "text", "json", "plain"] as const;
@@ -40,47 +42,40 @@ export type PlainReply =
   | readonly PlainReply[]
   | { readonly [name: string]: PlainReply };
 
-/** A byte order mark is part of the stored text, so it is preserved. */
-const TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
-const JSON_TEXT = new TextDecoder();
+type Words = readonly unknown[];
 
-/** The commands that reply with a name, an ID or a report, and never with a stored value. */
-const WITHOUT_VALUE =
-  /^(acl|client|cluster|digest|ft\.explain|function|json\.type|object|randomkey|script|xadd)$/i;
-
-/** Converts the reply to the command with the name `command`. Throws RingletError BAD_JSON. */
-export function formatReply(reply: Reply, format: AnyFormat = "bytes", command?: unknown): unknown {
+/** Converts the reply to `command`. Throws RingletError BAD_JSON. */
+export function formatReply(reply: Reply, format: AnyFormat = "bytes", command?: Words): unknown {
+  if (format === "bytes") return reply;
   if (format === "plain") return serializable(reply);
-  if (format !== "json" || !(reply instanceof Uint8Array)) return formatElements(reply, format);
+  if (format === "text") return asText(reply);
+  const conversion = conversionOf(command);
+  if (conversion !== undefined) return conversion(reply);
+  if (!(reply instanceof Uint8Array)) return asValues(reply);
   try {
-    return JSON.parse(JSON_TEXT.decode(reply));
+    return parseValue(reply);
   } catch (cause) {
-    if (typeof command === "string" && WITHOUT_VALUE.test(command)) return TEXT.decode(reply);
     const message =
       'the command was run, but its reply is not valid JSON: store values with JSON.stringify(), or read them with as: "text". The `text` property of this error holds the reply';
     const error = new RingletError("BAD_JSON", message, { cause });
     // Not enumerable, so that logging the error does not print the stored value.
-    throw Object.defineProperty(error, "text", { value: TEXT.decode(reply) });
+    throw Object.defineProperty(error, "text", { value: decodeUtf8(reply) });
   }
 }
 
-/**
- * Converts strings at any depth. Strings that are not JSON stay text, because arrays mix values
- * with key names, field names and stream IDs.
- */
-function formatElements(reply: Reply, format: ReplyFormat): unknown {
-  if (format === "bytes") return reply;
-  if (reply instanceof Uint8Array) {
-    return format === "text" ? TEXT.decode(reply) : jsonOrText(reply);
-  }
-  if (Array.isArray(reply)) return reply.map((item) => formatElements(item, format));
-  if (!(reply instanceof Map)) return reply;
-  return new Map([...reply].map(([name, item]) => [name, formatElements(item, format)]));
+/** Converts the results of a transaction. With "json", strings that are not JSON stay text. */
+export function formatResults(
+  results: readonly Reply[],
+  format: AnyFormat | undefined,
+  commands: readonly Words[],
+): unknown {
+  if (format !== "json") return formatReply(results, format);
+  return results.map((result, at) => (conversionOf(commands[at]) ?? asValues)(result));
 }
 
 /** Converts a reply to a PlainReply. */
 function serializable(reply: Reply): unknown {
-  if (reply instanceof Uint8Array) return TEXT.decode(reply);
+  if (reply instanceof Uint8Array) return decodeUtf8(reply);
   if (typeof reply === "bigint") return String(reply);
   if (typeof reply === "number") return Number.isFinite(reply) ? reply : String(reply);
   if (Array.isArray(reply)) return reply.map(serializable);
@@ -88,12 +83,4 @@ function serializable(reply: Reply): unknown {
   if (!(reply instanceof Map)) return reply;
   // In contrast to an assignment, fromEntries() makes a field named "__proto__" an ordinary property.
   return Object.fromEntries([...reply].map(([name, item]) => [name, serializable(item)]));
-}
-
-function jsonOrText(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(JSON_TEXT.decode(bytes));
-  } catch {
-    return TEXT.decode(bytes);
-  }
 }

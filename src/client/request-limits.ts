@@ -4,6 +4,7 @@
  */
 import { RESP } from "../base/layouts/codec.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { plainReply, type Reply } from "./plain-reply.ts";
@@ -53,7 +54,7 @@ export function readLimits(answer: RespValue): RequestLimits {
     answer.type === "map" ? (plainReply(answer) as ReadonlyMap<string, Reply>) : undefined;
   const bytes = (name: keyof typeof PARAMETERS): number => {
     const value = received?.get(name);
-    const number = value instanceof Uint8Array ? Number(UTF8.decode(value)) : 0;
+    const number = value instanceof Uint8Array ? Number(decodeUtf8(value)) : 0;
     return number > 0 ? number : PARAMETERS[name];
   };
   return {
@@ -62,5 +63,3 @@ export function readLimits(answer: RespValue): RequestLimits {
     maxRequestBytes: bytes("client-query-buffer-limit"),
   };
 }
-
-const UTF8 = new TextDecoder();

@@ -7,6 +7,7 @@ import {
   NAMED_COMMANDS,
 } from "../base/generated/commands.ts";
 import { typeName } from "../base/type-name.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 
@@ -84,7 +85,5 @@ const MOST_BEFORE_STREAMS = 12;
 function lowerCaseArgument(word: CommandArgument | undefined): string {
   if (typeof word === "string") return word.toLowerCase();
   const isBytes = ArrayBuffer.isView(word) || word instanceof ArrayBuffer;
-  return isBytes ? UTF8.decode(word).toLowerCase() : "";
+  return isBytes ? decodeUtf8(word as Uint8Array).toLowerCase() : "";
 }
-
-const UTF8 = new TextDecoder();

@@ -6,6 +6,7 @@ import { callEach } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
 import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { Message, Subscriptions } from "./messages.ts";
 import type { NodeConnection } from "./pipelined-client.ts";
@@ -25,8 +26,6 @@ export interface SubscriptionParts {
 /** Limits on unread messages. Exceeding either ends the subscription with SUBSCRIBER_SLOW. */
 const MAX_WAITING = 100_000;
 const MAX_WAITING_BYTES = 32 * 1024 * 1024;
-
-const UTF8 = new TextDecoder();
 
 /** A Pub/Sub subscription. Read its messages with `for await` or with onMessage(). */
 export class Subscription implements AsyncIterableIterator<Message> {
@@ -152,9 +151,9 @@ export class Subscription implements AsyncIterableIterator<Message> {
   }): void {
     const { pattern } = received;
     const message = {
-      channel: UTF8.decode(bytesOf(received.channel)),
+      channel: decodeUtf8(bytesOf(received.channel)),
       message: bytesOf(received.text).slice(),
-      ...(pattern === undefined ? {} : { pattern: UTF8.decode(bytesOf(pattern)) }),
+      ...(pattern === undefined ? {} : { pattern: decodeUtf8(bytesOf(pattern)) }),
     };
     if (this.#listeners.size !== 0) {
       callEach(this.#listeners, message);

@@ -1,6 +1,7 @@
 /**
  * The value model for RESP replies. It covers both RESP2 and RESP3 and keeps every type distinct.
  */
+import { decodeUtf8 } from "../base/utf8.ts";
 
 /**
  * A parsed reply. `text` is decoded as UTF-8, with invalid bytes replaced by U+FFFD. `bytes` is a
@@ -41,5 +42,5 @@ export type RespEntry = readonly [RespValue, RespValue];
 export function stringOf(value: RespValue | undefined): string {
   if (value === undefined) return "";
   if ("text" in value) return value.text;
-  return "bytes" in value ? new TextDecoder().decode(value.bytes) : "";
+  return "bytes" in value ? decodeUtf8(value.bytes) : "";
 }

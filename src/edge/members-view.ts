@@ -2,6 +2,7 @@
 import { callEach } from "../base/call-each.ts";
 import { parseHostPort } from "../base/host-port.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { NodeConnection } from "../client/node-client.ts";
 import { plainReply, type Reply, replyError } from "../client/plain-reply.ts";
 import { isPermanent } from "../client/stream-client.ts";
@@ -79,7 +80,7 @@ export class MembersView {
     if (kind?.type !== "bulk" || member === undefined) return;
     const view = readMember(member);
     this.#members = new Map(this.#members).set(view.member.index, view);
-    this.#emit(UTF8.decode(kind.bytes) as MemberEvent["kind"], view);
+    this.#emit(decodeUtf8(kind.bytes) as MemberEvent["kind"], view);
   }
 
   /** Replaces the member list, and emits events for changes that happened while disconnected. */
@@ -105,7 +106,7 @@ function readMember(value: RespValue): EdgeMemberView {
   const fields = plainReply(value) as ReadonlyMap<string, Reply>;
   const text = (name: string): string | undefined => {
     const held = fields.get(name);
-    return held instanceof Uint8Array ? UTF8.decode(held) : undefined;
+    return held instanceof Uint8Array ? decodeUtf8(held) : undefined;
   };
   const number = (name: string): number => Number(fields.get(name) ?? 0);
   const health = text("health");
@@ -128,5 +129,3 @@ function readMember(value: RespValue): EdgeMemberView {
 }
 
 type EdgeHealth = NonNullable<EdgeMemberView["finding"]>["health"];
-
-const UTF8 = new TextDecoder();

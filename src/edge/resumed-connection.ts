@@ -4,6 +4,7 @@
  */
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import { notSent } from "../client/not-sent.ts";
 import type {
   CommandArgument,
@@ -275,7 +276,7 @@ export class ResumedConnection implements NodeConnection {
       return;
     }
     // A member that does not deduplicate writes replies with a permanent error.
-    const series = value.type === "bulk" ? UTF8.decode(value.bytes) : undefined;
+    const series = value.type === "bulk" ? decodeUtf8(value.bytes) : undefined;
     if (series !== this.#series) for (const request of resent) this.#give(request, otherRun());
     this.#series = series;
     this.#resumption = isTemporary ? "failed" : "done";
@@ -409,4 +410,3 @@ const outcomeUnknown = (cause: RingletError): RingletError =>
   );
 
 const ignored = () => {};
-const UTF8 = new TextDecoder();

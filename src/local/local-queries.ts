@@ -42,6 +42,7 @@ export class LocalQueries {
     const parts = {
       ...plan,
       as,
+      words,
       async run() {
         // The prefixes are known before the search runs, so no later change is overlooked.
         if (command.row.keyspace!.readsIndex)

@@ -3,6 +3,7 @@
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1 } from "../base/latin1.ts";
 import { quotedText } from "../base/shown-text.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 
 /** An error in a form that structuredClone() preserves. */
 export interface PlainError {
@@ -17,9 +18,7 @@ export const revivedError = ({ code, message }: PlainError): RingletError =>
 
 /** Quotes the start of a key or word that has one character per byte. */
 export const shown = (word: string): string =>
-  quotedText(UTF8.decode(fromLatin1(word.slice(0, 100))));
-
-const UTF8 = new TextDecoder();
+  quotedText(decodeUtf8(fromLatin1(word.slice(0, 100))));
 
 export const storeDeleted = (): RingletError =>
   new RingletError(

@@ -27,7 +27,7 @@ import { planQuery } from "../client/live/query-plan.ts";
 import { badArgument } from "../client/not-sent.ts";
 import type { CommandArgument } from "../client/pipelined-client.ts";
 import type { Reply } from "../client/plain-reply.ts";
-import { formatReply } from "../client/reply-format.ts";
+import { formatReply, formatResults } from "../client/reply-format.ts";
 import { isPermanent } from "../client/stream-client.ts";
 import { type Commands, checkResults } from "../client/transaction.ts";
 import { type PageCommand, PageCommands } from "./commands.ts";
@@ -219,8 +219,9 @@ class Page {
   async execute(command: Command, options?: FormatOptions): Promise<unknown> {
     const { as = this.#options.as } = readOptions(options, FORMAT_OPTIONS);
     try {
-      const [reply] = await this.#run([this.#commands.accept(command)]);
-      return formatReply(unlessError(reply!), as, command[0]);
+      const accepted = this.#commands.accept(command);
+      const [reply] = await this.#run([accepted]);
+      return formatReply(unlessError(reply!), as, accepted.words);
     } catch (error) {
       throw this.#errorOf(command, error);
     }
@@ -234,7 +235,7 @@ class Page {
     }
     this.#checkReadable();
     try {
-      return formatReply(unlessError(this.#data.read([accepted])[0]!), as);
+      return formatReply(unlessError(this.#data.read([accepted])[0]!), as, command);
     } catch (error) {
       throw this.#errorOf(command, error);
     }
@@ -252,7 +253,7 @@ class Page {
       this.#checkReadable();
       return this.#data.read([accepted])[0]!;
     };
-    return this.#live.create({ ...planQuery(accepted), as, run });
+    return this.#live.create({ ...planQuery(accepted), as, words: accepted.words, run });
   }
 
   async transaction(
@@ -266,7 +267,7 @@ class Page {
       );
     }
     const accepted = commands.map((command) => this.#commands.accept(command));
-    return checkResults(formatReply(await this.#run(accepted), as), errors, commands);
+    return checkResults(formatResults(await this.#run(accepted), as, commands), errors, commands);
   }
 
   async #run(commands: readonly PageCommand[]): Promise<Reply[]> {

@@ -5,6 +5,7 @@
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Timer } from "../base/runtime.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { CommandArgument, PipelinedClient } from "../client/pipelined-client.ts";
 import { plainReply, replyError } from "../client/plain-reply.ts";
 import type { RespValue } from "../codec/resp-value.ts";
@@ -256,10 +257,8 @@ type SyncPush = [
   time: number,
 ];
 
-const UTF8 = new TextDecoder();
-
 const itemText = (item: unknown): string =>
-  item instanceof Uint8Array ? UTF8.decode(item) : ((item as Error).message ?? String(item));
+  item instanceof Uint8Array ? decodeUtf8(item) : ((item as Error).message ?? String(item));
 
 export const asRingletError = (cause: unknown): RingletError =>
   cause instanceof RingletError

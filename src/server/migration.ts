@@ -6,6 +6,7 @@ import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { quotedText } from "../base/shown-text.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import type { NodeConnection } from "../client/pipelined-client.ts";
 import { StreamClient } from "../client/stream-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
@@ -140,7 +141,7 @@ async function moveKey(
     const replies = await Promise.all([own.ask("MULTI"), own.ask("DEL", key), askOwn(own, "EXEC")]);
     if (replies.at(-1)!.type === "array") return undefined;
   }
-  return `${quotedText(new TextDecoder().decode(key))} kept changing during the transfer: it now exists on both the target and this node`;
+  return `${quotedText(decodeUtf8(key))} kept changing during the transfer: it now exists on both the target and this node`;
 }
 
 /**

@@ -3,6 +3,7 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import type { Backend } from "../backend.ts";
@@ -14,7 +15,6 @@ import { SCRIPTS, type ScriptName } from "./scripts.ts";
 type Argument = Uint8Array | string | number;
 type Codec = Backend["codec"];
 
-const UTF8 = new TextDecoder();
 /**
  * Bulk strings up to this length are assumed to be ASCII, such as stamps, kinds and expiry times.
  */
@@ -108,7 +108,7 @@ export function scalarText(value: RespValue): string {
   if (value.type === "bulk") {
     const { bytes } = value;
     // Most strings are numbers or single letters.
-    return bytes.length > SHORT_BYTES ? UTF8.decode(bytes) : latin1(bytes);
+    return bytes.length > SHORT_BYTES ? decodeUtf8(bytes) : latin1(bytes);
   }
   if (value.type === "simple" || value.type === "error") return value.text;
   return value.type === "integer" ? String(value.value) : "";

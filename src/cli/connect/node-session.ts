@@ -4,6 +4,7 @@
 import { isIP } from "node:net";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import { plainReply, type Reply } from "../../client/plain-reply.ts";
 import { StreamClient } from "../../client/stream-client.ts";
 import type { Codec } from "../../codec/codec.ts";
@@ -238,7 +239,7 @@ export async function withSession<T>(
 
 /** Returns a string or integer reply as text. */
 export const replyText = (reply: unknown): string =>
-  reply instanceof Uint8Array ? new TextDecoder().decode(reply) : String(reply);
+  reply instanceof Uint8Array ? decodeUtf8(reply) : String(reply);
 
 /** Opens a connection over TCP, TLS, a Unix socket, a WebSocket or the peer port of an instance. */
 export async function dial(access: NodeAccess): Promise<ByteStream> {

@@ -17,7 +17,8 @@ import { commandError } from "../command-error.ts";
 import { setValueOf } from "../json-values.ts";
 import { badArgument, notSent } from "../not-sent.ts";
 import type { CommandArgument } from "../pipelined-client.ts";
-import type { AnyFormat } from "../reply-format.ts";
+import type { Reply } from "../plain-reply.ts";
+import { type AnyFormat, formatResults } from "../reply-format.ts";
 import { wayOf } from "../shared-commands.ts";
 import {
   type Commands,
@@ -84,7 +85,8 @@ export function httpCommands(
       const read = readOptions(options, TRANSACTION_OPTIONS);
       check(read);
       const built = typeof commands === "function" ? await commands() : commands;
-      return checkResults(await send(enclosed(built), read, "reply"), read.errors, built);
+      const results = (await send(enclosed(built), { ...read, as: "bytes" }, "reply")) as Reply[];
+      return checkResults(formatResults(results, read.as ?? format, built), read.errors, built);
     },
   } as CommandMethods;
 }

@@ -11,6 +11,7 @@ import { isSameReply } from "./same-reply.ts";
 /** A query's command. `prefixes` may change from one run to the next. */
 export interface QueryParts extends QueryPlan {
   readonly as: AnyFormat | undefined;
+  readonly words: readonly string[];
   /** Runs the command. It may return or throw a RingletError. */
   readonly run: () => Reply | Promise<Reply>;
 }
@@ -136,7 +137,7 @@ class Query {
     this.#reply = reply;
     try {
       if (reply instanceof Error) throw reply;
-      const data = formatReply(reply, this.parts.as ?? "text");
+      const data = formatReply(reply, this.parts.as ?? "text", this.parts.words);
       this.result = { status: "ready", data, error: undefined };
     } catch (error) {
       this.result = { status: "error", data: undefined, error: error as RingletError };

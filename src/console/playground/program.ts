@@ -2,6 +2,7 @@
 
 import { CONNECTION_COMMANDS } from "../../base/generated/commands.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import { type Bytes, bytesOf } from "../../client/text/bytes.ts";
 import { MAX_ENTRIES } from "../data/command-session.ts";
 
@@ -75,6 +76,6 @@ const arrayOf = (args: readonly Bytes[]): string => `[${args.map(literalOf).join
 function literalOf(argument: Bytes): string {
   if (/^(0|-?[1-9]\d{0,14})$/.test(argument)) return argument;
   const bytes = fromLatin1(argument);
-  const text = new TextDecoder().decode(bytes);
+  const text = decodeUtf8(bytes);
   return bytesOf(text) === argument ? JSON.stringify(text) : `Uint8Array.of(${bytes.join(", ")})`;
 }

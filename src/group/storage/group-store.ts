@@ -10,6 +10,7 @@
 import { crc32 } from "../../base/crc32.ts";
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import type { Entry, Snapshot } from "../../raft/entry.ts";
 import { type LogIndex, type NodeId, START } from "../../raft/position.ts";
@@ -82,7 +83,7 @@ export class GroupStore {
       const [entry] = await persistence.scan(from, Uint8Array.of(AREA.groups + 1), { entries: 1 });
       if (entry === undefined) return names;
       const end = 2 + entry.key[1]!;
-      names.push(new TextDecoder().decode(entry.key.subarray(2, end)));
+      names.push(decodeUtf8(entry.key.subarray(2, end)));
       // Skip the remaining keys of this group.
       from = Uint8Array.of(...entry.key.subarray(0, end), 0xff);
     }

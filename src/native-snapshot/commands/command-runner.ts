@@ -1,6 +1,7 @@
 // Runs pipelined commands over a client connection, and records their failures.
 
 import type { RingletError } from "../../base/errors.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 import { errorOf, itemsOf } from "./reply-values.ts";
@@ -116,4 +117,4 @@ export class CommandRunner {
 const MISSING_KEY_ERROR = /^(ERR no such key|NOGROUP|ERR The XGROUP subcommand requires the key)/;
 
 const argumentText = (argument: RequestArgument): string =>
-  argument instanceof Uint8Array ? new TextDecoder().decode(argument) : String(argument);
+  argument instanceof Uint8Array ? decodeUtf8(argument) : String(argument);

@@ -2,6 +2,7 @@
 // locally or rejects it.
 
 import type { ReplySink } from "../../backend/connection.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { CommandWay } from "../../store/other-engines.ts";
 import { FAILED, type RequestClient } from "../backend-client.ts";
 import { isForServer, NAMED_COMMANDS, refusalOf, SECTIONS_OF_NODE } from "./backend-commands.ts";
@@ -10,7 +11,6 @@ import { type RequestParts, ServerRequests } from "./server-requests.ts";
 import type { OwnState } from "./server-session.ts";
 
 const TEXT = new TextEncoder();
-const DECODER = new TextDecoder();
 
 export class BackendRequests implements CommandRequests {
   readonly #client: RequestClient;
@@ -78,7 +78,7 @@ export class BackendRequests implements CommandRequests {
     if (this.#server.own?.inMulti === true) return this.#performInMulti(name, way, args, bytes);
     const word = (index: number) => {
       const argument = args[index];
-      return argument === undefined ? "" : DECODER.decode(argument).toLowerCase();
+      return argument === undefined ? "" : decodeUtf8(argument).toLowerCase();
     };
     switch (way) {
       case "local":

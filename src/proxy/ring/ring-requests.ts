@@ -6,6 +6,7 @@ import type { Backend } from "../../backend/backend.ts";
 import type { TimeoutRuntime } from "../../base/application-time.ts";
 import { TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import { concat } from "../../codec/concat.ts";
 import type { Release } from "../../engine/client.ts";
 import { fitsArity } from "../../engine/command-table.ts";
@@ -52,7 +53,6 @@ export interface RingRequestParts {
 export const MAX_RUNNING_REQUESTS = 4096;
 
 const TEXT = new TextEncoder();
-const DECODER = new TextDecoder();
 const OK = TEXT.encode("+OK\r\n");
 /** The kinds of special commands that are allowed between MULTI and EXEC. */
 const IN_TRANSACTION: ReadonlySet<CommandWay> = new Set([
@@ -110,7 +110,7 @@ export class RingRequests implements CommandRequests {
     const [name, way] = RING_NAMED_COMMANDS[number - 1]!;
     if (way === "stream") return this.#listen(name, bytes);
     if (!this.#mayBegin()) return false;
-    const word = (index: number) => DECODER.decode(args[index] ?? NOTHING).toLowerCase();
+    const word = (index: number) => decodeUtf8(args[index] ?? NOTHING).toLowerCase();
     if (this.#subscriptions.isExclusive && !endsAll(name, way)) {
       if (name !== "ping") return this.#answerError(whileSubscribed(name));
       return this.#answer(concat([PONG, ...bulk(args[1] ?? NOTHING)]));

@@ -17,6 +17,7 @@
  */
 
 import { crc32 } from "../../base/crc32.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import { view } from "../../link/frame.ts";
 import { AREA } from "../../store/persistence.ts";
 
@@ -61,7 +62,7 @@ export function decodeHintKey(key: Uint8Array): HintPageName | undefined {
   if (end < 2 || key[0] !== AREA.hints || key[end - 1] !== 0) return undefined;
   const data = new DataView(key.buffer, key.byteOffset, key.length);
   return {
-    owner: new TextDecoder().decode(key.subarray(1, end - 1)),
+    owner: decodeUtf8(key.subarray(1, end - 1)),
     rangeEnd: (data.getBigUint64(end) << 64n) | data.getBigUint64(end + 8),
     page: Number(data.getBigUint64(end + END_BYTES)),
   };

@@ -4,6 +4,7 @@
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { listedKeys } from "../../store/listed-keys.ts";
 
@@ -37,7 +38,7 @@ export class OverfilledFilters {
       "A merge has filled a Bloom filter beyond its capacity, so it can report many more false positives. Add the items to a new filter, with the capacity for all sides of a partition.",
       {
         database,
-        key: new TextDecoder().decode(key.subarray(0, MAX_SHOWN_KEY_BYTES)),
+        key: decodeUtf8(key.subarray(0, MAX_SHOWN_KEY_BYTES)),
         filters: filters.length,
       },
     );

@@ -1,6 +1,7 @@
 // Combines the replies of a machine's members, with one function for each scope.
 
 import { latin1 } from "../../base/latin1.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { contentOf, integerOf, isError, itemEnd, itemsOf } from "../../engine/encoded-replies.ts";
 import type { MemberScope } from "../../store/command.ts";
@@ -27,7 +28,7 @@ const VERBATIM = 61;
 
 /** Returns the text of a bulk or verbatim string. */
 export const textOf = (reply: Uint8Array): string =>
-  new TextDecoder().decode(contentOf(reply).subarray(reply[0] === VERBATIM ? "txt:".length : 0));
+  decodeUtf8(contentOf(reply).subarray(reply[0] === VERBATIM ? "txt:".length : 0));
 
 /** Returns the log that a valid SLOWLOG or COMMANDLOG command reads. */
 export function logOf({ timings: { logs } }: CommandHost, words: readonly string[]): CommandLog {

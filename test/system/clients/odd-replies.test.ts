@@ -72,7 +72,6 @@ describe.each([
     const collisions = [
       [Uint8Array.of(200), Uint8Array.of(201)],
       ["\ufffd", Uint8Array.of(201)],
-      ["\ufeffid", "id"],
     ] as const;
     for (const [first, second] of collisions) {
       await client().execute(["DEL", "hash"]);
@@ -80,6 +79,22 @@ describe.each([
       expect(await between(["HGETALL", "hash"])).toHaveProperty("size", count + 1);
       await client().execute(["HSET", "hash", second, 2]);
       expect(await between(["HGETALL", "hash"])).toHaveProperty("code", "NAME_COLLISION");
+    }
+  });
+
+  it("preserves the byte order mark of a field and of a channel", async () => {
+    const name = "\ufeffid";
+    await client().execute(["HSET", "row", name, 1, "id", 2]);
+    for (const as of ["bytes", "text", "json"] as const) {
+      const row = (await client().execute(["HGETALL", "row"], { as })) as Map<string, unknown>;
+      expect([...row.keys()]).toEqual([name, "id"]);
+    }
+    const subscription = client().subscribe(name);
+    await subscription.ready;
+    await client().execute(["PUBLISH", name, "hello"]);
+    for await (const { channel } of subscription) {
+      expect(channel).toBe(name);
+      break;
     }
   });
 

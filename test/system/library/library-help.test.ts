@@ -90,6 +90,35 @@ describe.concurrent.for(Object.entries(CLIENTS))("%s", ([, open]) => {
     }
     context.expect(await client.execute(["XADD", "log", "1-1", "a", "b"])).toBe("1-1");
   });
+
+  it('with the default "json" parses values, but no names', async (context) => {
+    const client = await open(context);
+    const id = "12345678901234567890";
+    await client.transaction([
+      ["HSET", "1e3", id, "[1]"],
+      ["XADD", "42", "1-1", "true", "true"],
+      ["RPUSH", "null", "1", "2"],
+    ]);
+    const entries = [["1-1", ["true", true]]];
+    const cases: [string, unknown][] = [
+      ["KEYS 1e*", ["1e3"]],
+      ["SCAN 0 MATCH 1e* COUNT 1000", [0, ["1e3"]]],
+      ["hkeys 1e3", [id]],
+      ["HVALS 1e3", [[1]]],
+      ["HSCAN 1e3 0", [0, [id, [1]]]],
+      ["HSCAN 1e3 0 NOVALUES", [0, [id]]],
+      ["HRANDFIELD 1e3", id],
+      ["HRANDFIELD 1e3 1 WITHVALUES", [[id, [1]]]],
+      ["XRANGE 42 - +", entries],
+      ["XREAD STREAMS 42 0", new Map([["42", entries]])],
+    ];
+    const commands = cases.map(([line]) => line.split(" "));
+    const expected = cases.map(([, reply]) => reply);
+    context.expect(await Promise.all(commands.map((one) => client.execute(one)))).toEqual(expected);
+    context.expect(await client.transaction(commands)).toEqual(expected);
+    context.expect(await client.execute(["BLPOP", "null", 1])).toEqual(["null", 1]);
+    context.expect(await client.execute(["LMPOP", 1, "null", "LEFT"])).toEqual(["null", [2]]);
+  });
 });
 
 it("gives each call its own error when their connection closes", async (context) => {

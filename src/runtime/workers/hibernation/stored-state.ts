@@ -7,11 +7,11 @@ import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { type SettingValues, settingNames } from "../../../base/settings/setting-table.ts";
 import type { Settings } from "../../../base/settings/settings.ts";
+import { decodeUtf8 } from "../../../base/utf8.ts";
 import { AREA, type Change, type Persistence } from "../../../store/persistence.ts";
 
 const SETTINGS_KEY = "settings";
 const TEXT = new TextEncoder();
-const UTF8 = new TextDecoder();
 
 interface StoredSettings {
   /** The fingerprint of the options that were in effect when the settings were changed. */
@@ -34,7 +34,7 @@ export class StoredState {
     const state = new StoredState(persistence, log);
     const end = Uint8Array.of(AREA.hibernation + 1);
     for (const { key, value } of await persistence.scan(keyOf(""), end)) {
-      state.#texts.set(latin1(key, 1), UTF8.decode(value));
+      state.#texts.set(latin1(key, 1), decodeUtf8(value));
     }
     return state;
   }

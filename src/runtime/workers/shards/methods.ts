@@ -52,7 +52,7 @@ async function execute({ planner, objects }: Shards, command: Words, options: un
   );
   const reply = mergeReplies(plan, (await Promise.all(replies)) as Reply[]);
   if (reply instanceof RingletError) throw reply;
-  return formatReply(reply, as);
+  return formatReply(reply, as, command);
 }
 
 async function transaction({ planner, objects }: Shards, commands: unknown, options: unknown) {
