@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { built, FREE, PACKAGE, SECRET, Site, TEXT } from "../bucket/nodes.ts";
+import { freePorts } from "../helpers/cluster-harness.ts";
 
 it("opens no client port unless an option asks for one", async (context) => {
   const site = new Site(context);
@@ -60,4 +61,18 @@ it("refuses an undefined bucketKey before it writes to the bucket", async (conte
     await expect(start()).rejects.toThrow("bucketKey: the key is undefined");
   }
   expect(existsSync(fileURLToPath(options.bucket))).toBe(false);
+});
+
+it("prints no warning when a member leaves its cluster", async () => {
+  const printed = vi.spyOn(console, "error").mockReturnValue();
+  onTestFinished(() => printed.mockRestore());
+  const peers = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const start = (dynListen: string) =>
+    built.createNode({ peers, dynListen, replicas: 1, strict: false, data: false });
+  const [staying, leaving] = await Promise.all([start(peers[0]!), start(peers[1]!)]);
+  onTestFinished(() => staying.close());
+  await Promise.all([staying.ready(), leaving.ready()]);
+  await leaving.leave();
+  await expect.poll(() => staying.served.node.ring!.hub.sessions()).toEqual([]);
+  expect(printed.mock.calls.join()).not.toContain("is down");
 });
