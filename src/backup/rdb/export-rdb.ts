@@ -38,7 +38,7 @@ import { WrittenCheck } from "./written-check.ts";
 
 const SCAN_COUNT = 2000;
 /** The interval at which an export with `stopsAtChange` asks the node for changes. */
-const CHANGE_CHECK_MS = 50;
+const CHANGE_CHECK_MS = 200;
 /**
  * Matches the errors of a backend before Redis 7, of a ring of an earlier release, of a runtime without Lua, and of a
  * ticket that may only read keys.

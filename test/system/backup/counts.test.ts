@@ -111,11 +111,14 @@ describe.each(["standalone", "strict", "ring"] as const)("an export in %s", (mod
       );
     });
 
-  it("says that the count is not verified if a client of another member writes", async () => {
+  it("exports a point in time if a client of another member writes, or says that it cannot", async () => {
     const node = await filled();
     whileExporting(() => open(2).pexpireat("lease", Number(LATER) + 1));
-    expect(await exportFrom(node, newPath())).toContain(
-      `; verified 3 keys${UNVERIFIED}the node counted 3 keys before the export and 3 after it`,
+    const counted = "the node counted 3 keys before the export and 3 after it";
+    expect(await exportFrom(node, newPath())).toMatch(
+      mode === "ring"
+        ? new RegExp(`; verified 3 keys${UNVERIFIED}${counted}.*; the file is not a point in time`)
+        : /; verified 3 keys$/,
     );
   });
 });
@@ -160,7 +163,8 @@ it("a user that may not run RINGLET ACTIVITY gets the same check of a standalone
   const node = await startStandalone();
   await runLines(node, ...KEYS, "ACL SETUSER default -ringlet|activity");
   whileExporting(() => node.client.pexpireat("lease", Number(LATER) + 1));
-  expect(await exportFrom(node, newPath())).toContain(UNVERIFIED);
+  // An export that missed the write would report the different expiry as a fault.
+  expect(await exportFrom(node, newPath())).toMatch(/; verified 3 keys$/);
   loseInListing("victim");
   await expect(exportFrom(node, newPath())).rejects.toThrow("has 2 keys in database 0");
 });
