@@ -66,10 +66,9 @@ describe("a cluster", () => {
     const nodes = await startNodes(3, { strict: "all" });
     onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
     await Promise.all(nodes.map((node) => node.ready()));
-    const roles = await Promise.all(
-      nodes.map(({ address }) => connect(address.port).client.role()),
-    );
-    const target = connect(nodes[roles.findIndex(([role]) => role === "slave")]!.address.port);
+    const first = connect(nodes[0]!.address.port);
+    const { strict } = JSON.parse(String(await first.client.call("RINGLET", "DESCRIBE")));
+    const target = strict.leader === strict.self ? connect(nodes[1]!.address.port) : first;
     const stopLoad = startLoad(source, 7);
     const run = startMigration(source, target);
     await run.shows(FOLLOWING);
