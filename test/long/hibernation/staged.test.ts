@@ -471,13 +471,15 @@ describe("an object", () => {
     await idle();
   });
 
-  it("keeps CONFIG SET until its options change", async () => {
+  it("keeps CONFIG SET of a cluster-wide setting until its option changes", async () => {
     await http("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
     await hibernate();
     await http("CONFIG", "SET", "notify-keyspace-events", "KEA");
     await hibernate();
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("allkeys-lru");
     await hibernate({ options: { password: "secret", maxClients: 50 } });
+    expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("allkeys-lru");
+    await hibernate({ options: { password: "secret", maxMemoryPolicy: "noeviction" } });
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("noeviction");
   });
 

@@ -5,7 +5,12 @@
  */
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
-import { type SettingValues, settingNames } from "../../../base/settings/setting-table.ts";
+import type { Setting } from "../../../base/settings/setting.ts";
+import {
+  SETTINGS,
+  type SettingValues,
+  settingNames,
+} from "../../../base/settings/setting-table.ts";
 import type { Settings } from "../../../base/settings/settings.ts";
 import { decodeUtf8 } from "../../../base/utf8.ts";
 import { AREA, type Change, type Persistence } from "../../../store/persistence.ts";
@@ -17,7 +22,14 @@ interface StoredSettings {
   /** The fingerprint of the options that were in effect when the settings were changed. */
   readonly options: string;
   readonly changed: Partial<SettingValues>;
+  /** The cluster-wide settings among those options. Release 0.9.0 omits them. */
+  readonly configured?: Partial<SettingValues>;
 }
+
+const CLUSTER_WIDE = settingNames.filter((name) => (SETTINGS[name] as Setting).isClusterWide);
+
+const clusterWideOf = (values: Partial<SettingValues>): Partial<SettingValues> =>
+  Object.fromEntries(CLUSTER_WIDE.map((name) => [name, values[name]]));
 
 export class StoredState {
   readonly #persistence: Persistence;
@@ -39,26 +51,37 @@ export class StoredState {
     return state;
   }
 
-  /** Returns the changed settings, or none if they were changed under other options. */
-  changedSettings(options: string): Partial<SettingValues> {
+  /**
+   * Returns the changed settings. Other options or another version reset them, but a cluster-wide
+   * setting is reset only by a new value of its own option. `given` are the object's settings.
+   */
+  changedSettings(options: string, given: Partial<SettingValues>): Partial<SettingValues> {
     const text = this.#texts.get(SETTINGS_KEY);
     if (text === undefined) return {};
     const stored: StoredSettings = JSON.parse(text);
     if (stored.options === options) return stored.changed;
-    this.#set(SETTINGS_KEY, undefined);
-    return {};
+    const kept = CLUSTER_WIDE.filter(
+      (name) =>
+        stored.changed[name] !== undefined &&
+        (given[name] === undefined || given[name] === stored.configured?.[name]),
+    );
+    const changed = Object.fromEntries(kept.map((name) => [name, stored.changed[name]]));
+    const next = JSON.stringify({ options, changed, configured: clusterWideOf(given) });
+    this.#set(SETTINGS_KEY, kept.length === 0 ? undefined : next);
+    return changed;
   }
 
   /** Stores every later change of `settings`. `options` is the fingerprint of the options. */
   followSettings(settings: Settings, options: string): void {
-    const changed: Record<string, unknown> = { ...this.changedSettings(options) };
+    const configured = clusterWideOf(settings.configured);
+    const changed: Record<string, unknown> = { ...this.changedSettings(options, configured) };
     for (const name of settingNames) {
       let last = settings.get(name);
       settings.onChange(name, (value) => {
         if (value === last) return;
         last = value;
         changed[name] = value;
-        this.#set(SETTINGS_KEY, JSON.stringify({ options, changed }));
+        this.#set(SETTINGS_KEY, JSON.stringify({ options, changed, configured }));
       });
     }
   }

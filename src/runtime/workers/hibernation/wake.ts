@@ -50,7 +50,7 @@ export async function prepareWake(waking: Waking, parts: WakeParts): Promise<Wak
   const timers = new PausedTimers(parts.runtime);
   return {
     runtime: timers.runtime,
-    changedSettings: stored.changedSettings(prints.options),
+    changedSettings: stored.changedSettings(prints.options, parts.settings),
     reportedUpTo: reportedUpTo(sockets),
     revive(served) {
       const hibernation = new Hibernation({
