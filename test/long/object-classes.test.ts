@@ -406,6 +406,7 @@ describe("a member beside a server", () => {
       password: "secret",
       peers: at,
       replicas: 1,
+      strict: false,
       peerTransport: "websocket",
       cluster: { listen: at, secret },
     });

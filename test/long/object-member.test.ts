@@ -25,6 +25,7 @@ async function startServer(options: CreateNodeOptions = { peers: at, replicas: 3
   const node = await createNode({
     listen: false,
     data: false,
+    strict: false,
     log: { ...SILENT },
     peerTransport: "websocket",
     cluster: { listen: at, secret },

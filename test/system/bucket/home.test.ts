@@ -128,7 +128,7 @@ it.for<[object, string | RegExp]>([
   [{ dir: ".", bucketTakeover: true }, /^bucketTakeover: .* only its backup/],
   [{ strict: "all", bucketSync: "everysec" }, /^strict: .*bucketSync/],
   [{ strict: "1", data: "data" }, /^bucket: a node with some strict databases/],
-  [{ tokens: "0" }, /^bucket: a ring cannot/],
+  [{ tokens: "0" }, /^bucket: .*a ring cannot/],
   [{ tokens: "0", strict: "all", strictShards: true }, /^bucket: with strict shards/],
   [{ backend: { kind: "redis", address: "127.0.0.1:1" } }, /^bucket: in proxy mode/],
   [{ aclfile: "missing.acl" }, "missing.acl cannot be read"],

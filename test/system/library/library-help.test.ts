@@ -128,14 +128,9 @@ it("gives each call its own error when their connection closes", async (context)
   context.expect(await Promise.all(calls)).toMatchObject([{ command: "GET" }, { command: "DEL" }]);
 });
 
-it("warns without a logger if a node has fewer databases than its option", async (context) => {
-  const emit = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  for (const databases of [256, 1000])
-    await (await built.createNode({ listen: false, databases })).close();
-  const warnings = emit.mock.calls.map(([message]) => String(message));
-  context
-    .expect(warnings.filter((message) => message.includes("databases")))
-    .toEqual([context.expect.stringContaining("is 1000, but this node has 256")]);
+it("refuses more databases than a node can have", async (context) => {
+  await (await built.createNode({ databases: 256 })).close();
+  await context.expect(built.createNode({ databases: 1000 })).rejects.toThrow(/1000.*256/);
 });
 
 describe.concurrent("an empty data directory setting", () => {

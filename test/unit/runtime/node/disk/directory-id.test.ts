@@ -12,6 +12,7 @@ import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-opt
 import { Manifest } from "../../../../../src/store/disk/manifest.ts";
 import { AREA } from "../../../../../src/store/persistence.ts";
 import { FilePersistence } from "../../../../../src/store/records-file/file-persistence.ts";
+import { AT_ONE } from "../../../../system/helpers/levels.ts";
 
 const MEMBER = { cluster: { rack: "rack1", tokens: "0", listen: "127.0.0.1:0" } };
 
@@ -157,7 +158,7 @@ it("a node starts if the disk has no space for the ID, and stores it at the next
 it("a member whose records are missing recovers them from the others, and starts again", async () => {
   const data = newFolder();
   const seeds = ["127.0.0.1:1:rack2:dc:0"];
-  const options = { cluster: { ...MEMBER.cluster, datacenter: "dc", seeds } };
+  const options = { ...AT_ONE, cluster: { ...MEMBER.cluster, datacenter: "dc", seeds } };
   await (await start(data, options)).close();
   const [id] = /"directoryId":"\w+"/.exec(manifestOf(data))!;
   fs.rmSync(join(data, "ringlet.mdb"));
