@@ -56,7 +56,14 @@ it("the refusal ends soon after the connection of its migration", async () => {
 });
 
 it.for(
-  breadth([["--strict", "no"]], [["--strict", "no"], ["--strict", "all"], ["--strict-shards"]]),
+  breadth(
+    [["--strict", "no"]],
+    [
+      ["--strict", "no"],
+      ["--strict", "all"],
+      ["--strict-shards", "--strict", "all"],
+    ],
+  ),
 )(
   "every member of a target with %s %s refuses writes, and gets the memcached flags",
   async (flags) => {

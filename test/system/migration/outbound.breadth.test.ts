@@ -154,7 +154,11 @@ it("a Redis Cluster gets each key at its primary, also after a resharding", asyn
   expect(await startMigration(source, replica, ...VALKEY).result).toContain("only database 0");
   await runLines(source, "DEL far", "SELECT 0");
   const run = await follow(source, replica, ...VALKEY);
-  await (await beginMove(slotOf("{b}"), primaries[0]!, primaries[1]!))();
+  const finishMove = await beginMove(slotOf("{b}"), primaries[0]!, primaries[1]!);
+  await runLines(source, "SET {b}new 1");
+  await run.shows("waiting for the end of a resharding");
+  expect(run.output()).not.toContain("to become available");
+  await finishMove();
   await runLines(source, "SET {b}moved 2", "DEL {b}deleted");
   await run.shows("may have lost writes");
   for (const node of primaries) expect(await askMigration("status", node)).not.toContain("failed");
