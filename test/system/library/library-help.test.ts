@@ -1,6 +1,6 @@
 // The library and the command explain what went wrong, and print no secrets or control characters.
 import { inspect } from "node:util";
-import { describe, it, type TestContext, vi } from "vitest";
+import { describe, it, type TestContext } from "vitest";
 import { WebSocket } from "ws";
 import { shownKey } from "../../../src/base/shown-key.ts";
 import { built, FREE, PACKAGE, Site } from "../bucket/nodes.ts";
