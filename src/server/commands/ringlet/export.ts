@@ -18,7 +18,7 @@ export const exportFile: SessionCommand = subcommand(
     isForAnyTicket: true,
     flags: ["noscript", "no_multi"],
     arity: -3,
-    syntax: "CHECK | START | NEXT [REDIS | VALKEY] [SKIP-FUNCTIONS]",
+    syntax: "<CHECK | START | NEXT> [REDIS | VALKEY] [SKIP-FUNCTIONS]",
     since: "1.0.0",
     complexity: "O(N) where N is the size of the data.",
     summary: "Sends a point-in-time RDB file to `ringlet snapshot export`.",

@@ -27,7 +27,7 @@ export const migration: SessionCommand = subcommand(
     isForAnyUser: true,
     flags: [...RINGLET.flags, "no_multi"],
     arity: 3,
-    syntax: "JOIN | HOLD | RELEASE | STATUS",
+    syntax: "<JOIN | HOLD | RELEASE | STATUS>",
     since: "1.0.0",
     summary:
       "Refuses the writes of other clients during `ringlet migrate`. JOIN lets this connection write.",
