@@ -48,6 +48,8 @@ export interface ClientHandle extends SubscribedClient {
   readonly isFinishing: boolean;
   /** True if a command has started and its reply is not complete yet. */
   readonly awaitsReply: boolean;
+  /** True if the connection is finishing because the node is shutting down. */
+  readonly isStopping?: boolean;
   /** Counts commands that skip the dispatcher. `last` is the name of the last. */
   countCommands(commands: number, last: string): void;
   /** Closes the connection, either immediately or after pending replies have been sent. */
@@ -56,7 +58,7 @@ export interface ClientHandle extends SubscribedClient {
   explain(why: ClosingReason): void;
   /** Answers the commands already received, then closes the connection. */
   finish(): void;
-  /** While a client is blocked on keys, its input is read further, so that its close is noticed. */
+  /** While a client is blocked on keys or paused, its input is read further, so that its close is noticed. */
   setBlocked?(isBlocked: boolean): void;
 }
 

@@ -628,14 +628,27 @@ export class Dispatcher implements CommandHost {
       : keyspace.run(session, row, args, reply, this.#inTransaction);
   }
 
-  /** Delays a command until CLIENT PAUSE ends, and then runs it. */
+  /** Delays a command until CLIENT PAUSE ends, and then runs it, unless its client has gone. */
   async #holdBack(session: ClientState, args: Arguments): LaterReply {
     const { id } = session.facts;
     const command = args.copy();
-    this.clients.setWaiting(id, () => false);
-    await this.pause.over;
-    this.clients.setWaiting(id, undefined);
-    if (this.clients.get(id)?.session !== session) return () => {};
+    const { clients } = this;
+    let isGone = false;
+    await new Promise<void>((resume) => {
+      const cancel = this.pause.whenOver(resume);
+      const giveUp = (): boolean => {
+        // A node that is shutting down still answers the command, if the pause ends in time.
+        if (clients.get(id)?.isStopping === true) return false;
+        isGone = true;
+        cancel();
+        resume();
+        return true;
+      };
+      clients.setWaiting(id, () => false, giveUp);
+      clients.get(id)?.setBlocked?.(true);
+    });
+    clients.setWaiting(id, undefined);
+    if (isGone || clients.get(id)?.session !== session) return () => {};
     this.store.setNow(this.runtime.now());
     const held = await this.runWithin(session, command);
     return (reply) => reply.raw(held);

@@ -36,6 +36,7 @@ export class Pause {
   #log: Logger | undefined;
   #over: Promise<void> = Promise.resolve();
   #release: () => void = () => {};
+  readonly #waiting = new Set<() => void>();
 
   /** `holdExpiry` suspends key expiration, so that the data does not change during a pause. */
   constructor(runtime: Runtime, clients: ClientRegistry, holdExpiry: (held: boolean) => void) {
@@ -77,6 +78,12 @@ export class Pause {
     return this.#over;
   }
 
+  /** Calls `resume` when the current pause ends. Returns a function that cancels this. */
+  whenOver(resume: () => void): () => void {
+    this.#waiting.add(resume);
+    return () => void this.#waiting.delete(resume);
+  }
+
   /**
    * Starts a pause. An active pause can become longer or stricter, but never shorter or weaker.
    * Only a pause with a `log` is reported when it lasts long.
@@ -113,6 +120,9 @@ export class Pause {
     for (const handle of this.#clients) holdBack(handle, false);
     this.#holdExpiry(false);
     this.#release();
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const resume of waiting) resume();
   }
 
   #reportIfLong(log: Logger): void {

@@ -24,6 +24,7 @@ export function waitsInWritePause(
   row: CommandRow,
   args: Arguments,
 ): boolean {
+  if (row.fullName === "ringlet|collection") return args.word(2) === "propose";
   const scripts = node.keyspaces.of(database).store?.scripts as Scripts | undefined;
   if (row.fullName !== "exec" || transaction === undefined) {
     return mayWrite(row, () => args.view(1), scripts);

@@ -49,6 +49,13 @@ export const factsOf = ({
   command,
 }: Pick<MemcachedRequest | MemcachedInvalid, "command">): MemcachedFacts => FACTS[command];
 
+/** Returns true if a request may change an item or its expiry. */
+export function changesItems(request: MemcachedRequest | MemcachedInvalid): boolean {
+  if (request.command === "mg") return request.tokens.some((token) => token.startsWith("T"));
+  const { does } = factsOf(request);
+  return does !== "read" && does !== "nothing";
+}
+
 /** Returns true if the command with this name accepts "noreply". */
 export const mayBeQuiet = (word: string): boolean =>
   Object.hasOwn(FACTS, word) && FACTS[word as keyof typeof FACTS].mayBeQuiet === true;

@@ -11,7 +11,7 @@ import type { ServingState } from "../../server/serving-state.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ItemOperation, ItemOutcome, StoreMode } from "../../store/items.ts";
 import { KernelTrap, TRAP_REPLY } from "../../store/kernel/trap-guard.ts";
-import { factsOf } from "./command-facts.ts";
+import { changesItems, factsOf } from "./command-facts.ts";
 import { copyOfRequest } from "./copies.ts";
 import { ItemError, type Items } from "./items.ts";
 import { faultOf, replacedItem } from "./line-faults.ts";
@@ -51,19 +51,32 @@ export class MemcachedCommands {
 
   /** Runs a request. The request's bytes only need to be valid during the call. */
   run(request: MemcachedRequest | MemcachedInvalid, client: Requester): Ran | Promise<Ran> {
-    const { mode, over } = this.#parts.pause;
-    const { does } = factsOf(request);
-    const isHeld = mode !== undefined && does !== "nothing" && (mode === "all" || does !== "read");
-    if (isHeld) {
-      const copy = copyOfRequest(request);
-      return over!.then(() => this.#answer(copy, client));
-    }
-    return this.#answer(request, client);
+    const { mode } = this.#parts.pause;
+    if (mode === undefined) return this.#answer(request, client);
+    const isHeld = mode === "all" ? factsOf(request).does !== "nothing" : changesItems(request);
+    return isHeld ? this.#holdBack(copyOfRequest(request), client) : this.#answer(request, client);
+  }
+
+  /** Delays a request until CLIENT PAUSE ends, and then runs it, unless its client has gone. */
+  async #holdBack(request: MemcachedRequest | MemcachedInvalid, client: Requester): Promise<Ran> {
+    const { pause, measure, runtime } = this.#parts;
+    const isGone = await new Promise<boolean>((resolve) => {
+      const cancel = pause.whenOver(() => resolve(false));
+      client.awaitPause?.(() => {
+        cancel();
+        resolve(true);
+      });
+    });
+    client.awaitPause?.(undefined);
+    if (isGone) return "quit";
+    measure().store.setNow(runtime.now());
+    return this.run(request, client);
   }
 
   /** Cancels a delayed flush_all. */
   close(): void {
     this.#flushTimer?.cancel();
+    this.#flushTimer = undefined;
   }
 
   #answer(request: MemcachedRequest | MemcachedInvalid, client: Requester): Ran | Promise<Ran> {
@@ -293,7 +306,7 @@ export class MemcachedCommands {
     { delay, noreply }: Extract<MemcachedRequest, { command: "flush_all" }>,
     { replies, origin }: Requester,
   ): Ran | Promise<Ran> {
-    const { items, runtime, statistics, measure, log } = this.#parts;
+    const { items, runtime, statistics, measure, log, pause } = this.#parts;
     statistics.count("cmd_flush");
     if (!this.#parts.mayFlush) {
       // memcached gives this reply if it runs with --disable-flush-all.
@@ -306,6 +319,10 @@ export class MemcachedCommands {
     const delayMs = delay > MAX_RELATIVE_SECONDS ? delay * 1000 - now : delay * 1000;
     if (delayMs > 0) {
       const flushLater = async () => {
+        const timer = this.#flushTimer;
+        while (pause.mode !== undefined) await pause.over;
+        // Another flush_all, or the end of the node, has cancelled this one meanwhile.
+        if (this.#flushTimer !== timer) return;
         this.#flushTimer = undefined;
         try {
           await items.flush();

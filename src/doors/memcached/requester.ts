@@ -12,6 +12,11 @@ export interface Requester {
   keysDone: number;
   /** Returns true if the next reply, or a value of this size, must wait until output has drained. */
   mustWait?(bytes?: number): boolean;
+  /**
+   * Called when a request starts to wait for a pause, with a function that drops it if the client
+   * disconnects. Called with undefined when the wait has ended.
+   */
+  awaitPause?(drop: (() => void) | undefined): void;
 }
 
 /**

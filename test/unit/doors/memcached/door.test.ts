@@ -409,6 +409,28 @@ describe("a password", () => {
 });
 
 describe("CLIENT PAUSE", () => {
+  it("delays mg with a new expiry, and a flush_all that becomes due", async () => {
+    const node = new MemcachedNode();
+    const [client, admin] = [node.memcached(), node.connect()];
+    ask(client, "set a 0 100 1\r\nx\r\nflush_all 1\r\n");
+    admin.run("CLIENT", "PAUSE", "5000", "WRITE");
+    expect(ask(client, "mg a\r\nmg a T9000\r\n")).toBe("HD\r\n");
+    await node.runtime.advance(2000);
+    expect(admin.run("TTL", "a")).toBe(98);
+    await node.runtime.advance(4000);
+    expect(admin.run("DBSIZE")).toBe(0);
+  });
+
+  it("drops the request of a client that has disconnected", async () => {
+    const node = new MemcachedNode();
+    const [client, admin] = [node.memcached(), node.connect()];
+    admin.run("CLIENT", "PAUSE", "1000", "WRITE");
+    ask(client, "set a 0 0 1\r\nx\r\n");
+    client.endInput();
+    await node.runtime.advance(1500);
+    expect([client.closed, admin.run("GET", "a")]).toEqual([true, null]);
+  });
+
   it("delays memcached requests, and preserves their order", async () => {
     const node = new MemcachedNode();
     const client = node.memcached();
