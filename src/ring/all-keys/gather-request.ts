@@ -1,14 +1,16 @@
 // The wire format of gather requests, which ask a member to count, scan or sample the keys that are
-// assigned to it.
+// assigned to it, or which of some keys it lacks.
 //
-//   request    u8 kind (1 count, 2 scan, 3 random), u8 database, the GatherView
+//   request    u8 kind (1 count, 2 scan, 3 random, 4 missing), u8 database, the GatherView
 //              scan only:  u32 cursor, u32 count,
 //                          u8 1 and the pattern, or u8 0
 //                          u8 1 and the type, or u8 0
+//              missing:    list of keys, u8 1 and the type, or u8 0
 //              optional:   u32 topology version, if each key must be reported exactly once
 //   response   count:      u64
 //              scan:       u32 next cursor, list of keys
 //              random:     list of zero or one key
+//              missing:    list of the keys that the member lacks, or has with another type
 //              The response is empty if keys are moving and the member has another version.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -20,7 +22,16 @@ import { GatherView } from "./gather-view.ts";
 export type GatherRequest =
   | { readonly kind: "count"; readonly database: number }
   | ScanRequest
-  | { readonly kind: "random"; readonly database: number };
+  | { readonly kind: "random"; readonly database: number }
+  | MissingRequest;
+
+/** Members of releases up to 0.9.0 refuse this request with NOT_HERE. */
+export interface MissingRequest {
+  readonly kind: "missing";
+  readonly database: number;
+  readonly keys: readonly Uint8Array[];
+  readonly type: string | undefined;
+}
 
 export interface ScanRequest {
   readonly kind: "scan";
@@ -38,7 +49,7 @@ export interface ScanStep {
   readonly keys: readonly Uint8Array[];
 }
 
-const KINDS = ["", "count", "scan", "random"] as const;
+const KINDS = ["", "count", "scan", "random", "missing"] as const;
 
 export function encodeGather(
   request: GatherRequest,
@@ -48,6 +59,7 @@ export function encodeGather(
   const writer = new FieldWriter().u8(KINDS.indexOf(request.kind)).u8(request.database);
   view.writeTo(writer);
   if (request.kind === "scan") writeScan(writer, request);
+  if (request.kind === "missing") writeType(writer.list(request.keys), request.type);
   if (version !== undefined) writer.u32(version);
   return writer.done();
 }
@@ -56,8 +68,12 @@ function writeScan(writer: FieldWriter, request: ScanRequest): void {
   writer.u32(request.cursor).u32(Math.min(request.count, 0xffffffff));
   if (request.pattern === undefined) writer.u8(0);
   else writer.u8(1).bytes(request.pattern);
-  if (request.type === undefined) writer.u8(0);
-  else writer.u8(1).text(request.type);
+  writeType(writer, request.type);
+}
+
+function writeType(writer: FieldWriter, type: string | undefined): void {
+  if (type === undefined) writer.u8(0);
+  else writer.u8(1).text(type);
 }
 
 /** Decodes a request. Throws MALFORMED_REQUEST, or NOT_HERE if the kind is unknown. */
@@ -76,11 +92,16 @@ export function decodeGather(
   const readVersion = () => (reader.isAtEnd ? undefined : reader.u32());
   if (kind === "count" || kind === "random")
     return { request: { kind, database }, view, version: readVersion() };
+  const readType = () => (reader.u8() === 1 ? reader.text() : undefined);
+  if (kind === "missing") {
+    const request = { kind, database, keys: reader.list(), type: readType() };
+    return { request, view, version: readVersion() };
+  }
   if (kind !== "scan") throw notHere("the target node does not support the request");
   const cursor = reader.u32();
   const count = reader.u32();
   const pattern = reader.u8() === 1 ? reader.bytes() : undefined;
-  const type = reader.u8() === 1 ? reader.text() : undefined;
+  const type = readType();
   return {
     request: { kind, database, cursor, count, pattern, type },
     view,

@@ -15,6 +15,7 @@ import { ToldKeys } from "./assigned-keys.ts";
 import {
   decodeGather,
   type GatherRequest,
+  type MissingRequest,
   type ScanRequest,
   type ScanStep,
 } from "./gather-request.ts";
@@ -28,6 +29,8 @@ export interface KeyTeller {
     database: number,
     told: ToldKeys,
   ): Uint8Array | undefined | Promise<Uint8Array | undefined>;
+  /** Returns the requested keys that are missing. Undefined if only a read of each key can tell. */
+  missing?(request: MissingRequest): readonly Uint8Array[];
 }
 
 /**
@@ -95,6 +98,8 @@ export async function tell(
       const key = await keys.random(request.database, told);
       return new FieldWriter().list(key === undefined ? [] : [key]).done();
     }
+    case "missing":
+      return new FieldWriter().list(keys.missing?.(request) ?? request.keys).done();
   }
 }
 
@@ -174,6 +179,14 @@ export class EmbeddedKeys implements KeyTeller {
       if (told.has(database.keyView(entry))) return database.key(entry);
     }
     return undefined;
+  }
+
+  missing({ database: number, keys, type }: MissingRequest): readonly Uint8Array[] {
+    const database = this.#database(number);
+    return keys.filter((key) => {
+      const entry = database.peek(this.#store.place(key));
+      return entry === 0 || (type !== undefined && database.type(entry) !== type);
+    });
   }
 
   /** Returns a database by number. Throws NOT_HERE if it does not exist. */

@@ -1,11 +1,14 @@
 // DBSIZE, KEYS, SCAN and RANDOMKEY in a ring. These commands ask one replica of each range (its
-// teller, see gather-view.ts) and combine the results.
+// teller, see gather-view.ts) and combine the results. At a quorum level, KEYS and SCAN also ask
+// further replicas (witnesses.ts).
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { sleep } from "../../base/sleep.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { ScanOptions } from "../../commands/scan-options.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import { BufferedReplies } from "../../store/slices/buffered-replies.ts";
 import { runNow } from "../../store/slices/steps.ts";
@@ -28,12 +31,21 @@ import {
 import { type GatherServer, tell } from "./gather-server.ts";
 import { GatherView } from "./gather-view.ts";
 import { isShort, SCAN_START, ScanCursors } from "./scan-cursor.ts";
-import { ScanWalk } from "./scan-walk.ts";
+import { type ScanStop, ScanWalk } from "./scan-walk.ts";
 import { ScannedKeys } from "./scanned-keys.ts";
+import { needsWitnesses, Witnesses } from "./witnesses.ts";
 
 export interface GatherOptions extends RequestOptions {
   /** Limits the command to some keys (--cluster-enabled). If undefined, all keys are included. */
   readonly share?: KeyFilter | undefined;
+  /** Runs TYPE on a key at the read level, and resolves to the reply. */
+  readonly typeOf: (key: Uint8Array) => Promise<Uint8Array>;
+}
+
+/** One attempt of KEYS or SCAN. It has no witnesses if one replica meets the read level. */
+interface Listing {
+  readonly options: GatherOptions;
+  readonly witnesses: Witnesses | undefined;
 }
 
 /**
@@ -51,11 +63,33 @@ interface Look {
 /** Thrown if the members that were asked may disagree on the owners of some keys. */
 class OwnersChanged extends Error {}
 
+/** Thrown if a witness has not answered. */
+class WitnessFailed extends Error {
+  readonly witness: Member;
+
+  constructor(witness: Member) {
+    super();
+    this.witness = witness;
+  }
+}
+
+/** Thrown if the read of a key has failed. Its error is the reply to the command. */
+class ReadFailed extends Error {
+  readonly reply: Uint8Array;
+
+  constructor(reply: Uint8Array) {
+    super();
+    this.reply = reply;
+  }
+}
+
 /** The delay before a command starts again after OwnersChanged, in ms. */
 const RETRY_MS = 20;
 
 /** The number of keys that KEYS requests from a member at a time. */
 const KEYS_AT_ONCE = 5_000;
+/** The number of keys on which replicas differ that are read at a time. */
+const READS_AT_ONCE = 500;
 /** The maximum number of keys that SCAN requests, regardless of its COUNT. */
 const MAX_SCAN_COUNT = 100_000;
 /** The number of keys that RANDOMKEY draws before it scans for a key that matches `share`. */
@@ -102,26 +136,52 @@ export class Gather {
   }
 
   /** Runs KEYS. */
-  async keys(
-    { database, protocol, share }: GatherOptions,
-    deadline: number,
-    pattern: Uint8Array,
-  ): Promise<Uint8Array> {
+  keys(options: GatherOptions, deadline: number, pattern: Uint8Array): Promise<Uint8Array> {
+    return this.#withWitnesses(options, (listing) => this.#keys(listing, deadline, pattern));
+  }
+
+  async #keys(listing: Listing, deadline: number, pattern: Uint8Array): Promise<Uint8Array> {
+    const { port, store } = this.#context;
+    const { witnesses, options } = listing;
+    const { database, protocol, share } = options;
     const look = this.#look(database, deadline);
-    const pageOptions = { count: KEYS_AT_ONCE, pattern, type: undefined };
+    const request = { database, count: KEYS_AT_ONCE, pattern, type: undefined };
+    const witnessesOf = (set: ReplicaSet) => witnesses?.of(set, look.view.tellerOf(set)!) ?? [];
     const found = new BufferedReplies();
-    const limitBytes = this.#context.store.replyLimitBytes;
-    await Promise.all(
-      look.tellers.map(async (teller) => {
-        let cursor = 0;
-        do {
-          const step = await this.#scan(teller, look, { database, cursor, ...pageOptions });
-          for (const key of step.keys) if (share?.(key) !== false) found.bulk(key);
-          if (found.bytes > limitBytes) return;
-          cursor = step.next;
-        } while (cursor !== 0);
-      }),
-    );
+    const limitBytes = store.replyLimitBytes;
+    /** The keys that some of their replicas have reported, and how many have not. */
+    const disputed = new Map<string, number>();
+    let isOver = false;
+    const list = async (member: Member, isWitness: boolean): Promise<void> => {
+      let cursor = 0;
+      do {
+        const step = isWitness
+          ? await this.#scanWitness(member, look, { ...request, cursor })
+          : await this.#scan(member, look, { ...request, cursor });
+        for (const key of step.keys) {
+          if (share?.(key) === false) continue;
+          const others = witnesses === undefined ? [] : witnessesOf(port.replicasOf(key));
+          if (isWitness && !others.includes(member)) continue;
+          const name = others.length === 0 ? "" : latin1(key);
+          const left = others.length === 0 ? 0 : (disputed.get(name) ?? others.length + 1) - 1;
+          if (left !== 0) disputed.set(name, left);
+          else found.bulk(key);
+          if (left === 0 && others.length !== 0) disputed.delete(name);
+        }
+        cursor = step.next;
+      } while (cursor !== 0 && found.bytes <= limitBytes && !isOver);
+    };
+    const asked = [...new Set(port.sets.flatMap(witnessesOf))];
+    await Promise.all([
+      ...look.tellers.map((teller) => list(teller, false)),
+      ...asked.map((witness) => list(witness, true)),
+    ]).finally(() => {
+      isOver = true;
+    });
+    if (found.bytes <= limitBytes) {
+      const keys = Array.from(disputed.keys(), (name) => fromLatin1(name));
+      for (const key of await this.#existing(options, keys, undefined, deadline)) found.bulk(key);
+    }
     return written(protocol, (reply) => {
       if (found.bytes > limitBytes) return reply.error(replyTooLong({ limitBytes }));
       reply.keepsAll = true;
@@ -134,18 +194,36 @@ export class Gather {
    * during the scan, those keys are scanned again from the start. A key may therefore be returned
    * twice, but a key that exists throughout the scan is never missed.
    */
-  async scan(
-    { database, protocol, share }: GatherOptions,
+  scan(
+    options: GatherOptions,
     deadline: number,
     cursor: bigint,
-    options: Pick<ScanOptions, "count" | "pattern" | "type">,
+    page: Pick<ScanOptions, "count" | "pattern" | "type">,
+  ): Promise<Uint8Array> {
+    const request = {
+      database: options.database,
+      count: Math.min(page.count, MAX_SCAN_COUNT),
+      pattern: page.pattern?.pattern,
+      type: page.type,
+    };
+    return this.#withWitnesses(options, (listing) =>
+      this.#page(listing, deadline, cursor, request),
+    );
+  }
+
+  async #page(
+    listing: Listing,
+    deadline: number,
+    cursor: bigint,
+    request: Omit<ScanRequest, "kind" | "cursor">,
   ): Promise<Uint8Array> {
     const { port } = this.#context;
-    const pageOptions = { pattern: options.pattern?.pattern, type: options.type };
-    const walk = new ScanWalk(port, {
-      surely: (member) => this.#tells(member),
-      perhaps: (member) => this.#mayTell(member, database),
-    });
+    const { database, protocol, share } = listing.options;
+    const tellers = {
+      surely: (member: Member) => this.#tells(member),
+      perhaps: (member: Member) => this.#mayTell(member, database),
+    };
+    const walk = new ScanWalk(port, tellers, listing.witnesses);
     // A scan restarts when members have joined or left.
     const cursors = new ScanCursors(port.topology, cursor);
     const { marks } = cursors;
@@ -154,24 +232,17 @@ export class Gather {
       place === undefined
         ? { stop: walk.first(), isSame: false }
         : walk.resume(place.member, (other) => walk.markOf(other, marks) === place.mark);
-    const local = isSame ? place!.local : 0;
-    const count = Math.min(options.count, MAX_SCAN_COUNT);
-    const { teller, view } = stop;
-    const look = { view, tellers: [teller], deadline };
-    const step = await this.#scan(teller, look, { ...pageOptions, database, cursor: local, count });
-    const keys = [...step.keys];
-    let { next } = step;
-    while (!isShort(next)) {
-      const more = await this.#scan(teller, look, {
-        ...pageOptions,
-        database,
-        cursor: next,
-        count: 1,
-      });
-      keys.push(...more.keys);
-      next = more.next;
+    let at: ScanStop | undefined = stop;
+    let next = isSame ? place!.local : 0;
+    const keys = new Map<string, Uint8Array>();
+    // A witness rarely has a key to report, so the call goes on to the next stop if it has finished.
+    for (let goesOn = true; goesOn && at !== undefined; ) {
+      const step = await this.#pageOf(listing, at, deadline, { ...request, cursor: next });
+      for (const key of step.keys) if (share?.(key) !== false) keys.set(latin1(key), key);
+      next = step.next;
+      goesOn = next === 0 && at.witnessed !== undefined;
+      if (next === 0) at = walk.after(at);
     }
-    const at = next === 0 ? walk.after(stop) : stop;
     const end =
       at === undefined
         ? SCAN_START
@@ -183,10 +254,153 @@ export class Gather {
     return written(protocol, (reply) => {
       reply.array(2);
       reply.latin1(String(end));
-      const shared = share === undefined ? keys : keys.filter(share);
-      reply.array(shared.length);
-      for (const key of shared) reply.bulk(key);
+      reply.array(keys.size);
+      for (const key of keys.values()) reply.bulk(key);
     });
+  }
+
+  /**
+   * Returns the next keys of a stop. A witness reports only the keys that their teller lacks. The teller
+   * is scanned afterwards, so a key that reaches it in the meantime is not missed.
+   */
+  async #pageOf(
+    { options, witnesses }: Listing,
+    { teller, view, witnessed }: ScanStop,
+    deadline: number,
+    request: Omit<ScanRequest, "kind">,
+  ): Promise<ScanStep> {
+    const { port } = this.#context;
+    const look = { view, tellers: [teller], deadline };
+    const scan = (cursor: number, count: number) =>
+      witnessed === undefined
+        ? this.#scan(teller, look, { ...request, cursor, count })
+        : this.#scanWitness(teller, look, { ...request, cursor, count });
+    const least = witnessed === undefined ? 0 : KEYS_AT_ONCE;
+    const step = await scan(request.cursor, Math.max(request.count, least));
+    const keys = [...step.keys];
+    let { next } = step;
+    while (!isShort(next)) {
+      const more = await scan(next, 1);
+      keys.push(...more.keys);
+      next = more.next;
+    }
+    if (witnesses === undefined) return { next, keys };
+    const missing = await this.#missing(keys, request, look, (key) => {
+      const set = port.replicasOf(key);
+      if (witnessed === undefined) return witnesses.of(set, teller);
+      const own = witnessed(set);
+      return own === undefined ? [] : [own];
+    });
+    const disputed = Array.from(missing, (name) => fromLatin1(name));
+    const existing = await this.#existing(options, disputed, request.type, deadline);
+    if (witnessed !== undefined) return { next, keys: existing };
+    const agreed = missing.size === 0 ? keys : keys.filter((key) => !missing.has(latin1(key)));
+    return { next, keys: [...agreed, ...existing] };
+  }
+
+  /** Runs a listing. If a witness fails to answer, starts again with another one. */
+  async #withWitnesses(
+    options: GatherOptions,
+    run: (listing: Listing) => Promise<Uint8Array>,
+  ): Promise<Uint8Array> {
+    const { port } = this.#context;
+    const { level, database } = options;
+    if (!needsWitnesses(port.sets, level)) return run({ options, witnesses: undefined });
+    for (const failed = new Set<Member>(); ; ) {
+      const witnesses = new Witnesses({
+        level,
+        self: port.topology.self,
+        surely: (member) => !failed.has(member) && this.#tells(member),
+        perhaps: (member) => !failed.has(member) && this.#mayTell(member, database),
+      });
+      try {
+        return await run({ options, witnesses });
+      } catch (error) {
+        if (error instanceof ReadFailed) return error.reply;
+        if (!(error instanceof WitnessFailed)) throw error;
+        failed.add(error.witness);
+      }
+    }
+  }
+
+  /** Returns a page of all the keys that a witness stores. Throws WitnessFailed. */
+  async #scanWitness(
+    witness: Member,
+    look: Look,
+    request: Omit<ScanRequest, "kind">,
+  ): Promise<ScanStep> {
+    const view = new GatherView(new Set([witness]), witness.rack, true);
+    try {
+      // Without a version, the witness also reports the keys that it holds for other members.
+      const own = { view, tellers: [witness], deadline: this.#halfwayTo(look.deadline) };
+      return await this.#scan(witness, own, request);
+    } catch (error) {
+      throw error instanceof RingletError ? new WitnessFailed(witness) : error;
+    }
+  }
+
+  /**
+   * Returns the keys that at least one of their `replicas` lacks, as Latin-1. A replica that cannot tell
+   * counts as lacking them.
+   */
+  async #missing(
+    keys: readonly Uint8Array[],
+    { database, type }: Pick<ScanRequest, "database" | "type">,
+    { view, tellers, deadline }: Look,
+    replicas: (key: Uint8Array) => readonly Member[],
+  ): Promise<Set<string>> {
+    const byMember = new Map<Member, Uint8Array[]>();
+    for (const key of keys) {
+      for (const member of replicas(key)) {
+        if (!byMember.has(member)) byMember.set(member, []);
+        byMember.get(member)!.push(key);
+      }
+    }
+    const look = { view, tellers, deadline: this.#halfwayTo(deadline) };
+    const missing = new Set<string>();
+    await Promise.all(
+      Array.from(byMember, async ([member, asked]) => {
+        let lacking: readonly Uint8Array[] = asked;
+        try {
+          const request = { kind: "missing", database, keys: asked, type } as const;
+          lacking = new FieldReader(await this.#ask(member, look, request)).list();
+        } catch (error) {
+          if (!(error instanceof RingletError)) throw error;
+        }
+        for (const key of lacking) missing.add(latin1(key));
+      }),
+    );
+    return missing;
+  }
+
+  /** Reads keys at the read level, and returns those that exist with the type. Throws ReadFailed. */
+  async #existing(
+    { typeOf }: GatherOptions,
+    keys: readonly Uint8Array[],
+    type: string | undefined,
+    deadline: number,
+  ): Promise<Uint8Array[]> {
+    const existing: Uint8Array[] = [];
+    for (let at = 0; at < keys.length; at += READS_AT_ONCE) {
+      if (this.#context.runtime.monotonic() >= deadline) {
+        throw new RingletError(
+          "RANGE_UNREACHABLE",
+          "Dynomite: the replicas differ in too many keys to list them in time: try again",
+        );
+      }
+      const some = keys.slice(at, at + READS_AT_ONCE);
+      for (const [index, reply] of (await Promise.all(some.map(typeOf))).entries()) {
+        if (isError(reply)) throw new ReadFailed(reply);
+        const found = latin1(reply, 1, reply.length - 3);
+        if (found !== "none" && found === (type ?? found)) existing.push(some[index]!);
+      }
+    }
+    return existing;
+  }
+
+  /** Returns the deadline of a request after whose failure another way must still be tried. */
+  #halfwayTo(deadline: number): number {
+    return (this.#context.runtime.monotonic() + deadline) / 2;
   }
 
   /** Runs RANDOMKEY. Picks a teller, weighted by its number of keys, and then one of its keys. */

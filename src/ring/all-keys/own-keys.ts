@@ -8,8 +8,10 @@ import { isError, itemEnd } from "../../engine/encoded-replies.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { RunOptions } from "../commands/local-commands.ts";
 import type { RingContext } from "../commands/ring-context.ts";
+import type { ConsistencyLevel } from "../quorum/levels.ts";
 import { SCAN_START, ScanCursors } from "./scan-cursor.ts";
 import { ScanWalk } from "./scan-walk.ts";
+import { needsWitnesses } from "./witnesses.ts";
 
 /** A SCAN with a higher COUNT must yield to other clients. */
 const MAX_SCAN_COUNT = 1000;
@@ -26,10 +28,16 @@ export class OwnKeys {
   }
 
   /** Writes the reply to a command and returns true, or does nothing. Throws CommandError. */
-  answers(name: string, args: Arguments, options: RunOptions, reply: RespWriter): boolean {
-    const { local } = this.#context;
+  answers(
+    name: string,
+    args: Arguments,
+    options: RunOptions & { readonly readLevel: ConsistencyLevel },
+    reply: RespWriter,
+  ): boolean {
+    const { local, port } = this.#context;
     if (!this.#tellsAll()) return false;
-    if (name === "scan") return this.#scans(args, options, reply);
+    if (name === "scan")
+      return !needsWitnesses(port.sets, options.readLevel) && this.#scans(args, options, reply);
     if (name !== "dbsize" && name !== "randomkey") return false;
     reply.raw(local.runInPlace(local.get(name)!, args, options));
     return true;

@@ -3,18 +3,23 @@
  * stores every key exactly once. The order does not depend on the member at which the client
  * continues the scan. While a member is unavailable, its replicas in other racks report its keys.
  * The keys of the other members are not repeated because of that.
+ *
+ * At a quorum level, the witnesses of a member's keys come before its tellers (witnesses.ts).
  */
 import { rangeUnreachable } from "../commands/ring-error.ts";
 import { digestOf } from "../placement/digest.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import { GatherView } from "./gather-view.ts";
+import type { Witnesses } from "./witnesses.ts";
 
 /** One stage of a scan, in which `teller` reports some or all of the keys of `member`. */
 export interface ScanStop {
   readonly member: Member;
   readonly teller: Member;
   readonly view: GatherView;
+  /** Set if `teller` is a witness. Returns the teller of a replica set, unless it is not a witness of that set. */
+  readonly witnessed?: (set: ReplicaSet) => Member | undefined;
 }
 
 /** Predicates for members that are known to be readable, and for members that may be readable. */
@@ -26,8 +31,14 @@ export interface Tellers {
 export class ScanWalk {
   readonly #port: Pick<RingPort, "topology" | "sets" | "holdingOf">;
   readonly #tellers: Tellers;
+  readonly #witnesses: Witnesses | undefined;
 
-  constructor(port: Pick<RingPort, "topology" | "sets" | "holdingOf">, tellers: Tellers) {
+  constructor(
+    port: Pick<RingPort, "topology" | "sets" | "holdingOf">,
+    tellers: Tellers,
+    witnesses?: Witnesses,
+  ) {
+    this.#witnesses = witnesses;
     this.#port = port;
     this.#tellers = tellers;
   }
@@ -63,9 +74,10 @@ export class ScanWalk {
   }
 
   /** Returns the next stop, or undefined if the scan is complete. */
-  after({ member, teller }: ScanStop): ScanStop | undefined {
+  after(current: ScanStop): ScanStop | undefined {
+    const { member } = current;
     const stops = this.#stopsOf(member);
-    const next = stops[stops.findIndex((stop) => stop.teller === teller) + 1];
+    const next = stops[stops.findIndex((stop) => isSameStop(stop, current)) + 1];
     if (next !== undefined) return next;
     const members = this.#rackOf(member);
     const following = members[members.indexOf(member) + 1];
@@ -76,17 +88,63 @@ export class ScanWalk {
    * Returns the mark of a stop, a fingerprint of its teller, of the keys that the teller reports,
    * and of their order.
    */
-  markOf({ teller, member, view }: ScanStop, marks: number): number {
+  markOf(stop: ScanStop, marks: number): number {
+    if (stop.witnessed === undefined) return this.#fingerprint(stop, []) % marks;
+    // A cursor must not lead back to an earlier stop, so a witness avoids the marks of the others.
+    const stops = this.#stopsOf(stop.member);
+    const tellers = stops.filter(({ witnessed }) => witnessed === undefined);
+    const taken = new Set(tellers.map((one) => this.markOf(one, marks)));
+    const tellerMarks = [...taken].map(String);
+    let mark = 0;
+    for (const one of stops) {
+      if (one.witnessed === undefined) break;
+      mark = this.#fingerprint(one, tellerMarks) % marks;
+      while (taken.has(mark) && taken.size < marks) mark = (mark + 1) % marks;
+      if (isSameStop(one, stop)) break;
+      taken.add(mark);
+    }
+    return mark;
+  }
+
+  #fingerprint({ teller, member, view }: ScanStop, more: readonly string[]): number {
     const others = teller === member ? [] : [...view.readable].map(({ id }) => id);
-    const digest = digestOf([[teller.id, this.#port.holdingOf(teller)], others]);
-    return Number.parseInt(digest.slice(-8), 16) % marks;
+    const digest = digestOf([
+      [teller.id, this.#port.holdingOf(teller)],
+      [...others, ...more],
+    ]);
+    return Number.parseInt(digest.slice(-8), 16);
   }
 
   #stopsOf(member: Member): readonly ScanStop[] {
+    const stops = this.#tellerStopsOf(member);
+    const witnesses = this.#witnesses;
+    if (witnesses === undefined) return stops;
+    if (stops[0]!.member !== member) return this.#stopsOf(stops[0]!.member);
+    const { view } = stops[0]!;
+    const { sets, topology } = this.#port;
+    const tellers = new Map<ReplicaSet, Member>();
+    for (const set of sets) {
+      if (![set.local, ...set.remote].some((replicas) => replicas.includes(member))) continue;
+      tellers.set(set, view.isWhole ? member : view.tellerOf(set)!);
+    }
+    const all = new Set([...tellers].flatMap(([set, teller]) => witnesses.of(set, teller)));
+    const stopOf = (witness: Member): ScanStop => ({
+      ...this.#whole(witness),
+      member,
+      witnessed: (set) => {
+        const teller = tellers.get(set);
+        return teller && witnesses.of(set, teller).includes(witness) ? teller : undefined;
+      },
+    });
+    return [...topology.members.filter((one) => all.has(one)).map(stopOf), ...stops];
+  }
+
+  #tellerStopsOf(member: Member): readonly ScanStop[] {
     const { surely, perhaps } = this.#tellers;
     if (surely(member)) return [this.#whole(member)];
     // Substitute replicas are known only for the local datacenter, so restart the scan there.
-    if (member.datacenter !== this.#port.topology.self.datacenter) return [this.first()];
+    if (member.datacenter !== this.#port.topology.self.datacenter)
+      return this.#tellerStopsOf(this.first().member);
     const sets = this.#port.sets.filter(({ local }) => local.includes(member));
     const stops = this.#inPlaceOf(member, sets, surely);
     if (stops !== undefined) return stops;
@@ -133,3 +191,6 @@ export class ScanWalk {
     return racks.find(({ name }) => name === member.rack)!.members;
   }
 }
+
+const isSameStop = (one: ScanStop, other: ScanStop): boolean =>
+  one.teller === other.teller && (one.witnessed === undefined) === (other.witnessed === undefined);

@@ -176,7 +176,7 @@ it.each(Object.entries({ ...SETTINGS, ...breadth({}, FURTHER_SETTINGS) }))(
   },
 );
 
-it("leaves out only the reads without keys, which ignore the consistency level", () => {
+it("leaves out only the reads without keys, which have their own tests", () => {
   const keyless = commands.filter(
     ({ flags, keys, findKeys, subcommands, group }) =>
       flags.includes("readonly") && !keys.first && !findKeys && !subcommands && group !== "search",
