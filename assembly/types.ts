@@ -33,6 +33,7 @@ import { walkInit } from "./kernel/table/table-walk";
 import { listingInit } from "./kernel/table/listing";
 import { awaitedInit } from "./kernel/table/awaited";
 import { dirtyKeysInit } from "./kernel/table/dirty-keys";
+import { loneUndoInit } from "./kernel/table/lone-undo-log";
 import { observersInit } from "./kernel/table/observers";
 import { watchedInit } from "./kernel/table/watched";
 import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields";
@@ -66,6 +67,9 @@ export { hostChanged, hostCount, hostFind, hostFlush, hostFree, hostMaintain, ho
 export { usedDatabases } from "./kernel/records/databases";
 export { hostExchange } from "./kernel/table/exchange";
 export { listingBegin, listingNext } from "./kernel/table/listing";
+export { undoBegin, undoEnd, undoSaveKey } from "./kernel/lone-undo";
+export { undoStop, undoWriting } from "./kernel/table/lone-undo-log";
+export { undoSaveBytes } from "./kernel/table/undo-log";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";
 export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, setMemoryBudget, startSmall, takePages } from "./kernel/memory/pages";
@@ -115,6 +119,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   expiredFieldsInit();
   fieldEventsInit();
   dirtyKeysInit();
+  loneUndoInit();
   setLogVersion(NO_LOG);
   goneInit();
   entriesInit();

@@ -17,6 +17,7 @@ import { outNext, setOutput, setProtocol } from "./reply";
 import { freeTombstones, isSoleRun, soleSet } from "./ring/coordinate/sole";
 import { tableHint, tableTombstones } from "./table/table";
 import { isRead, keysEnd, keyStep, kindOf } from "./ring/execute/run-reader";
+import { undoWriting } from "./table/lone-undo-log";
 import { undoOn } from "./table/undo-log";
 import { setHostCall } from "./types/long-removal";
 import { undoSaveKey } from "./undo";
@@ -31,6 +32,9 @@ const GIVEN_NUMBERS: u32 = RUN_FLAG.givenNumbers;
  * the same change.
  */
 const ANEW: u32 = RUN_FLAG.anew;
+
+/** Flag for nestedRun(): the command writes. */
+const WRITES: u32 = RUN_FLAG.writes;
 
 let written: u32 = 0;
 let ran: u32 = 0;
@@ -76,10 +80,12 @@ export function nestedRun(database: u32, flags: u32, argv: u32, argc: u32, out: 
     if (undoOn && kindOf(command) != KEYLESS && !isRead(command)) saveKeys(database, command, argv, argc);
   }
   const tombstones = RING ? tableTombstones(database) : 0;
+  if (!RING) undoWriting((flags & WRITES) != 0);
   setRunningNested(true);
   const outcome = runFor(database, flags, argv, argc, out, room);
   if (RING && isSoleRun && !undoOn && outcome == DONE && tableTombstones(database) > tombstones) freeTombstones(ran, argv, argc);
   setRunningNested(false);
+  if (!RING) undoWriting(false);
   if (outcome == DONE || outcome == LARGE) countLarge(ran);
   return outcome;
 }

@@ -2,7 +2,7 @@
 // separate memories, so requests are passed 32 bytes at a time and replies 16 bytes at a time. This
 // is faster than having the host copy them.
 
-import { RAN } from "../generated/calls";
+import { RAN, RUN_FLAG } from "../generated/calls";
 import { CALL_FLAG } from "../generated/scripts";
 import { replyRoom } from "./buffers";
 import { noteWrite, reserveWrite } from "./writes";
@@ -117,7 +117,7 @@ export function runInKernel(count: i32, request: u32, bytes: u32, target: u32): 
     nestedPut(target + at, v128.load(request + at), v128.load(request + at, 16));
   }
   if ((facts & FACTS_WRITES) != 0) hasWritten = true;
-  const outcome = nestedRun(database, flags, target, count, area, areaBytes);
+  const outcome = nestedRun(database, (facts & FACTS_WRITES) != 0 ? flags | RUN_FLAG.writes : flags, target, count, area, areaBytes);
   if (outcome != DONE && outcome != LARGE) return 0;
   if ((facts & FACTS_WRITES) != 0) noteWrite(count, request);
   if (outcome == LARGE) return takeLarge();

@@ -226,7 +226,6 @@ export class NestedCommands {
 
   /** Runs a command and returns the address of its reply in Lua's memory. */
   run(count: number, request: number, bytes: number): number {
-    const store = this.#store;
     const args = this.#takeIn(count, request, bytes);
     const known = this.#find(args);
     if (known === undefined) return this.#refuse(UNKNOWN);
@@ -237,13 +236,9 @@ export class NestedCommands {
       return this.#refuse(refusal);
     }
     const { rights } = this;
-    if (command.write || command.facts.changesValue === true) {
-      this.#lua.scripts.noteWrite(count, request);
-    }
-    if (command.write) {
-      rights.hasWritten = true;
-      if (command.keyspace) this.#host.undo?.beforeWrite(command.keyspace, args, rights.database);
-    }
+    const changes = command.write || command.facts.changesValue === true;
+    if (changes) this.#lua.scripts.noteWrite(count, request);
+    if (command.write) rights.hasWritten = true;
     if (rights.monitors?.isActive)
       rights.monitors.reportScriptCommand(rights.database, command, args);
     const { fullName } = command;
@@ -253,10 +248,24 @@ export class NestedCommands {
       this.#lua.scripts.spoilWrites();
     if (fullName === "publish" || fullName === "spublish") rights.published++;
     command.counters.calls.total++;
+    const { undo } = this.#host;
+    if (!changes || undo === undefined || command.keyspace === undefined)
+      return this.#runWatched(known, args);
+    undo.beforeWrite(command.keyspace, args, rights.database);
+    try {
+      return this.#runWatched(known, args);
+    } finally {
+      undo.afterWrite();
+    }
+  }
+
+  /** Runs a command with keyspace notifications, if they are enabled. */
+  #runWatched(known: KnownCommand, args: Arguments): number {
+    const store = this.#store;
     const { watch } = store;
-    const { keyspace } = command;
+    const { keyspace } = known.command;
     if (watch === undefined || keyspace === undefined) return this.#runOne(known, args);
-    const watched = { store, command: keyspace, args, database: rights.database };
+    const watched = { store, command: keyspace, args, database: this.rights.database };
     return watch.around(watched, () => this.#runOne(known, args));
   }
 

@@ -10,6 +10,8 @@ const NO_EFFECT =
   /(?:[;.]|, and) (?:nothing was (?:changed|copied|done|moved|removed|run|written)|(?:this command|this query|it) was not run)/i;
 
 const ONLY_THIS_COMMAND = "; this command had no effect, but earlier writes of the script stay";
+/** What the error of an aborted script says, unless the script is undone. */
+export const STAYS = "what it had written stays";
 export const UNDONE = "the script was undone, and nothing was changed";
 
 /** Returns a command's error as a script receives it under the rules of a log version. */
@@ -23,4 +25,12 @@ export function errorInScript(text: string, logVersion: number): string {
 export const errorOfUndoneScript = (text: string): string =>
   text.includes(ONLY_THIS_COMMAND)
     ? text.replace(ONLY_THIS_COMMAND, `; ${UNDONE}`)
-    : `${text}; ${UNDONE}`;
+    : text.replace(/\.?$/, `; ${UNDONE}`);
+
+/** Converts the error of an aborted script whose writes have been undone. */
+export const errorOfUndoneAbort = (text: string): string =>
+  text.replace(/what (?:it|the script) had written stays/, UNDONE);
+
+/** Converts the result of errorInScript() for a refused script that could not be undone. */
+export const errorOfKeptScript = (text: string): string =>
+  text.includes(ONLY_THIS_COMMAND) ? text : text.replace(/\.?$/, ONLY_THIS_COMMAND);

@@ -44,7 +44,7 @@ export interface ScriptLogs {
 export interface ScriptHost {
   /** Replaces the kernel exports that scripts call directly. */
   readonly kernel?: object | undefined;
-  /** Undoes the scripts that a ring refuses. Undefined outside a ring. */
+  /** Undoes the scripts that are aborted or refused. Undefined in log version 1. */
   readonly undo?: ScriptUndo | undefined;
   /** Called before a script runs, with its command and its number of keys. May throw CommandError. */
   begin?(args: Arguments, keys: number): void;

@@ -315,7 +315,7 @@ export class Scripts implements ScriptRunner {
   #finish(status: number, job: Job, reply: Pick<LongReply, "protocol" | "raw">): void {
     const lua = this.lua;
     try {
-      if (status !== STATUS.done) throw this.#failure(status, job);
+      if (status !== STATUS.done) throw this.#failure(job);
       reply.raw(lua.result(reply.protocol));
     } catch (error) {
       if (!(error instanceof CommandError || error instanceof ReplyTooLong))
@@ -329,10 +329,9 @@ export class Scripts implements ScriptRunner {
     }
   }
 
-  #failure(status: number, { name }: Job): CommandError {
+  #failure({ name }: Job): CommandError {
     const { lua } = this;
     const where = lua.whereIn(name);
-    if (status === STATUS.noMemory) return new CommandError(lua.noMemoryText + where);
     return new CommandError((this.#abortText ?? lua.message) + where);
   }
 

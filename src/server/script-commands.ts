@@ -113,7 +113,7 @@ function ringLibrariesOf(
 const IN_SCRIPT = { isInScript: true };
 
 class ServerScriptHost implements ScriptHost {
-  readonly undo: ScriptUndo | undefined;
+  readonly undo: ScriptUndo;
   readonly #host: ScriptDispatcher;
   readonly #maxRecordBytes: number;
   readonly #permissions = new ScriptPermissions();
@@ -123,9 +123,7 @@ class ServerScriptHost implements ScriptHost {
   constructor(host: ScriptDispatcher) {
     this.#host = host;
     this.#maxRecordBytes = maxRecordBytes(host.settings.get("maxFrameBytes"));
-    this.undo = host.store.replicated
-      ? new ScriptUndo(host.store, () => maxChangeBytes(host.settings))
-      : undefined;
+    this.undo = new ScriptUndo(host.store, { maxChangeBytes: () => maxChangeBytes(host.settings) });
   }
 
   find(args: Arguments): ServerRow | undefined {
@@ -219,8 +217,7 @@ class ServerScriptHost implements ScriptHost {
 
   /** Answers a PUBLISH whose message must wait because the script may still be undone. */
   #publishesLater({ fullName }: ServerRow, args: Arguments, reply: RespWriter): boolean {
-    if (this.undo?.isOn !== true || (fullName !== "publish" && fullName !== "spublish"))
-      return false;
+    if ((fullName !== "publish" && fullName !== "spublish") || !this.undo.defers) return false;
     const { channels } = this.#host;
     const kind = fullName === "publish" ? "channel" : "shard";
     const [channel, text] = [args.bytes(1), args.bytes(2)];

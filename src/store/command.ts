@@ -328,7 +328,7 @@ export const ALL_BUT_LAST: KeyRange = { first: 1, last: -2, step: 1 };
 export class CommandError extends Error {}
 
 /**
- * The error of a valid command that a ring cannot run. Applications that were written for Redis do
+ * The error of a valid command that a cluster cannot run. Applications that were written for Redis do
  * not expect it, so a script that ends with it is undone.
  */
 export class RingRefusal extends CommandError {}

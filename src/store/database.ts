@@ -139,10 +139,10 @@ export class Database extends EntryReader {
 
   /**
    * Announces that the bytes from `start` to `end` of a string will be overwritten through value()
-   * or extend(), so that a ring can undo the change. `entry` may be 0.
+   * or extend(), so that a script can be undone. `entry` may be 0.
    */
   willOverwrite(entry: Entry, start: number, end: number): void {
-    if (this.#store.hasRingKernel) this.#store.kernel.undoSaveBytes(entry, start, end);
+    this.#store.kernel.undoSaveBytes(entry, start, end);
   }
 
   /** Records a change made through value(), and issues a stamp. */

@@ -56,6 +56,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "ring",
     "disk",
     "undo.ts",
+    "lone-undo.ts",
     "host.ts",
     "run.ts",
     "feed.ts",

@@ -47,7 +47,7 @@ it("an object runs scripts, aborts endless ones, and has them after a restart", 
     1,
     digestOf(LOADED),
     "lib",
-    expect.stringMatching(/ran for too long .* what it had written stays/),
+    expect.stringMatching(/ran for too long .* the script was undone/),
     expect.stringContaining("(script-memory)"),
     "0",
   ]);
@@ -58,7 +58,7 @@ it("an object runs scripts, aborts endless ones, and has them after a restart", 
     ["EVALSHA", digestOf(LOADED), "0", "text"],
     ["FCALL", "seven", "0"],
   ];
-  expect(await send("one", ...calls)).toEqual([3, "text", 7]);
+  expect(await send("one", ...calls)).toEqual([2, "text", 7]);
 
   await send("one", ["SCRIPT", "FLUSH"], "reset");
   const missing = expect.stringContaining("NOSCRIPT");

@@ -13,8 +13,10 @@
 import { FILTER } from "../../generated/filters";
 import { freePages, hasPagesBelow, PAGE_BYTES, takePages } from "../memory/pages";
 import { requestMaintenance } from "../records/arena";
-import { age, isRead, keepBlock } from "./readers";
+import { age, isRead, keepBlock, mark } from "./readers";
 import { countStep } from "../progress";
+import { RING } from "../features";
+import { blockLogLength, forgetBlock, logNewBlock, logsBlocks, retainBlock, saveBlock, setLogsBlocks } from "./block-log";
 
 const PAGE_HEADER: u32 = 32;
 const PAGE_ROOM: u32 = PAGE_BYTES - PAGE_HEADER;
@@ -99,6 +101,7 @@ export function takeBlock(bytes: u32): u32 {
   store<u32>(block, size);
   store<u32>(block, age, 4);
   blockBytes += size;
+  if (!RING && logsBlocks) logNewBlock(block);
   return block;
 }
 
@@ -134,10 +137,12 @@ function unlink(first: usize, page: u32): void {
   else store<u32>(first, next);
 }
 
-/** Frees a block. If a reader may still need the block, it is freed later. */
+/** Frees a block. If a reader or the undo log may still need the block, it is freed later. */
 export function giveBlock(block: u32): void {
   blockTurns++;
   if (load<u32>(block) - FILTER.blockBytes - 1 < STEP_BYTES) isFilterBlockFreed = true;
+  if (!RING && logsBlocks && retainBlock(block, mark)) return;
+  if (!RING && blockLogLength != 0) forgetBlock(block);
   if (isRead(block)) {
     keepBlock(block);
     return;
@@ -163,6 +168,24 @@ export function giveBlock(block: u32): void {
   store<u32>(page, free, 12);
   store<u32>(block, load<u32>(page, 8), 4);
   store<u32>(page, block, 8);
+}
+
+// ---- For the undo log
+
+/** An element up to this size lies in a block that shares its page with others. */
+export const MAX_SHARING_BYTES: u32 = PAGE_ROOM / 4;
+
+/** Copies the block around an address to the undo log. The block must be smaller than a page. */
+export function saveBlockAround(address: u32): void {
+  const first = (address & ~(PAGE_BYTES - 1)) + PAGE_HEADER;
+  const size = load<u32>(first);
+  saveBlock(address - ((address - first) % size), size);
+}
+
+/** Invalidates all cached addresses of elements. */
+export function noteBlocksMoved(): void {
+  blockTurns++;
+  isFilterBlockFreed = true;
 }
 
 // ---- For compaction
@@ -202,9 +225,13 @@ export function prepareMoveDown(block: u32): bool {
 /** Moves a block that no reader needs, and returns its address. It stays if there is no memory. */
 export function moveBlock(block: u32): u32 {
   const size = load<u32>(block);
+  // The block belongs to no key of the undo log, even if a script's write needs the memory.
+  const wasLogging = !RING && setLogsBlocks(false);
   const moved = takeBlock(size);
-  if (moved == 0) return block;
-  memory.copy(moved + 8, block + 8, size - 8);
-  giveBlock(block);
-  return moved;
+  if (moved != 0) {
+    memory.copy(moved + 8, block + 8, size - 8);
+    giveBlock(block);
+  }
+  if (!RING) setLogsBlocks(wasLogging);
+  return moved == 0 ? block : moved;
 }

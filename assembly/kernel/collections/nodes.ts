@@ -15,6 +15,8 @@ import { leafCount, leafMove, WIDE } from "./leaf";
 import { giveBlock, takeBlock } from "./blocks";
 import { forgetReaders, isRead, mark } from "./readers";
 import { countStep } from "../progress";
+import { RING } from "../features";
+import { logsBlocks, saveBlock } from "./block-log";
 
 export const TREE_BYTES: u32 = 12;
 export const TREE_TOP: u32 = 0;
@@ -139,10 +141,11 @@ export function elementsBefore(): u32 {
 }
 
 /**
- * Copies the current leaf and the nodes above it if a reader may need them (copy-on-write). Must be
- * called before the leaf is changed.
+ * Copies the current leaf and the nodes above it if a reader may need them (copy-on-write), and
+ * saves them to the undo log. Must be called before the leaf is changed.
  */
 export function ownWay(tree: u32): void {
+  if (!RING && logsBlocks) saveWay();
   if (mark == 0) return;
   for (let level: u32 = 0; level <= pathLength; level++) {
     const old = level == pathLength ? block : nodeOf(level);
@@ -159,6 +162,14 @@ export function ownWay(tree: u32): void {
     else store<u32>(path + (level << 3), own);
     giveBlock(old);
   }
+}
+
+function saveWay(): void {
+  for (let level: u32 = 0; level < pathLength; level++) {
+    const node = nodeOf(level);
+    saveBlock(node, CHILD_AT + childCount(node) * CHILD_BYTES);
+  }
+  saveBlock(block, load<u32>(block));
 }
 
 /** Moves to the next leaf (`forward`) or the previous leaf. Returns false if there is none. */

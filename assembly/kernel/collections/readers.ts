@@ -3,6 +3,8 @@
 // (shape.ts). Readers may need any block whose age is at most the mark. Writers copy such blocks
 // first (ownWay() in nodes.ts), and freed blocks are retained until no reader is left.
 
+import { ageOf } from "./block-log";
+
 /** Approximate limit on retained bytes. Beyond it, readers lose their snapshots and restart. */
 const MOST_KEPT: u64 = 64 * 1024 * 1024;
 /** Estimated size of an element of a deleted collection. */
@@ -56,7 +58,7 @@ export function openMark(value: u32): void {
 // @ts-ignore: decorator
 @inline
 export function isRead(block: u32): bool {
-  return mark != 0 && load<u32>(block, 4) <= mark;
+  return mark != 0 && ageOf(block) <= mark;
 }
 
 /** Returns true if the collection with this mark may have a reader. */

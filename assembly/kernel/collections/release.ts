@@ -4,7 +4,9 @@
 import { giveBlock } from "./blocks";
 import { leafFree } from "./leaf";
 import { childAt, childCount, LEAF_AT } from "./nodes";
-import { hasLoose, openMark, takeLoose, takeLooseTree } from "./readers";
+import { hasLoose, keepTree, openMark, takeLoose, takeLooseTree } from "./readers";
+import { RING } from "../features";
+import { blockLogLength, forgetBlock, logsBlocks, retainTree, setLogsBlocks } from "./block-log";
 
 /** Number of blocks freed per step, which takes well under a millisecond. */
 const STEP_BLOCKS: u32 = 2048;
@@ -16,9 +18,19 @@ export function releaseInit(): void {
   waiting = 0;
 }
 
-/** Queues the tree under `block`, which has the given height, to be freed. */
+/** Frees a tree of a collection, as soon as no reader needs it. `mark` is that of the collection. */
+export function dropTree(top: u32, height: u32, elements: u32, mark: u32): void {
+  if (top == 0 || (!RING && logsBlocks && retainTree(top, height, elements, mark))) return;
+  if (!RING && blockLogLength != 0) forgetBlock(top);
+  if (!keepTree(top, height, elements, mark)) queueTree(top, height);
+}
+
+/** Queues the tree under `block`, which has the given height and no reader, to be freed. */
 export function releaseTree(block: u32, height: u32): void {
-  if (block == 0) return;
+  dropTree(block, height, 0, 0);
+}
+
+function queueTree(block: u32, height: u32): void {
   store<u32>(block, waiting, 4);
   store<u32>(block, height, 12);
   waiting = block;
@@ -33,6 +45,7 @@ export function hasReleasedTrees(): bool {
 export function releaseSome(): bool {
   if (!hasReleasedTrees()) return false;
   openMark(0);
+  const wasLogging = setLogsBlocks(false);
   let left = STEP_BLOCKS;
   for (let tree = takeLooseTree(); tree != 0; tree = takeLooseTree()) releaseTree(tree, load<u32>(tree, 12));
   for (let block = takeLoose(); block != 0; block = --left != 0 ? takeLoose() : 0) giveBlock(block);
@@ -48,5 +61,6 @@ export function releaseSome(): bool {
     giveBlock(block);
     left--;
   }
+  setLogsBlocks(wasLogging);
   return true;
 }

@@ -13,8 +13,7 @@ import { FLAG_OBJECT, recordFlags, recordValue, recordValueLength } from "../rec
 import { HASH, MODULE, MODULE_NUMBER_MASK } from "./kinds";
 import { leafCount, leafFree } from "./leaf";
 import { TREE_COUNT, TREE_HEIGHT } from "./nodes";
-import { keepTree } from "./readers";
-import { releaseTree } from "./release";
+import { dropTree } from "./release";
 
 export const LARGE: u32 = COLLECTION.large;
 export const KIND_MASK: u32 = COLLECTION.kindMask;
@@ -74,7 +73,5 @@ export function freeCollection(record: u32): void {
 
 /** Frees a tree. `mark` is the mark of the collection's last reader. */
 export function freeTree(tree: u32, mark: u32): void {
-  const top = load<u32>(tree);
-  const height = load<u32>(tree, TREE_HEIGHT);
-  if (!keepTree(top, height, load<u32>(tree, TREE_COUNT), mark)) releaseTree(top, height);
+  dropTree(load<u32>(tree), load<u32>(tree, TREE_HEIGHT), load<u32>(tree, TREE_COUNT), mark);
 }

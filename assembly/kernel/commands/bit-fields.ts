@@ -8,6 +8,7 @@ import { noteHit } from "../table/lookups";
 import { hasRoomFor } from "./collection";
 import { answer, argument, argumentLength, database, DONE, findKey, hashOf, HOST, isObject, maxValueBytes, readInteger, WORD_GET, wordAt } from "./command";
 import { hasReadOnlyName, isAdmitted, lengthOrZero, noteAccess, scratch, SCRATCH_BYTES, storeNothing, writeString } from "./shortcut";
+import { undoSaveBytes } from "../table/undo-log";
 
 const WORD_SET: u64 = 0x746573;
 const WORD_INCRBY: u64 = 0x796272636e69;
@@ -30,6 +31,8 @@ const MAX_ARGUMENTS: u32 = 1024;
 /** The string that the operations work on. */
 let value: u32 = 0;
 let length: u32 = 0;
+/** The record of the string, or 0 if the command has created it. */
+let existing: u32 = 0;
 let isChanged: bool = false;
 /** The results of checking the operations: their number, and the length that their writes need. */
 let operations: u32 = 0;
@@ -64,6 +67,7 @@ function runFields(argv: u32, argc: u32, hash: u32, onlyReads: bool): i32 {
   }
   replyArray(operations);
   isChanged = false;
+  existing = isNew ? 0 : record;
   visitOperations(argv, argc, true);
   if (isChanged && !isNew) {
     entryChanged(record);
@@ -134,6 +138,7 @@ function runOperation(operation: u64, offset: u64, bits: u64, isSigned: bool, op
     after = overflow == WORD_WRAP ? topBits(<u64>after << (64 - bits), bits, isSigned) : isAbove ? highest : lowest;
   }
   eight ^= (<u64>(before ^ after) << (64 - bits)) >> (offset & 7);
+  undoSaveBytes(existing, first, first + 8);
   store<u64>(value + first, bswap(eight));
   if (after != before) isChanged = true;
   replyInteger(isSet ? before : after);

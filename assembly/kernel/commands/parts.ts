@@ -87,7 +87,7 @@ export function commandSetrange(argv: u32, argc: u32, hash: u32): i32 {
     return answer(record == 0 ? 0 : recordValueLength(record));
   }
   if (<u64>offset + length > <u64>maxValueBytes) return refuse(STRING_TOO_LONG);
-  if (RING) undoSaveBytes(record, <u32>offset, <u32>offset + length);
+  undoSaveBytes(record, <u32>offset, <u32>offset + length);
   const written = extend(argv, hash, record, <u32>offset + length);
   if (written == 0) return refuse(noRoom());
   memory.copy(recordValue(written) + <u32>offset, argument(argv, 3), length);
@@ -164,7 +164,7 @@ export function commandSetbit(argv: u32, argc: u32, hash: u32): i32 {
   const length = <u32>(bit >> 3) + 1;
   // Skip the write if it would change nothing.
   if (before != on || record == 0 || recordValueLength(record) < length) {
-    if (RING) undoSaveBytes(record, length - 1, length);
+    undoSaveBytes(record, length - 1, length);
     const written = extend(argv, hash, record, length);
     if (written == 0) return refuse(noRoom());
     const at = recordValue(written) + length - 1;

@@ -145,6 +145,19 @@ export function noteFloor(database: u32, stamp: u64, node: u32): void {
   store<u64>(at, <u64>node, FRAME_AT.node);
 }
 
+/** Encodes a record now, if it is pending. */
+export function tellIfPending(record: u32): void {
+  if (record == pending) tellPending();
+}
+
+/** Finds the first frame whose value is left out, after frames from the offset `from` on have been removed. */
+export function moveLeftOut(from: u32): void {
+  if (leftOut < from) return;
+  leftOut = from;
+  while (leftOut < framesLength && <u32>load<u8>(frames() + leftOut, FRAME_AT.aux) != AUX.leftOut) leftOut += load<u32>(frames() + leftOut);
+  if (leftOut >= framesLength) leftOut = NONE;
+}
+
 export function tellPending(): void {
   if (pending == 0) return;
   const record = pending;

@@ -8,6 +8,7 @@ import { answerAppended, appended, largePages, segments } from "../records/arena
 import { blockWalkInit, forgetWalked, walkBlocks, walkProfit } from "./block-walk";
 import { usedBytes } from "./max-memory";
 import { newestKey } from "./undo-log";
+import { newestLoneKey } from "./lone-undo-log";
 
 /** Less unused space than this is not worth a pass. */
 const SLACK_BYTES: i64 = 512 * 1024;
@@ -92,7 +93,7 @@ function walk(bytes: u32): bool {
     if (walkProfit <= 0) packedMisfits = passMisfits;
   }
   // The keys that were skipped for a script can move in the next pass.
-  if (blockPages < before || (RING && newestKey != 0)) isFutile = false;
+  if (blockPages < before || (RING ? newestKey : newestLoneKey) != 0) isFutile = false;
   return blockPages < before;
 }
 

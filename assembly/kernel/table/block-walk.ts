@@ -26,6 +26,7 @@ import { usedDatabases } from "../records/databases";
 import { slotRecord } from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 import { loggedKeyOf } from "./undo-log";
+import { loneKeyOf } from "./lone-undo-log";
 
 /** The cost of looking at a slot, and at a record or block. Moving a block costs its size. */
 const SLOT_COST: i32 = 2;
@@ -110,7 +111,7 @@ function countMoved(bytes: u32): void {
 }
 
 function walkRecord(record: u32): bool {
-  if (!(recordFlags(record) & FLAG_OBJECT) || (RING && loggedKeyOf(record) != 0)) return true;
+  if (!(recordFlags(record) & FLAG_OBJECT) || (RING ? loggedKeyOf(record) : loneKeyOf(record)) != 0) return true;
   const value = recordValue(record);
   if (isLargeAt(record)) {
     if (hasReader(load<u32>(value, MARK_AT))) return true;

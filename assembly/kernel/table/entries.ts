@@ -64,6 +64,8 @@ import {
 } from "./table";
 import { discard, fill, MAX_WASTE_BYTES, written } from "./written";
 import { saveString, undoOn } from "./undo-log";
+import { canUndo, setLogsBlocks } from "../collections/block-log";
+import { logKey, logRemoval, logsKeys, logSlot } from "./lone-undo-log";
 
 
 /** The number of entries that have expired. */
@@ -89,6 +91,7 @@ export function entryFind(database: u32, hash: u32, key: u32, length: u32): u32 
   const slot = tableFindHinted(database, hash, key, length);
   if (RING && floorLimit != 0) noteLookup(database, hash, key, length, slot);
   if (slot == 0) return 0;
+  if (!RING && logsKeys) logKey(database, hash, key, length, slot);
   const marks = slotMarks(slot);
   const record = slotRecord(slot);
   if (marks != 0) {
@@ -197,6 +200,7 @@ export function entryRemove(database: u32, slot: u32): void {
     entryBury(database, slot, mintStamp(), <u64>nodeIndex);
     return;
   }
+  if (!RING && logsKeys) logSlot(database, slot);
   noteChange();
   drop(database, slot);
 }
@@ -230,6 +234,16 @@ export function setEvicting(evicting: u32): void {
   isEvicting = evicting != 0;
 }
 
+/**
+ * Evicts a plain string, but leaves the tombstone that its expiry would leave. A replica that has
+ * missed the write then cannot bring an earlier value back.
+ */
+export function evictToTombstone(database: u32, slot: u32): void {
+  const record = slotRecord(slot);
+  evictedEntries++;
+  entryBury(database, slot, recordStamp(record), recordExpiryAndNode(record));
+}
+
 /** Removes the entry in a slot without leaving a tombstone. */
 export function drop(database: u32, slot: u32): void {
   if (observers & LISTS) listingChanges(database, slot, GONE);
@@ -242,8 +256,10 @@ export function drop(database: u32, slot: u32): void {
     if (isEvicting) evictedEntries++;
     if (RING && isEvicting) noteEvicted(record);
   }
+  const wasLogging = !RING && canUndo && setLogsBlocks(logRemoval(database, slot));
   tableRemove(database, slot);
   discard(record);
+  if (!RING) setLogsBlocks(wasLogging);
 }
 
 /**

@@ -42,6 +42,8 @@ import { queueFieldEvent } from "./field-events";
 import { stateChanged } from "./states";
 import { MARK_FIELDS, slotMarks, slotSet, tableFind } from "./table";
 import { logTombstone, undoOn } from "./undo-log";
+import { canUndo, setLogsBlocks } from "../collections/block-log";
+import { logBlocksIfLogged } from "./lone-undo-log";
 
 /** The number of fields that have expired. */
 export let expiredFields: f64 = 0;
@@ -75,6 +77,7 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
   const order = root + SCORES_AT;
   const before = mark;
   const expiredBefore = expiredFields;
+  const wasLogging = !RING && canUndo && logBlocksIfLogged(record);
   openMark(load<u32>(root, MARK_AT));
   while (load<u32>(order, TREE_COUNT) != 0) {
     seekEnd(order, false);
@@ -98,6 +101,7 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
     slotSet(database, slot, record, slotMarks(slot) & ~MARK_FIELDS);
   }
   openMark(before);
+  if (!RING) setLogsBlocks(wasLogging);
   const isEmpty = load<u32>(root + TREE_AT, TREE_COUNT) == 0;
   if (expiredFields == expiredBefore) return isEmpty;
   queueFieldEvent(database, record, isEmpty);

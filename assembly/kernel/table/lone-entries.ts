@@ -24,6 +24,7 @@ import { LISTS, observers } from "./observers";
 import { slotMarks, slotRecord, slotSet } from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
 import { accessAfter, discard, fill, MAX_WASTE_BYTES } from "./written";
+import { logKey, logsKeys, saveLongString } from "./lone-undo-log";
 
 /** See entryPut(). */
 export function entryPutAlone(
@@ -41,6 +42,11 @@ export function entryPutAlone(
   const bodyLength = valueLength + (flags & FLAG_TAGGED ? TAG_BYTES : 0);
   const form = formOf(keyLength, bodyLength, expires || isHighDatabase(database), slack, (flags & FLAG_TAGGED) != 0);
   const old = slot == 0 ? 0 : slotRecord(slot);
+  if (logsKeys) {
+    const logged = logKey(database, hash, key, keyLength, slot);
+    // A string that gets spare capacity is growing, and keeps its bytes.
+    if (old != 0 && slack == 0) saveLongString(logged, old);
+  }
   if (old != 0) {
     if (observers & LISTS) listingChanges(database, slot, marks);
     const isPlace = loneForm(old) >= form && recordRoom(old) - bodyLength <= loneWaste(old, MAX_WASTE_BYTES);

@@ -1,12 +1,12 @@
 // The `maxmemory` limit and its eviction policy. room.ts enforces them.
 
+import { POLICY } from "../../generated/table";
 import { blockBytes } from "../collections/blocks";
 import { liveBytes } from "../records/arena";
-import { POLICY_REFUSE } from "./policies";
 import { CHARGED_SLOT_BYTES, chargedTableBytes } from "./table";
 
 export let maxMemory: u64 = 0;
-export let policy: u32 = POLICY_REFUSE;
+export let policy: u32 = POLICY.refuse;
 
 /** Sets the eviction policy and `maxmemory` in bytes. With 0, only the ceiling applies. */
 export function setMaxMemory(bytes: f64, newPolicy: u32): void {
@@ -29,5 +29,5 @@ export function isBelowLimit(bytes: u32): bool {
 
 /** Returns true if `maxmemory` would reject a write that adds `bytes`, because nothing is evicted. */
 export function isLimitedAt(bytes: u32): bool {
-  return policy == POLICY_REFUSE && !isBelowLimit(bytes);
+  return policy == <u32>POLICY.refuse && !isBelowLimit(bytes);
 }

@@ -28,10 +28,14 @@ export function observe(observer: u32, on: bool): void {
 /** Offset of the creation count in the value of a watched key. */
 export const MADE: u32 = 4;
 
+/** Returns the address of a key's creation count, or 0 if the key is not watched. */
+export function madeCountAt(database: u32, hash: u32, key: u32, length: u32): u32 {
+  const slot = tableFind(WATCHED + database, hash, key, length);
+  return slot == 0 ? 0 : recordValue(slotRecord(slot)) + MADE;
+}
+
 /** Increments the creation count of a record's key, if the key is watched. */
 export function noteMade(database: u32, hash: u32, record: u32): void {
-  const slot = tableFind(WATCHED + database, hash, recordKey(record), recordKeyLength(record));
-  if (slot == 0) return;
-  const value = recordValue(slotRecord(slot));
-  store<u32>(value, load<u32>(value, MADE) + 1, MADE);
+  const at = madeCountAt(database, hash, recordKey(record), recordKeyLength(record));
+  if (at != 0) store<u32>(at, load<u32>(at) + 1);
 }

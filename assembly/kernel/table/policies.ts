@@ -7,10 +7,12 @@ import { random } from "../random";
 import { usedDatabases } from "../records/databases";
 import { frequencyOf, idleMinutes, MAX_FREQUENCY } from "../records/frequency";
 import { uneven } from "../records/key-hash";
-import { recordAccess, recordExpiry } from "../records/record";
-import { isInTransit } from "./evictions";
+import { isMerged, recordAccess, recordExpiry, recordValueLength } from "../records/record";
+import { isInTransit, isRegion } from "./evictions";
+import { isCache, isDelivered } from "./graves";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
 import { tableNext } from "./table-walk";
+import { MAX_WASTE_BYTES } from "./written";
 
 /** The policies at the memory limit. The LRU policies act as LFU while countsFrequency() is true. */
 export const POLICY_REFUSE: u32 = POLICY.refuse;
@@ -33,6 +35,19 @@ export function isVolatilePolicy(policy: u32): bool {
   return policy == POLICY_VOLATILE_LRU || policy == POLICY_VOLATILE_RANDOM || policy == POLICY_VOLATILE_TTL;
 }
 
+/**
+ * Returns true if a replica may still have an earlier value of a key, which may have no expiry. A
+ * volatile policy must then not forget the key.
+ */
+export function hidesEarlierValue(record: u32, policy: u32): bool {
+  return isCache && !isRegion && isVolatilePolicy(policy) && !isDelivered(record);
+}
+
+/** Returns true if replacing a record with a tombstone frees memory, and loses no state that replicas merge. */
+function shrinksToTombstone(record: u32): bool {
+  return !isMerged(record) && recordValueLength(record) > MAX_WASTE_BYTES + 8;
+}
+
 /** Returns the slot of the best eviction candidate in a sample, or 0 if nothing can be evicted. */
 export function leastLiked(policy: u32): u32 {
   const onlyVolatile = isVolatilePolicy(policy);
@@ -49,6 +64,7 @@ export function leastLiked(policy: u32): u32 {
     const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
     // In a ring, a hash has the mark even if only its fields expire.
     if (RING && onlyVolatile && recordExpiry(slotRecord(slot)) == 0) continue;
+    if (RING && hidesEarlierValue(slotRecord(slot), policy) && !shrinksToTombstone(slotRecord(slot))) continue;
     if (RING && sample < 2 * SAMPLES && isInTransit(slotRecord(slot))) continue;
     const score = scoreOf(slotRecord(slot), policy);
     if (bestSlot == 0 || score > bestScore) {

@@ -9,15 +9,17 @@ import { freeKept } from "../collections/readers";
 import { finishPass } from "./block-compaction";
 import { compactNow, packSegment } from "./compaction";
 import { freeDetached, hasDetached } from "./detached";
-import { drop, expiryHeld, setEvicting } from "./entries";
+import { drop, evictToTombstone, expiryHeld, setEvicting } from "./entries";
 import { noteDropped } from "./evictions";
 import { isBelowLimit, maxMemory, policy, setMaxMemory, usedBytes } from "./max-memory";
 import { pagesLeft, pagesOverall, setLimitBytes, startPacking, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
-import { leastLiked, POLICY_REFUSE } from "./policies";
+import { hidesEarlierValue, leastLiked, POLICY_REFUSE } from "./policies";
 import { evictableTombstone, spareTombstone, spareTombstonesInit } from "./spare-tombstones";
 import { CHARGED_SLOT_BYTES, MARK_TOMBSTONE, slotMarks, slotRecord, tablePages } from "./table";
 import { loggedKeyOf, undoOn } from "./undo-log";
+import { canUndo } from "../collections/block-log";
+import { freeRetained, loneKeyOf } from "./lone-undo-log";
 
 /**
  * Pages that a write may need in addition to its record: an arena segment, two index segments, and
@@ -156,7 +158,7 @@ function makeRoomSlowly(bytes: u32): bool {
   isOfLimit = true;
   while (!isBelowLimit(bytes)) {
     if (freeDetached() || freeKept()) continue;
-    if (!evict()) return false;
+    if (!evict() && (RING || !freeRetained())) return false;
   }
   isOfLimit = false;
   return clear(bytes);
@@ -172,7 +174,7 @@ function clear(bytes: u32): bool {
   while (!fits(bytes)) {
     if (reclaim() || (bytes > SEGMENT_BYTES && packSegment())) continue;
     if (before - liveBytes > most) return packFor(bytes);
-    if (!evict()) return false;
+    if (!evict() && (RING || !freeRetained())) return false;
   }
   return true;
 }
@@ -233,13 +235,21 @@ function evict(): bool {
   if (slot == 0 && policy == POLICY_REFUSE) return false;
   if (slot == 0) slot = leastLiked(policy);
   if (RING && slot == 0) slot = evictableTombstone();
-  for (let left = MAX_SAMPLES; RING && undoOn && slot != 0 && loggedKeyOf(slotRecord(slot)) != 0; left--) {
+  for (let left = MAX_SAMPLES; slot != 0 && mayBeUndone(slotRecord(slot)); left--) {
     slot = left == 0 ? 0 : leastLiked(policy);
   }
   if (slot == 0) return false;
+  if (RING && !(slotMarks(slot) & MARK_TOMBSTONE) && hidesEarlierValue(slotRecord(slot), policy)) {
+    evictToTombstone(recordDatabase(slotRecord(slot)), slot);
+    return true;
+  }
   if (RING) noteDropped(slotRecord(slot));
   setEvicting(<u32>((slotMarks(slot) & MARK_TOMBSTONE) == 0));
   drop(recordDatabase(slotRecord(slot)), slot);
   setEvicting(0);
   return true;
+}
+
+function mayBeUndone(record: u32): bool {
+  return RING ? undoOn && loggedKeyOf(record) != 0 : canUndo && loneKeyOf(record) != 0;
 }

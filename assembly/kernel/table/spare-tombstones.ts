@@ -3,7 +3,7 @@
 // each miss would cost a live key.
 
 import { now } from "../clock";
-import { recordExpiry, recordStamp } from "../records/record";
+import { isMerged, recordExpiry, recordStamp } from "../records/record";
 import { deliveries, isCache, isDelivered, isHeldBack } from "./graves";
 import { policy } from "./max-memory";
 import { anyTombstone, isVolatilePolicy } from "./policies";
@@ -55,14 +55,14 @@ export function spareTombstone(evicts: bool): u32 {
 export function evictableTombstone(): u32 {
   for (let left = MAX_SAMPLES; left != 0; left--) {
     const slot = anyTombstone();
-    if (slot == 0 || mayGoUndelivered(slotRecord(slot)) || isDelivered(slotRecord(slot))) return slot;
+    if (slot == 0 || mayGoUndelivered() || isDelivered(slotRecord(slot))) return slot;
   }
   return 0;
 }
 
-/** A volatile policy keeps deletions, because the key that would reappear may have no expiry. */
-function mayGoUndelivered(record: u32): bool {
-  return !isCache || !isVolatilePolicy(policy) || recordExpiry(record) != 0;
+/** A volatile policy keeps all tombstones, because the key that would reappear may have no expiry. */
+function mayGoUndelivered(): bool {
+  return !isCache || !isVolatilePolicy(policy);
 }
 
 function search(isCrowded: bool): u32 {
@@ -83,12 +83,12 @@ function search(isCrowded: bool): u32 {
 
 /**
  * `isCrowded` is true if tombstones outnumber the live keys of an evicting node, as during an outage.
- * An expired key then goes unconfirmed, which is the same as evicting it just before its expiry.
+ * Unless the policy is volatile, an expired key then goes unconfirmed, as if it had been evicted.
  */
 function isSpare(record: u32, isCrowded: bool): bool {
   if (isHeldBack(record) || (undoOn && loggedKeyOf(record) != 0)) return false;
   const hasExpired = recordExpiry(record) - 1 < now;
-  if (isCrowded && mayGoUndelivered(record) && (hasExpired || (recordStamp(record) >> 16) + OLD_TOMBSTONE_MS <= now)) return true;
+  if (isCrowded && mayGoUndelivered() && (hasExpired || (recordStamp(record) >> 16) + OLD_TOMBSTONE_MS <= now)) return true;
   // An emptied collection keeps its expiry, which the next writer must see in order to cancel it.
-  return (isCrowded || recordExpiry(record) <= now) && isDelivered(record);
+  return (isCrowded || recordExpiry(record) <= now || !isMerged(record)) && isDelivered(record);
 }

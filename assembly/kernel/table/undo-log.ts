@@ -1,5 +1,5 @@
 // The undo log of a script in a ring. It records what the script's writes replace, so that
-// ../undo.ts can restore every key with its old stamps if the ring refuses the script.
+// ../undo.ts can restore every key with its old stamps if the script is refused or aborted.
 //
 // Before a key's first write, its record is copied. What lies outside the record is not copied:
 //
@@ -46,6 +46,8 @@ import {
 } from "../records/record";
 import { REMOVED_AT, stateOf } from "../records/state";
 import { DATABASES, isKey, slotMarks, slotRecord } from "./table";
+import { RING } from "../features";
+import { saveLoneBytes } from "./lone-undo-log";
 
 const NEXT_IN_BUCKET: u32 = 0;
 export const PREVIOUS_KEY: u32 = 4;
@@ -365,6 +367,10 @@ export function logTombstone(record: u32, name: u32, length: u32): void {
 
 /** Called before the bytes from `start` to `end` of a string are overwritten. `record` may be 0. */
 export function undoSaveBytes(record: u32, start: u32, end: u32): void {
+  if (!RING) {
+    saveLoneBytes(record, start, end);
+    return;
+  }
   const key = undoOn && record != 0 ? loggedKeyOf(record) : 0;
   if (!hasFlag(key, LOGS_VALUE)) return;
   const last = min(end, recordValueLength(logAt(key) + RECORD_COPY));

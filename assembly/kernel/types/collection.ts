@@ -21,7 +21,7 @@ import {
   WIDE,
 } from "../collections/leaf";
 import { leaf, LEAF_AT, leafEnd, MAX_LEAF, newLeaf, TREE_COUNT } from "../collections/nodes";
-import { openMark } from "../collections/readers";
+import { mark, openMark } from "../collections/readers";
 import { releaseTree } from "../collections/release";
 import {
   flagsAt,
@@ -63,6 +63,8 @@ import { lastWriteWithoutElements } from "../table/last-write";
 import { completeWrite, stateEmpty, statePublish, stateReset, stateWrite, stateWrittenAt } from "../table/states";
 import { DATABASES, slotRecord, tableFind } from "../table/table";
 import { ELEMENT_CHANGED, ELEMENT_REMOVED, logAdded, logElement, undoOn } from "../table/undo-log";
+import { logsBlocks } from "../collections/block-log";
+import { MAX_SHARING_BYTES, saveBlockAround } from "../collections/blocks";
 
 /** The number of the first element when a list becomes large, so that both ends can grow. */
 const MIDDLE: u64 = 1 << 63;
@@ -353,6 +355,24 @@ export function findSmall(name: u32, length: u32): i32 {
     if (!isOther(element, pairs, length, last) && isNamed(element, pairs, name, length)) return <i32>index;
   }
   return -1;
+}
+
+/**
+ * Returns true if the caller may overwrite bytes at an address in an element of the open collection.
+ * `bytes` is the size of that element. Otherwise the element must be replaced.
+ */
+// @ts-ignore: decorator
+@inline
+export function mayOverwrite(at: u32, bytes: u32): bool {
+  return mark == 0 && (RING || !logsBlocks || saveElement(at, bytes));
+}
+
+function saveElement(at: u32, bytes: u32): bool {
+  // The undo log has a copy of the record.
+  if (at - root <= rootEnd - root) return true;
+  if (bytes > MAX_SHARING_BYTES) return false;
+  saveBlockAround(at - 1);
+  return true;
 }
 
 /** Removes the element at `index` from a small collection. */

@@ -15,6 +15,8 @@ import { slotRecord, tableHome, tableProbe } from "../table/table";
 import { isLarge, kind, openRecord, record, root } from "./collection";
 import { forgetScore } from "./scores";
 import { findMember } from "./sorted";
+import { canUndo, setLogsBlocks } from "../collections/block-log";
+import { logBlocksIfLogged } from "../table/lone-undo-log";
 
 /** Number of leaves cleaned up per step, which takes well under a millisecond. */
 const STEP_LEAVES: u32 = 16;
@@ -71,6 +73,14 @@ function openSorted(held: u32): bool {
 /** Runs one cleanup step on the open collection. Returns true if work remains. */
 export function forgetOpen(): bool {
   if (!isLarge || kind != SORTED_SET) return false;
+  if (!canUndo || record == 0) return forgetLeaves();
+  const wasLogging = logBlocksIfLogged(record);
+  const hasMore = forgetLeaves();
+  setLogsBlocks(wasLogging);
+  return hasMore;
+}
+
+function forgetLeaves(): bool {
   const gone = root + GONE_AT;
   for (let left = STEP_LEAVES; load<u32>(gone) != 0; left--) {
     if (left == 0) return true;

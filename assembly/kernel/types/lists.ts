@@ -19,7 +19,6 @@ import {
 import { LIST } from "../collections/kinds";
 import { elementAt, leafCount } from "../collections/leaf";
 import { block, leaf, leafEnd, nextLeaf, ownWay } from "../collections/nodes";
-import { mark } from "../collections/readers";
 import { NO_MEMORY, place, placeIn, removeAt, removeSeveral, seekEnd, seekRank, takeOut } from "../collections/tree";
 import { trackAdded } from "../disk/tracking";
 import { RING } from "../features";
@@ -29,6 +28,7 @@ import {
   elementChanges,
   elementsGo,
   isLarge,
+  mayOverwrite,
   putSmall,
   record,
   removeSmall,
@@ -40,6 +40,7 @@ import {
 import { keepPlace, placeAtEnd, placeBetween } from "./list-places";
 import { noteRun } from "./notes";
 import { FEW, removeMany } from "./ranges";
+import { saveBlock } from "../collections/block-log";
 
 /** The gap of unused numbers that is left before a renumbered leaf. */
 const SPARE: u64 = 64;
@@ -131,7 +132,7 @@ export function removeElement(rank: u32): void {
 /** Replaces the element at `rank`, which must exist. Returns false if there is no memory. */
 export function setElement(rank: u32, at: u32, length: u32): bool {
   openElement(elementOf(rank), false);
-  if (nameLength == length && mark == 0) {
+  if (nameLength == length && mayOverwrite(nameAt, length)) {
     if (RING) elementChanges();
     memory.copy(nameAt, at, length);
     if (RING) trackAdded(record);
@@ -224,6 +225,7 @@ function makeWay(rank: u32): void {
   let leaves: u32 = 1;
   while (nextLeaf(true) && firstNumber() < number) {
     to = firstNumber() + leafCount(leaf);
+    if (!RING) saveBlock(block, load<u32>(block));
     store<u64>(block, number + SPARE, 8);
     number += SPARE + leafCount(leaf);
     leaves++;

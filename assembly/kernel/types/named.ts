@@ -3,6 +3,7 @@
 import {
   expiryOf,
   extraLength,
+  nameLength,
   newExpiry,
   newExtraLength,
   overwriteExtra,
@@ -30,6 +31,7 @@ import {
   findSmall,
   isLarge,
   kind,
+  mayOverwrite,
   putSmall,
   record,
   removeSmall,
@@ -104,7 +106,7 @@ function removeFound(tree: u32, kind: u32): void {
  */
 export function overwrite(kind: u32, value: u32, length: u32): bool {
   if (RING && (extraLength() != newExtraLength || mark != 0)) return false;
-  if (hasValues(kind) && (valueLength != length || mark != 0)) return false;
+  if (hasValues(kind) && (valueLength != length || !mayOverwrite(valueAt, nameLength + length))) return false;
   if (RING && kind != SCORES) elementChanges();
   if (hasValues(kind)) copyBytes(valueAt, value, length);
   // A set's member is stamped again too, so that it wins over an earlier removal elsewhere.

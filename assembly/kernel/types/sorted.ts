@@ -6,11 +6,10 @@ import { SORTED_SET } from "../collections/kinds";
 import { elementAt, leafFind } from "../collections/leaf";
 import { elementsBefore, leaf, leafEnd } from "../collections/nodes";
 import { putScore, putScoreOver, readScore, scoreKey, scoreLength, sought } from "../collections/order";
-import { mark } from "../collections/readers";
 import { GONE_AT } from "../collections/shape";
 import { leafPlace, place, removeAt, seek, seekLeaf, seekRank } from "../collections/tree";
 import { elementHash } from "../records/key-hash";
-import { elementsGo, findSmall, isLarge, removeSmall, root, rootEnd, tree } from "./collection";
+import { elementsGo, findSmall, isLarge, mayOverwrite, removeSmall, root, rootEnd, tree } from "./collection";
 import { noteElement, noteGoneElement } from "./notes";
 import { putOrdered } from "./ordered";
 import { addScore, findScore, forgetScore, noteScore, plantScores } from "./scores";
@@ -119,7 +118,7 @@ export function moveMember(member: u32, length: u32, from: f64, to: f64): bool {
   const bytes = valueLength;
   removeFromTree(member, length, from);
   if (!putInOrder(member, length, to)) return false;
-  return (mark == 0 && putScoreOver(known, bytes, to)) || noteScore(member, length, putScore(to), scoreLength);
+  return (mayOverwrite(known, bytes) && putScoreOver(known, bytes, to)) || noteScore(member, length, putScore(to), scoreLength);
 }
 
 /** Removes the member at `rank`. */

@@ -96,6 +96,8 @@ export const RUN_FLAG = {
   givenNumbers: 0x100,
   /** SADD, ZADD or RPUSH creates a new collection, which replaces the key's value in one change. */
   anew: 0x200,
+  /** The command of a script writes, so the undo log must record what it changes. */
+  writes: 0x400,
 } as const;
 
 /** The kinds of number that the host must parse. The bound of a range has more valid forms. */

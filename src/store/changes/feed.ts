@@ -55,6 +55,8 @@ export class ChangeFeed {
   readonly #awaitingRelease: (() => void)[] = [];
   /** Valid while a script holds the changes. The disk clears it when it has written them. */
   earlier: EarlierChanges | undefined;
+  /** Called before changes leave the kernel, after which they cannot be undone. */
+  beforeGather: (() => void) | undefined;
 
   constructor(store: Pick<Table, "kernel" | "memory">) {
     this.#store = store;
@@ -191,6 +193,7 @@ export class ChangeFeed {
    */
   gather(): void {
     const { kernel, memory } = this.#store;
+    if (this.#isCollecting) this.beforeGather?.();
     const length = kernel.changesGather() >>> 0;
     const isShort = kernel.changesLost() !== 0;
     this.#isShort ||= isShort;

@@ -15,14 +15,6 @@ export interface MergeKernelExports {
   setSeparateExpiry(enabled: number): void;
   /** Returns the memcached flags of a record with a merge state, or 0. */
   counterTag(record: number): number;
-  /** Starts to log what writes replace. See assembly/kernel/undo.ts. */
-  undoBegin(): void;
-  /** Logs a key that the next command may write. */
-  undoSaveKey(database: number, key: number, length: number): void;
-  /** Logs bytes of a string that are about to be overwritten in place. */
-  undoSaveBytes(record: number, start: number, end: number): void;
-  /** Ends the log. With `undoes` 1, restores the keys, and returns 1 if that was possible. */
-  undoEnd(undoes: number): number;
   /** Starts to journal all writes. */
   effectsBegin(): void;
   /** Returns the size of the writes since effectsBegin() if it exceeds `limit`, and otherwise 0. */

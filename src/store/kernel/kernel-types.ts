@@ -12,6 +12,10 @@ export { COLLECTION, KIND, TAKE_RESULT as TAKEN } from "../../base/layouts/colle
 export interface TypesKernelExports extends StreamKernelExports, FilterKernelExports {
   /** Selects small buffers and small steps of memory growth. Call it before reset(). */
   startSmall(): void;
+  /** Marks the start (1) or the end (0) of a script's write command for the undo log. */
+  undoWriting(writes: number): void;
+  /** Makes the writes of the running script final. If there are any, it can no longer be undone. */
+  undoStop(): void;
   /** Suspends (1) or resumes (0) expiry. */
   setLoading(loading: number): void;
   /** Selects the rules that commands follow, one of LOG_VERSION. */

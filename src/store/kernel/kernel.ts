@@ -24,6 +24,14 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   reset(ceilingBytes: number, seedLow: bigint, seedHigh: bigint, tombstones: number): void;
   /** Throws if the kernel has trapped, also in a command that a script called without the host. */
   assertIntact(): void;
+  /** Starts to log what a script's writes replace. See undo.ts and lone-undo.ts in assembly/kernel/. */
+  undoBegin(): void;
+  /** Logs a key that the next command may write. */
+  undoSaveKey(database: number, key: number, length: number): void;
+  /** Logs bytes of a string that are about to be overwritten in place. */
+  undoSaveBytes(record: number, start: number, end: number): void;
+  /** Ends the log. With `undoes` 1, restores the keys, and returns 1 if that was possible. */
+  undoEnd(undoes: number): number;
   setLimits(maxBulkBytes: number): void;
   setNow(milliseconds: number): void;
   setNodeIndex(index: number): void;

@@ -111,6 +111,7 @@ export class ScriptEntries {
       ceilingBytes: () => settings.get("ceilingBytes"),
       maxRecordBytes: () => maxEntryBytes(parts),
       loggedOf: ({ index }) => this.#logged.get(index),
+      newRunId: () => ++this.#runId,
       submit: (part) => machine.unlogged.add(part),
       buffers: new RunBuffers(),
     };

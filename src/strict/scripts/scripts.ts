@@ -41,9 +41,10 @@ import { SCRIPT_ACTIONS, type ScriptAction } from "../../scripts/script-actions.
 import type { KnownScript } from "../../scripts/script-cache.ts";
 import type { ScriptConnection, ScriptHost } from "../../scripts/script-host.ts";
 import type { LogSupervisor } from "../../scripts/script-timer.ts";
+import { ScriptUndo } from "../../scripts/script-undo.ts";
 import { keyCount, Scripts } from "../../scripts/scripts.ts";
 import type { Arguments } from "../../store/arguments.ts";
-import { type Command, CommandError, NO_KEYS } from "../../store/command.ts";
+import { type Command, CommandError, NO_KEYS, RingRefusal } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { requireLogVersion } from "../log/command-version.ts";
 import type { ScriptSlot } from "../shards/script-slot.ts";
@@ -89,6 +90,8 @@ export interface ScriptRecorder extends ScriptControl {
   note(command: Uint8Array): void;
   /** Reports that the script has observed something that another member might see differently. */
   unrepeatable(): void;
+  /** Reports that the running script has been undone, so that its recorded writes must not count. */
+  undone(): void;
 }
 
 /** Forwards Lua's callbacks to the recorder or the time limit of the running script. */
@@ -389,6 +392,7 @@ class LogCommands implements ScriptHost {
   readonly #store: EmbeddedStore;
   readonly #supervisor: Supervisor;
   readonly #slot: ScriptSlot | undefined;
+  readonly #undo: ScriptUndo;
 
   constructor(
     store: EmbeddedStore,
@@ -402,6 +406,12 @@ class LogCommands implements ScriptHost {
     this.#supervisor = supervisor;
     this.#guard = guard;
     this.#publish = publish;
+    this.#undo = new ScriptUndo(store, { undone: () => supervisor.recorder?.undone() });
+  }
+
+  /** In log version 1, every member runs the script, and earlier releases keep its writes. */
+  get undo(): ScriptUndo | undefined {
+    return this.#store.logVersion < LOG_VERSION.deterministicScripts ? undefined : this.#undo;
   }
 
   get kernel(): object | undefined {
@@ -417,13 +427,13 @@ class LogCommands implements ScriptHost {
     return row !== undefined && this.#store.logVersion >= knownSince(row) ? row : undefined;
   }
 
-  refusal(client: unknown, row: CommandRow, args: Arguments, database: number): string | undefined {
+  refusal(client: unknown, row: CommandRow, args: Arguments, database: number) {
     const { fullName, facts } = row;
     const supervisor = this.#supervisor;
     const isSmallHash = LISTS_HASH.has(fullName) && !this.#isLarge(database, args);
     if (!isSmallHash && !isRepeatable(fullName, facts)) supervisor.unrepeatable();
     const tooLong = row.write || facts.group === "pubsub" ? this.#refusalOfSize(args) : undefined;
-    if (tooLong !== undefined) return tooLong;
+    if (tooLong !== undefined) return new RingRefusal(tooLong);
     // Record the random state, so that the other members pop the same elements as the script.
     if (fullName === DRAWING_WRITE) {
       supervisor.note("seed", fromLatin1(String(this.#store.types.randomState())));
@@ -490,7 +500,7 @@ class LogCommands implements ScriptHost {
       this.#supervisor.note(fullName, args.view(1));
       reply.ok();
     } else if (fullName === "publish" || fullName === "spublish") {
-      publishWith(this.#publish, fullName, args);
+      this.#publishUnlessUndone(fullName, args);
       this.#supervisor.note(fullName, args.view(1), args.view(2));
       // The number of subscribers differs between members, so the reply is always 0.
       reply.integer(0);
@@ -505,6 +515,16 @@ class LogCommands implements ScriptHost {
       reply.integer(0);
     } else if (fullName === "ping" && args.length === 1) reply.simple("PONG");
     else reply.bulk(args.view(1));
+  }
+
+  #publishUnlessUndone(name: "publish" | "spublish", args: Arguments): void {
+    if (!this.#undo.defers) {
+      publishWith(this.#publish, name, args);
+      return;
+    }
+    const [channel, text] = [args.bytes(1), args.bytes(2)];
+    const send = () => this.#publish(name === "publish" ? "channel" : "shard", channel, text);
+    this.#undo.defer(send, channel.length + text.length);
   }
 }
 

@@ -91,11 +91,9 @@ describe.each([
     const code = "redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[1], ('x'):rep(2e6))";
     const outcomes = await atEachMember((client, key) => client.eval(code, 1, key));
     expect(outcomes).toEqual(Array(3).fill(expect.stringMatching(LIMIT)));
-    const [says, value] =
-      mode === "ring" ? ["was undone", null] : ["writes of the script stay", "1"];
     expect([outcomes[0], await clients[0]!.get("key")]).toEqual([
-      expect.stringContaining(says),
-      value,
+      expect.stringContaining("was undone"),
+      null,
     ]);
   });
 

@@ -1,37 +1,22 @@
 // A script that ends with a ring's refusal must leave no trace, whatever it has written before.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
-import { commands } from "../../../src/commands/commands.ts";
 import { isError } from "../../../src/sim/client/replies.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { initialContents, TYPED_GROUPS, wordsOf } from "../../../src/sim/races/arguments.ts";
-import { formsOf, keyCommands } from "../../../src/sim/races/command-forms.ts";
 import { Random } from "../../../src/sim/random.ts";
 import { replicaState } from "../../../src/sim/replica-state.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import { namesIn, stateFrames } from "../../../src/store/replication/state-frames.ts";
 import { breadth } from "../../breadth.ts";
+import { FORMS, growth, KEYS, scriptOf, type Words } from "../scripts/writing-scripts.ts";
 import { type Connection, QUORUM, SIX, SimulatedRing, THREE } from "./simulated-ring.ts";
 
-type Words = readonly string[];
-
-const KEYS = ["{t}a", "{t}b"] as const;
 const UNDONE = "the script was undone, and nothing was changed";
 const STAYS = "earlier writes of the script stay";
 const ONE_RACK = SIX.slice(0, 2);
 
 const storeOf = ({ served }: SimNode): EmbeddedStore => served!.node.store;
-
-/** Returns an EVAL that calls the commands, ignoring their errors, and then runs `end`. */
-const scriptOf = (calls: readonly Words[], end: string): Words => [
-  "EVAL",
-  `local at = 1
-  while ARGV[at] do redis.pcall(unpack(ARGV, at + 1, at + ARGV[at])) at = at + ARGV[at] + 1 end
-  ${end}`,
-  "2",
-  ...KEYS,
-  ...calls.flatMap((words) => [String(words.length), ...words]),
-];
 
 /** A ring refuses SWAPDB at every consistency level. */
 const REFUSED = "redis.call('SWAPDB', 0, 1)";
@@ -61,50 +46,6 @@ function stateOf(store: EmbeddedStore) {
   };
 }
 
-/** Returns commands that make a key large, or give it long elements, and remove some elements. */
-function growth(group: string, key: string, shape: "long" | "large"): Words[] {
-  const names = shape === "long" ? ["x".repeat(600), "5", "6"] : [];
-  if (shape === "large") for (let name = 4; name < 150; name++) names.push(String(name));
-  const each = (words: (name: string) => Words) => names.flatMap(words);
-  const byGroup: Record<string, Words[]> = {
-    string: [["SET", key, "1".repeat(3000), "KEEPTTL"]],
-    bitmap: [["SETRANGE", key, "3000", "1"]],
-    hash: [
-      ["HSET", key, ...each((name) => [name, "1"])],
-      ["HINCRBY", key, "1", "1"],
-      ["HDEL", key, "5", "2"],
-    ],
-    list: [
-      ["RPUSH", key, ...names],
-      ["LREM", key, "1", "5"],
-    ],
-    set: [
-      ["SADD", key, ...names],
-      ["SREM", key, "5", "2"],
-    ],
-    "sorted-set": [
-      ["ZADD", key, ...each((name) => ["1", name])],
-      ["ZINCRBY", key, "1", "1"],
-      ["ZREM", key, "5", "2"],
-    ],
-    geo: [["GEOADD", key, ...each((name) => ["1", "1", name])]],
-    hyperloglog: [["PFDEBUG", "TODENSE", key]],
-    bf: [
-      ["DEL", key],
-      ["BF.INSERT", key, "CAPACITY", "10000", "ITEMS", ...names],
-    ],
-    json: [["JSON.SET", key, "$.long", `"${"x".repeat(2000)}"`]],
-    stream: [
-      ...names.slice(0, 40).map((name, at) => ["XADD", key, `2-${at + 2}`, "1", name]),
-      ["XDEL", key, "2-3"],
-    ],
-  };
-  return byGroup[group] ?? [];
-}
-
-const FORMS = [...keyCommands(commands, "write")]
-  .flatMap(([name, command]) => formsOf(name, command))
-  .filter(({ group }) => group !== "scripting");
 /** The kernel undoes a command in the same way in every ring, so only one ring needs all forms. */
 const someForms = (offset: number) => FORMS.filter((_, i) => breadth(i % 6 === offset, true));
 

@@ -49,11 +49,11 @@ describe("a runaway script", () => {
     "while true do local s = ('x'):rep(1e6) end",
     "while true do redis.call('GET', 'key') end",
     "while true do redis.pcall('NO-SUCH-COMMAND') end",
-  ])("is aborted, and its earlier writes stay: %s", (code) => {
+  ])("is aborted, and its earlier writes are undone: %s", (code) => {
     client.raw("DEL", "before");
     const reply = evaluate(`redis.call('INCR', 'before') ${code}`);
-    expect(reply).toMatch(/^-ERR the script ran for too long .* what it had written stays/);
-    expect(evaluate("return redis.call('GET', 'before')")).toBe("$1\r\n1\r\n");
+    expect(reply).toMatch(/^-ERR the script ran for too long .* the script was undone/);
+    expect(evaluate("return redis.call('GET', 'before')")).toBe("$-1\r\n");
   });
 
   it("is aborted in a transaction, in a function, and while its library loads", () => {
@@ -67,9 +67,12 @@ describe("a runaway script", () => {
   });
 
   const roundsOf = (command: string) => {
-    client.raw("DEL", "rounds");
+    const calls = () =>
+      Number(/cmdstat_incr:calls=(\d+)/.exec(client.raw("INFO", "commandstats"))?.[1] ?? 0);
+    const before = calls();
     evaluate(`while true do redis.call(${command}) redis.call('INCR', 'rounds') end`);
-    return Number(client.run("GET", "rounds"));
+    expect(calls()).toBeGreaterThan(before);
+    return calls() - before;
   };
 
   it.each([

@@ -10,13 +10,12 @@ import {
   valueAt,
   valueLength,
 } from "../../collections/element";
-import { mark } from "../../collections/readers";
 import { elementWord } from "../../collections/removed";
 import { addToSum } from "../../disk/tracking";
 import { RING } from "../../features";
 import { isNewer } from "../../ring/links/frames";
 import { ELEMENT_CHANGED, logElement, undoOn } from "../../table/undo-log";
-import { record } from "../collection";
+import { mayOverwrite, record } from "../collection";
 import { find } from "../named";
 import { cacheBlock, cachedBlock, openBlockCache } from "./block-cache";
 import {
@@ -85,7 +84,7 @@ export function applyPatch(id: u32, patch: u32, length: u32, stamp: u64, node: u
     const offset = (u32(position % BLOCK_BITS) >> 6) << 3;
     findBlock(u32(position / BLOCK_BITS));
     // An incremental reader must keep seeing the old block.
-    if ((offset >= foundBytes || mark != 0) && !replaceBlock(totalBytes, stamp, node)) return false;
+    if ((offset >= foundBytes || !mayOverwrite(foundAt, foundBytes)) && !replaceBlock(totalBytes, stamp, node)) return false;
     const word = load<u64>(foundAt + offset) | (u64(1) << (position & 63));
     if (RING) setStampedWord(foundAt + offset, word, stamp, node);
     else setWord(foundAt + offset, word);

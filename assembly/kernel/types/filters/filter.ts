@@ -11,11 +11,10 @@ import {
 } from "../../../generated/filters";
 import { nodeIndex } from "../../clock";
 import { bytesInLeaf, openAt, valueAt, valueLength } from "../../collections/element";
-import { mark } from "../../collections/readers";
 import { beginWrite, trackAdded } from "../../disk/tracking";
 import { RING } from "../../features";
 import { murmur32, murmur64 } from "../../records/murmur";
-import { create, elementChanges, fit, record, settle, size } from "../collection";
+import { create, elementChanges, fit, mayOverwrite, record, settle, size } from "../collection";
 import { find } from "../named";
 import { noteElement } from "../notes";
 import { applyPatch, hasBit, openBits, writeBits } from "./bits";
@@ -263,7 +262,7 @@ function countItem(): bool {
     share -= FILTER_SHARE_AT.end;
   const offset = share - header;
   const exists = offset < headerBytes && load<u64>(share) == owner;
-  if (!exists || mark != 0) {
+  if (!exists || !mayOverwrite(header, headerBytes)) {
     const gap: u32 = exists ? 0 : FILTER_SHARE_AT.end;
     const copy = copyHeader(offset, gap);
     if (copy == 0) return false;

@@ -15,6 +15,44 @@ const script = (code: string) => proposalOf(["EVAL", code, "0"]);
 const isBusy = ({ member }: Seat) => member.busy !== undefined;
 const valuesOf = (cluster: Cluster) => cluster.running.map((seat) => seat.holds("GET", "k"));
 
+describe("an aborted script", () => {
+  it.each([
+    ["that has not reached the log", ""],
+    [
+      "whose writes are in the log",
+      "redis.call('SET', 'big', ('x'):rep(3e5)) for n = 1, 2e7 do end",
+    ],
+  ])("%s leaves no writes on any member, also after a restart", async (_, before) => {
+    const cluster = await Cluster.start({ durable: true });
+    await cluster.run(cluster.leader, "SET", "k", "1");
+    const aborted = `redis.call('INCRBY', 'k', 100) redis.call('SET', 'new', 1) ${before} local _ = ('x'):rep(2^20):rep(2^10)`;
+    const commands = [
+      script("return redis.call('INCR', 'k')"),
+      script(aborted),
+      script("return redis.call('INCR', 'k')"),
+    ];
+    const bytes = encodeTransaction({
+      commands: commands.map(({ bytes: request }) => ({ database: 0, request })),
+    });
+    const reply = cluster.send(cluster.followers[0]!, {
+      ...script(""),
+      isTransaction: true,
+      bytes,
+    });
+    expect(await reply()).toMatch(/:2 .*-ERR .*the script was undone.*:3$/s);
+    await cluster.advance(500);
+    const stateOf = (seat: Seat) => [seat.holds("GET", "k"), seat.holds("EXISTS", "new", "big")];
+    expect(cluster.seats.map(stateOf)).toEqual(Array(3).fill(["$1 3", ":0"]));
+    const stamps = cluster.seats.map((seat) => seat.machine.store!.newestStamp);
+    expect(new Set(stamps).size).toBe(1);
+    for (const { node } of cluster.seats) node.crash();
+    for (const { node } of cluster.seats) node.start();
+    await cluster.ready();
+    await cluster.advance(500);
+    expect(cluster.seats.map(stateOf)).toEqual(Array(3).fill(["$1 3", ":0"]));
+  });
+});
+
 describe("an endless script", () => {
   it("makes all members reply BUSY, keeps the leader, and can be killed at any member", async () => {
     const cluster = await Cluster.start();
