@@ -17,8 +17,6 @@ const MAX_HELD_BYTES = 64 * 1024 * 1024;
 const MAX_SMALL_HELD_BYTES = 8 * 1024 * 1024;
 /** The estimated memory of a held message, apart from its channel and text. */
 const MESSAGE_BYTES = 256;
-/** The commands that change whole databases, which the kernel does not log. */
-const WHOLE_DATABASE: ReadonlySet<string> = new Set(["flushdb", "flushall", "swapdb"]);
 
 export interface ScriptUndoParts {
   /** In a ring, a script is refused if its writes exceed this size. */
@@ -68,11 +66,13 @@ export class ScriptUndo {
    */
   beforeWrite(command: Command, args: Arguments, database: number): void {
     if (!this.#isOn) return;
-    if (WHOLE_DATABASE.has(command.name) || command.changesIndex) {
+    const { kernel, types, hasRingKernel } = this.#store;
+    // The kernel cannot log changes to whole databases. A ring refuses all of them except flushes.
+    const isUnlogged = !hasRingKernel && (command.name === "swapdb" || command.changesIndex);
+    if (command.name === "flushdb" || command.name === "flushall" || isUnlogged) {
       this.keep();
       return;
     }
-    const { kernel, types, hasRingKernel } = this.#store;
     for (const index of keyIndexes(command, args)) {
       if (index < args.length) kernel.undoSaveKey(database, args.pointer(index), args.size(index));
     }
