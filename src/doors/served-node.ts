@@ -589,6 +589,7 @@ export class ServedNode {
     this.#refuseSockets();
     this.#closed ??= this.node.traps.despiteTraps([
       ...this.#doors.map((door) => () => door.close()),
+      () => this.dispatcher.pause.close(),
       () => this.node.close(),
       () => this.stopListening(),
       () => Promise.all(this.#unlistened),

@@ -5,7 +5,7 @@ import type { Backend } from "../backend/backend.ts";
 import { applicationMs } from "../base/application-time.ts";
 import { toHex } from "../base/hex.ts";
 import type { Logger } from "../base/logger.ts";
-import type { Runtime } from "../base/runtime.ts";
+import type { Runtime, Timer } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { requestWords } from "../codec/resp-lengths.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
@@ -28,7 +28,7 @@ import type { EntropyChannel } from "../native-snapshot/channel.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ChangeFeed } from "../store/changes/feed.ts";
-import { wrongArity } from "../store/command.ts";
+import { CommandError, wrongArity } from "../store/command.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
@@ -58,6 +58,7 @@ import { wantedEvents, wantsCommands } from "./messages/event-classes.ts";
 import type { Migrate } from "./migration.ts";
 import { Monitors } from "./monitors.ts";
 import { ObservedCommands } from "./observed-commands.ts";
+import { LASTING_PAUSE_ERROR, watchLastingPause } from "./own-connections.ts";
 import { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import { type ClusterMembers, MembersNews } from "./pushes/members-news.ts";
@@ -633,7 +634,10 @@ export class Dispatcher implements CommandHost {
     const { id } = session.facts;
     const command = args.copy();
     const { clients } = this;
+    const row = this.#rowOf(args);
     let isGone = false;
+    let isRefused = false;
+    let watch = undefined as Timer | undefined;
     await new Promise<void>((resume) => {
       const cancel = this.pause.whenOver(resume);
       const giveUp = (): boolean => {
@@ -646,9 +650,19 @@ export class Dispatcher implements CommandHost {
       };
       clients.setWaiting(id, () => false, giveUp);
       clients.get(id)?.setBlocked?.(true);
+      if (clients.get(id)?.role !== "embedded") return;
+      watch = watchLastingPause(this.runtime, this.pause, () => {
+        isRefused = true;
+        cancel();
+        resume();
+      });
     });
+    watch?.cancel();
     clients.setWaiting(id, undefined);
     if (isGone || clients.get(id)?.session !== session) return () => {};
+    if (isRefused) {
+      return (reply) => this.#refuse(session, row, new CommandError(LASTING_PAUSE_ERROR), reply);
+    }
     this.store.setNow(this.runtime.now());
     const held = await this.runWithin(session, command);
     return (reply) => reply.raw(held);

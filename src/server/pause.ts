@@ -125,6 +125,12 @@ export class Pause {
     for (const resume of waiting) resume();
   }
 
+  /** Cancels the timers, which would keep the process alive. The waiting commands never run. */
+  close(): void {
+    this.#timer?.cancel();
+    this.#longTimer?.cancel();
+  }
+
   #reportIfLong(log: Logger): void {
     this.#log = log;
     this.#longTimer = afterTimeout(this.#runtime, LONG_PAUSE_MS, () => {

@@ -1,8 +1,12 @@
 /** A migration or an export is exact, or says that it is not. */
+import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { promisify } from "node:util";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { KeyTally } from "../../../src/backup/rdb/key-tally.ts";
 import { FreeSpace } from "../../../src/backup/save/free-space.ts";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
+import { Pause } from "../../../src/server/pause.ts";
 import { breadth } from "../../breadth.ts";
 import { startInProcess } from "../cluster/in-process.ts";
 import { compare } from "../compare/data.ts";
@@ -178,4 +182,35 @@ it("the summary says that an export is not a point in time if the node cannot wr
   expect(await runSnapshot("export", file, "--node", `${node.port}`)).toMatch(
     /not a point in time.*the disk is full/,
   );
+});
+
+it("an embedded source refuses its application's writes instead of blocking them for a day", async () => {
+  const node = await createNode({ listen: `${HOST}:0` });
+  onTestFinished(() => node.close());
+  const { client } = connect(node.address!.port);
+  await client.call("CLIENT", "PAUSE", "86400000", "WRITE");
+  const writes = [1, 2].map(() => node.execute(["INCR", "visits"]).catch(({ code }) => code));
+  // A pause counts as long after ten seconds.
+  const long = { mode: "write", endsAt: 0, isLong: true } as const;
+  const spy = vi.spyOn(Pause.prototype, "description", "get").mockReturnValue(long);
+  onTestFinished(() => spy.mockRestore());
+  expect(await Promise.all(writes)).toEqual(["READONLY", "READONLY"]);
+  await client.call("CLIENT", "UNPAUSE");
+  expect(await node.execute(["GET", "visits"])).toBe(null);
+});
+
+it("a node that closes during a pause leaves no timer that keeps the process alive", async () => {
+  const script = `
+    import { createNode } from ${JSON.stringify(new URL("../../../dist/lib/node.js", import.meta.url))};
+    import { connect } from "node:net";
+    import { once } from "node:events";
+    const node = await createNode({ listen: "127.0.0.1:0" });
+    const socket = connect(node.address.port, "127.0.0.1");
+    socket.write("CLIENT PAUSE 86400000 WRITE\\r\\n");
+    console.log(String(await once(socket, "data")).trim());
+    socket.destroy();
+    await node.close();`;
+  const args = ["--input-type=module", "-e", script];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 20_000 });
+  expect(stdout).toBe("+OK\n");
 });
