@@ -248,7 +248,6 @@ export const COMMANDS = {
       "cacert",
       "cert",
       "key",
-      "from-cacert",
     ],
     actions: ["status", "cutover"],
     runsWithoutAction: true,
