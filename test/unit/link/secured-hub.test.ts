@@ -5,7 +5,7 @@
 import { expect, test } from "vitest";
 import { CapabilityRegistry } from "../../../src/link/capability.ts";
 import { encodeStatus } from "../../../src/link/host-frame.ts";
-import { numbers } from "../../../src/link/ringlet-capabilities.ts";
+import { names, numbers } from "../../../src/link/ringlet-capabilities.ts";
 import { breadth } from "../../breadth.ts";
 import { codec, SECRET, startNodes, TestNode } from "./link-under-test.ts";
 import type { MemoryNetwork, MemoryStream, TestWorld } from "./memory-network.ts";
@@ -252,21 +252,23 @@ test("a Redis client on the peer port is disconnected without affecting other se
 });
 
 test("builds with different capabilities interoperate, and each link negotiates separately", async () => {
-  const plain = new CapabilityRegistry([numbers("ringlet_framing", [1, 2])]);
+  const older = new CapabilityRegistry([
+    numbers("ringlet_framing", [1, 2]),
+    names("ringlet_aead", ["none", "aes-256-gcm"], ["none", "aes-256-gcm"]),
+  ]);
   const { world, nodes } = await startNodes([
     { secret: SECRET },
-    { secret: SECRET, capabilities: plain },
+    { secret: SECRET, capabilities: older },
     { secret: SECRET },
   ]);
   await world.advance(1000);
   const [zero, one, two] = nodes as [TestNode, TestNode, TestNode];
-  expect(zero.hub.session(1)!.capability("ringlet_aead")).toBe("none");
-  expect(zero.hub.session(1)!.isEncrypted).toBe(false);
+  expect(zero.hub.session(1)!.isEncrypted).toBe(true);
   expect(zero.hub.session(2)!.capability("ringlet_aead")).toBe("aes-256-gcm");
   expect(zero.hub.session(2)!.isEncrypted).toBe(true);
   expect(zero.hub.session(1)!.capability("ringlet_value_stamps")).toBe(false);
   expect(zero.hub.session(2)!.capability("ringlet_value_stamps")).toBe(true);
-  expect(zero.warnings).toEqual([expect.stringContaining("dc/rack1/1 is not encrypted")]);
+  expect(zero.warnings).toEqual([]);
   for (const [from, to] of [
     [zero, one],
     [one, zero],
@@ -277,6 +279,17 @@ test("builds with different capabilities interoperate, and each link negotiates 
     await world.advance(5);
     expect(to.frames.get(to.hub.session(from.link)!)).toContainEqual(FRAME);
   }
+});
+
+test("a node with a secret refuses a build that cannot encrypt", async () => {
+  const plain = new CapabilityRegistry([numbers("ringlet_framing", [1, 2])]);
+  const { world, nodes } = await startNodes([
+    { secret: SECRET },
+    { secret: SECRET, capabilities: plain },
+  ]);
+  await world.advance(1000);
+  expect(nodes[0]!.hub.session(1)).toBeUndefined();
+  expect(nodes.flatMap(({ warnings }) => warnings).join()).toContain("requires encryption");
 });
 
 test("both sides get a working session after a handshake breaks at any byte", async () => {
