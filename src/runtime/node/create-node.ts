@@ -402,6 +402,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     return closing;
   };
   let leaving: Promise<void> | undefined;
+  /** The number of calls of leave() in progress. */
+  let leaveCalls = 0;
   const stop = () => {
     isOrderly = closing === undefined;
     // `ringlet serve` leaves by itself, before it drains its clients.
@@ -510,6 +512,16 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       oldData = error;
       close().catch(() => {});
     });
+    // `ringlet serve`, its members and the instances of joinCluster() follow a removal themselves.
+    if (!given.isCommand && !given.isOfInstance && supervised === undefined) {
+      node.ring?.keeper.onLeave(() => {
+        if (closing !== undefined || leaveCalls > 0) return;
+        leaving ??= import("./cluster/member.ts")
+          .then(({ followRemoval }) => followRemoval(served, log))
+          .finally(close);
+        leaving.catch(() => {});
+      });
+    }
     const isPlain = clientTls === undefined || ports[0]?.tls === false;
     const scheme = isMemcached ? "memcached" : isPlain ? "redis" : "rediss";
     return withClientAddress<Omit<Node, "address" | "url">>(
@@ -564,8 +576,13 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         },
         drain: () => served.drain(),
         leave: async (options) => {
-          await (await import("./cluster/member.ts")).leave(served, log, options);
-          await close();
+          leaveCalls++;
+          try {
+            await (await import("./cluster/member.ts")).leave(served, log, options);
+            await close();
+          } finally {
+            leaveCalls--;
+          }
         },
         closed,
         close: stop,

@@ -127,9 +127,9 @@ export interface Node<F extends AnyFormat = "bytes">
    */
   leave(options?: LeaveOptions): Promise<void>;
   /**
-   * Resolves when the node has closed: to undefined after close(), or to a RingletError KERNEL_TRAP
-   * if the node closed by itself because its kernel trapped, or to the BUCKET_UNSAVED error of
-   * close(). Never rejects.
+   * Resolves when the node has closed: to undefined after close() or its removal from the cluster,
+   * or to a RingletError KERNEL_TRAP if the node closed by itself because its kernel trapped, or to
+   * the BUCKET_UNSAVED error of close(). Never rejects.
    */
   readonly closed: Promise<RingletError | undefined>;
   /**

@@ -47,8 +47,9 @@ it("warns of a single copy, and returns from ringlet leave when the data has mov
   await writeKeys(first);
   const { stdout } = await runRinglet(["leave", addresses[1]!, "--node", second.url]);
   expect(stdout).toContain("the change is complete");
-  expect(second.served.node.ring!.keeper.mayExit).toBe(true);
-  await second.close();
+  // The application does nothing, and the removed member closes by itself.
+  expect(await second.closed).toBeUndefined();
+  expect(logOf(1)).toContain("has been removed from its cluster");
   await settled([first]);
   await expectKeys(first);
 });

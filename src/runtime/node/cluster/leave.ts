@@ -1,7 +1,8 @@
-/** Implements node.leave() and `leaveOnStop` for the members that an application embeds. */
+/** Implements node.leave(), `leaveOnStop` and the removal of members that an application embeds. */
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
+import { HOW_TO_JOIN } from "../../../ring/membership/agreed-members.ts";
 import { handOver, handOverBeforeStop } from "../../../ring/membership/leaving.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { warnVisibly } from "../visible-warning.ts";
@@ -41,4 +42,12 @@ export async function leaveOnStop(served: ServedNode, log: Logger): Promise<void
   if (!(await handOverBeforeStop({ ring, runtime: nodeRuntime, log }, timeoutMs, warn))) return;
   await served.drain();
   await ring.keeper.letGo();
+}
+
+/** Disconnects the clients of a member that an operator has removed, so that the change can end. */
+export async function followRemoval(served: ServedNode, log: Logger): Promise<void> {
+  const text = `This node has been removed from its cluster, and closes: ${HOW_TO_JOIN}.`;
+  warnVisibly(log, "RINGLET_LEAVE", text);
+  await served.drain();
+  await served.node.ring!.keeper.letGo();
 }

@@ -32,7 +32,7 @@ import { type WaitingEndpointParts, WaitingEndpoints } from "./waiting-endpoints
 
 // A stopping member must not load further files, because a deployment may have replaced them.
 export { handOverBeforeStop } from "../../../ring/membership/leaving.ts";
-export { leave, leaveOnStop } from "./leave.ts";
+export { followRemoval, leave, leaveOnStop } from "./leave.ts";
 
 export interface MemberParts {
   /**
