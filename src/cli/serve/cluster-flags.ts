@@ -85,6 +85,9 @@ export function readCluster(
   if (tokens === undefined) {
     const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).at(0) ?? secret ?? previous;
     if (first === undefined) return undefined;
+    if (first.from === "--join") {
+      throw new UsageError("--join is empty: give the address of a member of the cluster");
+    }
     const standalone = first.from.startsWith("--") ? "" : ". For a standalone node, unset it";
     throw new UsageError(
       `${first.from} is for members of a cluster: give --tokens too, as in --tokens 0, or list the members in --peers${standalone}`,

@@ -25,6 +25,7 @@ import { print } from "./output.ts";
 import { readyLine } from "./ready-line.ts";
 import { Reload } from "./reload.ts";
 import type { NodeServeOptions, ServeOptions } from "./serve-options.ts";
+import { warnOfUnreadDump } from "./storage.ts";
 
 /**
  * Runs a node, and resolves to the exit code once it has stopped. Throws CannotServeError if the
@@ -58,8 +59,10 @@ export async function serve(options: ServeOptions): Promise<number> {
     ? starting
     : Promise.race([starting, stop.requested.then((): typeof STOPPED => STOPPED)]));
   if (node === STOPPED) return 0;
-  print(readyLine(node, options, { keys: loadedKeys(node.served) }));
+  const keys = loadedKeys(node.served);
+  print(readyLine(node, options, { keys }));
   warnOfOpenListeners(options, log);
+  if (keys === 0) warnOfUnreadDump(options, log);
   hangUp.begin(filesOf(node, reload, log));
 
   whenLeft(node, () => stop.request(LEFT));

@@ -1,7 +1,9 @@
 // Decides where `ringlet serve` stores its data if no flag or file names a place, and refuses a start
 // whose storage was asked for but is missing.
 
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import type { Logger } from "../../base/logger.ts";
 import { nearest } from "../../base/nearest.ts";
 import { variableOf } from "../../base/settings/flag.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
@@ -80,4 +82,12 @@ function storageFlagNear(variable: string): "data" | "bucket" | undefined {
     (flag) => flag[0] === stem[0] && Math.abs(flag.length - stem.length) <= 1,
   );
   return flags.find((flag) => nearest(stem, [flag]) !== undefined);
+}
+
+/** Tells the user of an empty default directory about the file that redis-server would have loaded. */
+export function warnOfUnreadDump({ memoryFlags }: Partial<Storage>, log: Logger): void {
+  if (memoryFlags !== NO_SAVE || !existsSync("dump.rdb")) return;
+  log.warn(
+    "The node has no keys, and has not loaded the dump.rdb in its working directory. To load it, run: ringlet snapshot import dump.rdb",
+  );
 }

@@ -149,7 +149,7 @@ export function requireOwner(path: string, found: Owner, own: Owner, advice?: Ad
     throw new RingletError(
       "DATA_FOREIGN",
       advice?.foreignData?.(describe(found), describe(own)) ??
-        `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: give the node its own directory. ${HOW_TO_CHANGE_MODE}`,
+        `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: restore the cluster options that the directory was used with, such as --peers, or give the node its own directory. ${HOW_TO_CHANGE_MODE}`,
     );
   }
   if (found.hash === own.hash) return;

@@ -36,6 +36,23 @@ describe("ringlet serve", () => {
     expect(readdirSync(cwd)).toEqual(["ringlet"]);
   });
 
+  it("points out a dump.rdb that it has not loaded, until it has keys", async () => {
+    const { cwd, start } = await inNewDirectory();
+    writeFileSync(join(cwd, "dump.rdb"), "");
+    const first = await start();
+    await clientOf(first).set("order", "paid");
+    await first.stop();
+    expect(first.stderr).toContain("ringlet snapshot import dump.rdb");
+    const second = await start();
+    await second.stop();
+    expect(second.stderr).not.toContain("dump.rdb");
+  });
+
+  it("refuses an empty --join", async () => {
+    const { refusal } = await inNewDirectory();
+    expect(await refusal("--join", "")).toContain("--join is empty");
+  });
+
   it("names both remedies if it cannot use its directory", async () => {
     const [blocked, foreign] = [await inNewDirectory(), await inNewDirectory()];
     writeFileSync(join(blocked.cwd, "ringlet"), "");
