@@ -112,6 +112,7 @@ const DOORS: Record<string, (node: Node, user: string, calls: string[][]) => Pro
 /** Refusals that come before the permission check, for commands that a door never runs. */
 const NEVER_RUN: Record<string, RegExp> = {
   scripts: /^-ERR (This Redis command is not allowed|Unknown Redis command|the script uses a key)/,
+  transactions: /^-ERR Command not allowed inside a transaction/,
   HTTP: /^-ERR /,
 };
 

@@ -6,6 +6,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { RawClient } from "../differential/raw-client.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { linked } from "../helpers/linked.ts";
 
 /** Nodes of one cluster, each with capabilities of its own; what starts one again. */
@@ -18,7 +19,9 @@ async function nodesWith(
   const start = async (index: number, capabilities: readonly GivenCapability[]): Promise<Node> => {
     const cluster = { rack: `r${index}`, tokens: "0", listen: { port: ports[index]! }, seeds };
     const listen = "127.0.0.1:0";
-    const node = await createNode(orInMemory({ listen, cluster, capabilities, ...options }));
+    const node = await createNode(
+      orInMemory({ ...AT_ONE, listen, cluster, capabilities, ...options }),
+    );
     onTestFinished(() => node.close());
     return node;
   };

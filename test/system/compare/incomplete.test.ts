@@ -60,7 +60,7 @@ it("does not trust the empty scan of a ring member without a quorum", async () =
   await ring.send(0, ["ACL", "SETUSER", "u", "+ringlet", "-hgetall"]);
   await ring.stopMember(1);
   await until(async () => (await ring.send(0, ["INFO", "ring"]))[0]!.includes("members_up:1"));
-  expect(await compare(url, empty, "--keys-only")).toMatchObject(incomplete("refused TYPE"));
+  expect(await compare(url, empty, "--keys-only")).toMatchObject(incomplete("refused SCAN"));
 });
 
 it("reads all primaries of a Redis Cluster, unless slots are moving", async (context) => {

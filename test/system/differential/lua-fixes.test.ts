@@ -157,12 +157,13 @@ it("scripts answer as in Redis", async (context) => {
 it.each([
   "string.find(('a'):rep(3e5), ('a?'):rep(3e5))",
   "cjson.encode_max_depth(1e9) local t = {} t[1] = t cjson.encode(t)",
-])("a stack overflow only fails its script: %s", async (code) => {
+])("a stack overflow only fails and undoes its script: %s", async (code) => {
   const client = await connect();
   const library = "#!lua name=lib\nredis.register_function('f', function() return 7 end)";
-  const [, failed, ...later] = await client.send([
+  const [, , failed, ...later] = await client.send([
     ["FUNCTION", "LOAD", library],
-    ["EVAL", `redis.call('SET', 'k', 'v') ${code}`, "0"],
+    ["SET", "k", "v"],
+    ["EVAL", `redis.call('SET', 'k', 'other') ${code}`, "0"],
     ["EVAL", "return redis.call('GET', 'k')", "0"],
     ["FCALL", "f", "0"],
   ]);

@@ -34,7 +34,9 @@ it.for([
   const shell = new PageShell();
   const { text } = blocksOf(page, heading).find(({ language }) => language === "js")!;
   const comments = [...text.matchAll(/^console\.log.*; \/\/ (.*)$/gm)].map(([, line]) => line);
-  expect((await shell.program(text)).trimEnd().split("\n")).toEqual(comments);
+  // The members of a cluster warn on standard error when one of them stops.
+  const printed = await shell.program(text, "console.error = () => {};");
+  expect(printed.trimEnd().split("\n")).toEqual(comments);
 });
 
 it("docs/operations/bucket.md: the second run of a program continues from its bucket", async () => {
