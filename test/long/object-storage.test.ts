@@ -1,6 +1,7 @@
 // The storage of Durable Objects under workerd: billed rows, snapshots, crashes and damage.
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import type { Command } from "../fill.ts";
+import { AT_ONE } from "../system/helpers/levels.ts";
 import { until } from "../system/helpers/until.ts";
 import { fillFilter, ITEMS } from "../unit/store/large-filter.ts";
 import { CLUSTER, type ProbedObject, ProbedWorker } from "./package/probed.ts";
@@ -237,7 +238,7 @@ describe("damage", () => {
   it("is set aside by a member whose data has other replicas", async () => {
     // The Worker refuses connections at this address, so the other member is never reached.
     const seeds = [`127.0.0.1:${worker.port}:rack2:dc:0`];
-    const object = objectOf("member-damaged", { cluster: { ...CLUSTER, seeds } });
+    const object = objectOf("member-damaged", { ...AT_ONE, cluster: { ...CLUSTER, seeds } });
     await object.send([["PING"]]);
     const commands = [["PING"]];
     const query = "UPDATE ringlet_log SET bytes = substr(bytes, 1, 99)";

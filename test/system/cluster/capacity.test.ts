@@ -102,7 +102,11 @@ it.each([
   // As in Redis, a script may write as long as the data is not above maxmemory.
   if (flag === "--maxmemory") await node.execute(["CONFIG", "SET", "maxmemory", "4mb"]);
   const script = "return redis.call('SET', KEYS[1], ARGV[1])";
-  expect(await errorOf("EVAL", script, 1, "key", VALUE)).toContain(`${error} script:`);
+  // A write that fails only when it allocates its memory makes the node undo the script.
+  const undone = `${error.slice(0, -1)}; the script was undone, and nothing was changed`;
+  const [text] = (await errorOf("EVAL", script, 1, "key", VALUE)).split(" script: ");
+  expect(text).toBeOneOf([error, undone]);
+  expect(await node.execute(["EXISTS", "key"])).toBe(0);
   await expect.poll(() => String(warn.mock.calls)).toContain("This node is out of memory");
   expect(warnings()).toHaveLength(1);
 });

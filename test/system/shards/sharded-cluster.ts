@@ -27,8 +27,8 @@ export async function startSharded(options: Partial<MixedOptions> = {}): Promise
   const racks = [...new Set(all.map(({ rack }) => rack))].map((name) =>
     cluster.members.filter((_, index) => all[index]!.rack === name),
   );
-  // An even number of racks has one voter less.
-  const voting = racks.slice(0, racks.length < 3 ? 1 : 3);
+  // Of four racks, only three vote.
+  const voting = racks.slice(0, 3);
   for (let shard = 0; racks.every((rack) => shard < rack.length); shard++) {
     await untilLeads(voting[shard % voting.length]![shard]!);
   }
