@@ -32,9 +32,9 @@ export interface OfflinePageOptions {
   /**
    * The name of the page's local storage. Tabs with the same name share their data and one
    * connection. Use a different name for each user and each server, because a page can read
-   * its storage without a ticket.
+   * its storage without a ticket. openPage() fails without a name.
    */
-  readonly name: string;
+  readonly name?: string | undefined;
   /** The database number on the server. Default: 0. */
   readonly database?: number | undefined;
   /** The maximum memory that the keys under the prefixes may use. Default: "32mb". */
