@@ -1,14 +1,14 @@
 /** Knows which strings in the reply to a command are names, which `as: "json"` must not parse. */
-import { keywordOf } from "../base/latin1.ts";
 import { decodeUtf8 } from "../base/utf8.ts";
 import type { Reply } from "./plain-reply.ts";
+import { lowerCaseArgument } from "./shared-commands.ts";
 
 /** Converts a reply or a part of it. A reply of another shape, such as null, is converted as values. */
 export type Conversion = (reply: Reply) => unknown;
 
 /** Returns the conversion for a command whose reply has names, and otherwise undefined. */
 export function conversionOf(command: readonly unknown[] | undefined): Conversion | undefined {
-  const name = wordOf(command?.[0]);
+  const name = lowerCaseArgument(command?.[0]);
   if (ONLY_NAMES.test(name)) return asText;
   if (KEY_FIRST.test(name)) return tuple(asText);
   switch (name) {
@@ -19,7 +19,7 @@ export function conversionOf(command: readonly unknown[] | undefined): Conversio
       return tuple(cursor);
     case "hscan": {
       // The word can also be the pattern of MATCH.
-      const words = command!.map(wordOf);
+      const words = command!.map(lowerCaseArgument);
       let at = 3;
       while (at < words.length && words[at] !== "novalues") at += 2;
       return tuple(cursor, at < words.length ? asText : pairs);
@@ -64,9 +64,6 @@ const ONLY_NAMES =
   /^(acl|client|cluster|command(log)?|digest|ft\.(_list|explain(cli)?)|function|hkeys|json\.(objkeys|type)|keys|object|pubsub|randomkey|script|slowlog|xadd|xpending)$/;
 /** The commands that reply with the name of a key, followed by its elements. */
 const KEY_FIRST = /^(b[lr]pop|bzpop(min|max)|b?[lz]mpop)$/;
-
-const wordOf = (word: unknown): string =>
-  word instanceof Uint8Array ? keywordOf(word) : typeof word === "string" ? word.toLowerCase() : "";
 
 function convert(reply: Reply, string: (bytes: Uint8Array) => unknown): unknown {
   if (reply instanceof Uint8Array) return string(reply);

@@ -82,7 +82,7 @@ export function mayBlock(name: string, command: readonly CommandArgument[]): boo
 const MOST_BEFORE_STREAMS = 12;
 
 /** Returns a string or binary argument in lower case, for comparison with keywords. */
-function lowerCaseArgument(word: CommandArgument | undefined): string {
+export function lowerCaseArgument(word: unknown): string {
   if (typeof word === "string") return word.toLowerCase();
   const isBytes = ArrayBuffer.isView(word) || word instanceof ArrayBuffer;
   return isBytes ? decodeUtf8(word as Uint8Array).toLowerCase() : "";

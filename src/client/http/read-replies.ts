@@ -1,7 +1,7 @@
 /** Parses the RESP3 replies in a complete response, for clients that load no WebAssembly. */
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
 
-const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const CR = 13;
 
 /** Throws if the body is incomplete, or is not RESP3. */
@@ -19,7 +19,7 @@ export function readReplies(body: Uint8Array): RespValue[] {
     return items;
   };
   const next = (): RespValue => {
-    const line = UTF8.decode(take(body.indexOf(CR, at) - at));
+    const line = decodeUtf8(take(body.indexOf(CR, at) - at));
     const text = line.slice(1);
     switch (line[0]) {
       case "+":
@@ -42,7 +42,7 @@ export function readReplies(body: Uint8Array): RespValue[] {
         return { type: "bulk-error", bytes: take(Number(text)) };
       case "=": {
         const bytes = take(Number(text));
-        const format = UTF8.decode(bytes.subarray(0, 3));
+        const format = decodeUtf8(bytes.subarray(0, 3));
         return { type: "verbatim", format, bytes: bytes.subarray(4) };
       }
       case "*":

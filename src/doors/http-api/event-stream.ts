@@ -6,7 +6,9 @@
  *   data: message,CHANNEL,TEXT
  *   data: pmessage,PATTERN,CHANNEL,TEXT
  */
+
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
 import type { MemoryClient } from "../../client/memory-client.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -20,8 +22,7 @@ export const EVENT_STREAM_TYPE = "text/event-stream";
  */
 const COMMENT_MS = 25_000;
 
-const TEXT = new TextEncoder();
-const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
+const TEXT = /* @__PURE__ */ new TextEncoder();
 
 export class EventStream {
   readonly body: ReadableStream<Uint8Array>;
@@ -86,7 +87,7 @@ export class EventStream {
  * Returns true if a command is SUBSCRIBE or PSUBSCRIBE, which are answered with an event stream.
  */
 export const isSubscription = ([name]: readonly CommandArgument[]): boolean =>
-  /^p?subscribe$/i.test(name instanceof Uint8Array ? UTF8.decode(name) : String(name));
+  /^p?subscribe$/i.test(name instanceof Uint8Array ? decodeUtf8(name) : String(name));
 
 const bulkText = (value: RespValue): string =>
-  value.type === "bulk" ? UTF8.decode(value.bytes) : "";
+  value.type === "bulk" ? decodeUtf8(value.bytes) : "";

@@ -12,7 +12,7 @@ interface RealClock {
 
 /** Returns the application's time. It reads the globals at each use, because fakes replace them. */
 export const applicationTime = (clock: RealClock): ApplicationTime => ({
-  after: (delayMs, task) => afterAnyTime(startGlobal, delayMs, task),
+  after: afterApplicationTime,
   every(periodMs, task) {
     const clear = clearWith("clearInterval");
     return timerOf(globalThis.setInterval(task, periodMs), (handle) => {
@@ -91,3 +91,8 @@ const looksFake = (): boolean => "clock" in Date || "isMock" in Date || Date.nam
 const realDate = /* @__PURE__ */ looksFake() ? undefined : Date;
 
 const isDateFake = (): boolean => Date !== realDate && looksFake();
+
+/** Starts a timer of the application, which is fake under fake timers. */
+export function afterApplicationTime(delayMs: number, task: () => void): Timer {
+  return afterAnyTime(startGlobal, delayMs, task);
+}

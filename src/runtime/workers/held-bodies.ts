@@ -3,7 +3,7 @@
  * object can authenticate a client, so the Worker asks one before it reads a large body.
  */
 import { readBody } from "../../doors/http-api/body.ts";
-import { webRuntime } from "../web/web-runtime.ts";
+import { webTimers } from "../web/web-timers.ts";
 import { BodyLeases } from "./body-leases.ts";
 
 export interface BodyRules {
@@ -22,8 +22,8 @@ const ANONYMOUS_TOTAL_BYTES = 4 * 1024 ** 2;
 const TOTAL_BYTES = 32 * 1024 ** 2;
 
 /** The bodies of all requests in this isolate, because the platform limits an isolate's memory. */
-const ANONYMOUS = /* @__PURE__ */ new BodyLeases(webRuntime);
-const AUTHENTICATED = /* @__PURE__ */ new BodyLeases(webRuntime);
+const ANONYMOUS = /* @__PURE__ */ new BodyLeases(webTimers);
+const AUTHENTICATED = /* @__PURE__ */ new BodyLeases(webTimers);
 
 /** Reads the body of a request and passes it to `answer`, or refuses the request. */
 export async function withBody(

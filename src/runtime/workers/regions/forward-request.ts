@@ -5,7 +5,7 @@ import type { RegionName } from "../../../regions/places.ts";
 import { kindOfRequest, READ, WRITE } from "../../../regions/request-kind.ts";
 import { type Routed, type RoutingRules, route } from "../../../regions/routing.ts";
 import { SYNC_TOKEN_HEADER, tokenText } from "../../../regions/sync-token.ts";
-import { webRuntime } from "../../web/web-runtime.ts";
+import { webTimers } from "../../web/web-timers.ts";
 import { CLIENT_PATH } from "../client-path.ts";
 import { type BodyRules, withBody } from "../held-bodies.ts";
 import type { NodeStub } from "../object-client.ts";
@@ -36,7 +36,7 @@ export async function forwardRequest(
   const forward = async (routed: Pick<Routed<Response>, "kind" | "token">, copy: () => Request) => {
     const send = (region: RegionName) => sendTo(config.stub(region), copy(), routed);
     try {
-      return await route(config, { ...routed, from, send }, webRuntime);
+      return await route(config, { ...routed, from, send }, webTimers);
     } catch (error) {
       signal.throwIfAborted();
       const { code, message } = error as RingletError;

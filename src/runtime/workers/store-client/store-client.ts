@@ -5,8 +5,8 @@ import { httpCommands } from "../../../client/http/http-commands.ts";
 import { FORMAT_HEADER } from "../../../client/http/protocol.ts";
 import type { AnyFormat } from "../../../client/reply-format.ts";
 import { ClientToken } from "../../../regions/client-token.ts";
+import { afterApplicationTime } from "../../node/fake-timers.ts";
 import { credentialsOf, NO_ORIGIN } from "../../web/node-url.ts";
-import { webRuntime } from "../../web/web-runtime.ts";
 import type { NodeObject } from "../object-api.ts";
 import { readStoreOptions, type StoreClientOptions, type StoreTarget } from "./options.ts";
 import { routeTo } from "./routes.ts";
@@ -60,7 +60,7 @@ export function storeClient(target: StoreTarget, options: StoreClientOptions = {
   const post = (body: string, signal: AbortSignal) =>
     fetch(new Request(url, { method: "POST", headers, body, signal }));
   return {
-    ...httpCommands(post, webRuntime, read.as),
+    ...httpCommands(post, { after: afterApplicationTime }, read.as),
     fetch,
     get syncToken() {
       return token.text;
