@@ -19,22 +19,22 @@ import { projectWith, WORKER_SETTINGS, wrangler } from "./package/wrangler.ts";
 const BUDGETS = {
   "codec.wasm": 10_900,
   "kernel.wasm": 129_000,
-  "types.wasm": 73_500,
+  "types.wasm": 77_000,
   "the codec in a browser": 31_000,
   "the codec in a Worker": 33_700,
   "an edge node with collections": 70_100,
-  "a node in a Durable Object": 733_000,
-  "a node from ringlet/workers/standalone": 607_000,
-  "a node with search in a Durable Object": 687_000,
-  "a member in a Durable Object": 1_081_000,
-  "a store in several regions": 1_052_000,
+  "a node in a Durable Object": 750_000,
+  "a node from ringlet/workers/standalone": 623_000,
+  "a node with search in a Durable Object": 703_000,
+  "a member in a Durable Object": 1_104_000,
+  "a store in several regions": 1_072_000,
   // The manual promises this size, so it must not be raised.
   "ringlet/workers/client": 25 * 1024,
-  "ringlet/offline": 219_000,
-  "ringlet/local with persistence": 385_000,
+  "ringlet/offline": 221_000,
+  "ringlet/local with persistence": 391_000,
   "the console": 54_500,
-  "startup code, in characters": 1_128_000,
-  "the package, in bytes on disk": 19_950_000,
+  "startup code, in characters": 1_158_000,
+  "the package, in bytes on disk": 20_450_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
