@@ -9,6 +9,7 @@ import { FakeCNode } from "../dnode/fake-c-node.ts";
 import { type ClusterMember, freePorts, places } from "../helpers/cluster-harness.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
 import { newDirectory } from "../helpers/killed-under-load.ts";
+import { AT_ONE } from "../helpers/levels.ts";
 import { runInProcess } from "../helpers/run-in-process.ts";
 import { until } from "../helpers/until.ts";
 import { startInProcess } from "./in-process.ts";
@@ -77,10 +78,10 @@ it("a ring names a member that has not started, and switches formats when that m
 
 it("a member that restarts without data runs commands that arrive before it has a peer", async () => {
   const { start, startAll } = await ringOf(3);
-  const nodes = await startAll();
+  const nodes = await startAll(() => AT_ONE);
   await nodes[1]!.close();
   await nodes[2]!.close();
-  const restarted = await start(2);
+  const restarted = await start(2, AT_ONE);
   const popped = restarted.execute(["BLPOP", "queue", "0"]);
   expect(await zadd(restarted, "a")).toBe(1);
   await nodes[0]!.execute(["RPUSH", "queue", "job"]);

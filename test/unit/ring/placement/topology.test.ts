@@ -201,7 +201,7 @@ describe("topology validation", () => {
     ],
     [
       { secret: "fifteen letters" },
-      "BAD_SECRET: the secret of the cluster has 15 characters: use at least 16 random characters, or no secret for unencrypted links",
+      "BAD_SECRET: the secret of the cluster has 15 characters: use at least 16 random characters",
     ],
     [{ secret: "" }, "BAD_SECRET: the secret of the cluster has 0 characters"],
     [{ tokens: "7,7" }, "DUPLICATE_TOKEN: token 7 appears twice in rack r2 of dc1"],
