@@ -4,7 +4,11 @@ import { SimNode } from "../../../src/sim/cluster.ts";
 import { RuleRing } from "../ring/rules/ring-under-rule.ts";
 
 it("recognizes that it is a copy of a running member, although it stalls during the handshake", async () => {
-  const ring = RuleRing.begin({ disks: true, areChanging: true });
+  const ring = RuleRing.begin({
+    disks: true,
+    areChanging: true,
+    settings: { strictDatabases: "" },
+  });
   for (const node of ring.cluster.nodes) {
     node.peers = ring.cluster.nodes.map(({ host }) => host);
     node.start();

@@ -5,8 +5,10 @@ import { strictDatabasesIn, strictNameOf } from "../../../src/store/strict-setti
 it("the setting accepts a list of databases or all, and refuses other values", () => {
   expect(strictNameOf(" 1, 0 ")).toBe(strictNameOf("0,1"));
   expect(strictDatabasesIn("ALL").size).toBe(16);
+  expect(strictDatabasesIn("yes").size).toBe(16);
   expect(strictDatabasesIn("").size).toBe(0);
-  for (const wrong of ["16", "x", "0-3", "-1", "yes"]) {
-    expect(() => strictDatabasesIn(wrong)).toThrow("give all, or numbers of databases");
+  expect(strictDatabasesIn("no").size).toBe(0);
+  for (const wrong of ["16", "x", "0-3", "-1", "maybe"]) {
+    expect(() => strictDatabasesIn(wrong)).toThrow("give all, no, or numbers of databases");
   }
 });
