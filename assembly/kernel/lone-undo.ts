@@ -11,8 +11,21 @@ import { logVersion, NO_LOG } from "./log-version";
 import { liftCeiling } from "./memory/pages";
 import { arenaFree, arenaTake } from "./records/arena";
 import { keyHash } from "./records/key-hash";
-import { recordBodyLength, recordKey, recordKeyLength, recordSize, recordValue } from "./records/record";
-import { FRAME_WRITE, frameDatabase, frameKey, frameKeyLength, frameLength, frameType } from "./ring/links/frames";
+import {
+  recordBodyLength,
+  recordKey,
+  recordKeyLength,
+  recordSize,
+  recordValue,
+} from "./records/record";
+import {
+  FRAME_WRITE,
+  frameDatabase,
+  frameKey,
+  frameKeyLength,
+  frameLength,
+  frameType,
+} from "./ring/links/frames";
 import { noteDirty } from "./table/dirty-keys";
 import { GONE, listingChanges } from "./table/listing";
 import {
@@ -83,7 +96,12 @@ function previousOf(key: u32): u32 {
 
 function slotOf(entry: u32): u32 {
   const copy = entry + RECORD_COPY;
-  return tableFind(load<u32>(entry, DATABASE), load<u32>(entry, HASH), recordKey(copy), recordKeyLength(copy));
+  return tableFind(
+    load<u32>(entry, DATABASE),
+    load<u32>(entry, HASH),
+    recordKey(copy),
+    recordKeyLength(copy),
+  );
 }
 
 /** Allocates the records that cannot be restored in place. Returns false, with nothing changed, if there is no memory. */
@@ -145,7 +163,12 @@ function removeFrames(): void {
 function isOfScript(frame: u32, offset: u32): bool {
   if (frameType(frame) != FRAME_WRITE) return false;
   const length = frameKeyLength(frame);
-  const key = findLoneKey(frameDatabase(frame), keyHash(frameKey(frame), length), frameKey(frame), length);
+  const key = findLoneKey(
+    frameDatabase(frame),
+    keyHash(frameKey(frame), length),
+    frameKey(frame),
+    length,
+  );
   return key != 0 && offset >= load<u32>(copyAt(key), FRAMES_LENGTH);
 }
 
@@ -171,12 +194,23 @@ function restoreKey(entry: u32): bool {
   const restored = load<u32>(entry, RESTORED) != 0 ? load<u32>(entry, RESTORED) : current;
   if (slot != 0 && observers & LISTS) listingChanges(database, slot, marks & MARK_VOLATILE);
   const head = recordValue(copy) - copy;
-  const value = load<u32>(entry, STATE) == HAS_VALUE ? copyAt(load<u32>(entry, VALUE_COPY)) : recordValue(current);
+  const value =
+    load<u32>(entry, STATE) == HAS_VALUE
+      ? copyAt(load<u32>(entry, VALUE_COPY))
+      : recordValue(current);
   if (value != restored + head) memory.copy(restored + head, value, recordBodyLength(copy));
   memory.copy(restored, copy, head);
-  for (let change = load<u32>(entry, NEWEST_CHANGE); change != 0; change = load<u32>(copyAt(change))) {
+  for (
+    let change = load<u32>(entry, NEWEST_CHANGE);
+    change != 0;
+    change = load<u32>(copyAt(change))
+  ) {
     const at = copyAt(change);
-    memory.copy(restored + head + load<u32>(at, CHANGE_OFFSET), at + CHANGE_BYTES, load<u32>(at, CHANGE_LENGTH));
+    memory.copy(
+      restored + head + load<u32>(at, CHANGE_OFFSET),
+      at + CHANGE_BYTES,
+      load<u32>(at, CHANGE_LENGTH),
+    );
   }
   if (slot != 0) {
     slotSet(database, slot, restored, marks);
@@ -195,6 +229,14 @@ function restoreKey(entry: u32): bool {
 function restoreMadeCount(entry: u32): void {
   const count = load<i32>(entry, MADE_COUNT);
   const copy = entry + RECORD_COPY;
-  const at = count < 0 ? 0 : madeCountAt(load<u32>(entry, DATABASE), load<u32>(entry, HASH), recordKey(copy), recordKeyLength(copy));
+  const at =
+    count < 0
+      ? 0
+      : madeCountAt(
+          load<u32>(entry, DATABASE),
+          load<u32>(entry, HASH),
+          recordKey(copy),
+          recordKeyLength(copy),
+        );
   if (at != 0) store<i32>(at, count);
 }

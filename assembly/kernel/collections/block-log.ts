@@ -93,7 +93,10 @@ function budgetBytes(): u32 {
 
 /** Extends one of the two buffers. Returns 0, and breaks the log, beyond the budget. */
 function take(buffer: u32, bytes: u32): u32 {
-  const at = <u64>blockLogLength + bufferLength(copies) + bytes <= budgetBytes() ? bufferTake(buffer, bytes) : 0;
+  const at =
+    <u64>blockLogLength + bufferLength(copies) + bytes <= budgetBytes()
+      ? bufferTake(buffer, bytes)
+      : 0;
   if (at == 0) breakLog();
   return at;
 }

@@ -12,7 +12,17 @@
 //
 // Entries refer to each other by offset, because the buffer moves when it grows.
 
-import { blockLogInit, breakLog, canUndo, clearBlockLog, copyAt, logsBlocks, retainedBytes, setLogsBlocks, takeCopy } from "../collections/block-log";
+import {
+  blockLogInit,
+  breakLog,
+  canUndo,
+  clearBlockLog,
+  copyAt,
+  logsBlocks,
+  retainedBytes,
+  setLogsBlocks,
+  takeCopy,
+} from "../collections/block-log";
 import { commitBlocks } from "../collections/block-undo";
 import { tellIfPending, tellPending } from "../disk/changes";
 import { framesLength } from "../disk/region";
@@ -87,7 +97,8 @@ export function loneUndoInit(): void {
 }
 
 export function clearKeyLog(): void {
-  for (let at: u32 = 0; at < FIRST_BUCKETS * 4; at += 16) v128.store(firstBuckets + at, i32x4.splat(0));
+  for (let at: u32 = 0; at < FIRST_BUCKETS * 4; at += 16)
+    v128.store(firstBuckets + at, i32x4.splat(0));
   if (bucketCount > FIRST_BUCKETS) bufferClear(moreBuckets);
   buckets = firstBuckets;
   bucketCount = FIRST_BUCKETS;
@@ -132,7 +143,12 @@ export function findLoneKey(database: u32, hash: u32, key: u32, length: u32): u3
   let offset = load<u32>(bucketOf(hash));
   while (offset != 0) {
     const entry = copyAt(offset);
-    if (load<u32>(entry, HASH) == hash && load<u32>(entry, DATABASE) == database && isKey(entry + RECORD_COPY, key, length)) break;
+    if (
+      load<u32>(entry, HASH) == hash &&
+      load<u32>(entry, DATABASE) == database &&
+      isKey(entry + RECORD_COPY, key, length)
+    )
+      break;
     offset = load<u32>(entry, NEXT_IN_BUCKET);
   }
   return offset;
@@ -141,7 +157,12 @@ export function findLoneKey(database: u32, hash: u32, key: u32, length: u32): u3
 /** Like findLoneKey(), for the key of a record. */
 export function loneKeyOf(record: u32): u32 {
   if (keyCount == 0 || isStaging(record)) return 0;
-  return findLoneKey(recordDatabase(record), recordHash(record), recordKey(record), recordKeyLength(record));
+  return findLoneKey(
+    recordDatabase(record),
+    recordHash(record),
+    recordKey(record),
+    recordKeyLength(record),
+  );
 }
 
 function addToBucket(offset: u32): void {
@@ -164,11 +185,16 @@ function addBuckets(): void {
   buckets = larger;
   bucketCount <<= 2;
   memory.fill(buckets, 0, bucketCount << 2);
-  for (let offset = newestLoneKey; offset != 0; offset = load<u32>(copyAt(offset), PREVIOUS_KEY)) addToBucket(offset);
+  for (let offset = newestLoneKey; offset != 0; offset = load<u32>(copyAt(offset), PREVIOUS_KEY))
+    addToBucket(offset);
 }
 
 function isCopiedLater(record: u32): bool {
-  if (recordFlags(record) & (FLAG_OBJECT | FLAG_TAGGED) || recordValueLength(record) <= MAX_COPIED_BYTES) return false;
+  if (
+    recordFlags(record) & (FLAG_OBJECT | FLAG_TAGGED) ||
+    recordValueLength(record) <= MAX_COPIED_BYTES
+  )
+    return false;
   return load<u32>(recordValue(record)) != SKETCH_MAGIC;
 }
 
@@ -257,7 +283,10 @@ export function saveLongString(key: u32, record: u32): void {
 
 /** Called before the bytes from `start` to `end` of a string are overwritten. `record` may be 0. */
 export function saveLoneBytes(record: u32, start: u32, end: u32): void {
-  const key = logsKeys && canUndo && record != 0 && recordValueLength(record) > MAX_COPIED_BYTES ? loneKeyOf(record) : 0;
+  const key =
+    logsKeys && canUndo && record != 0 && recordValueLength(record) > MAX_COPIED_BYTES
+      ? loneKeyOf(record)
+      : 0;
   if (key == 0 || load<u32>(copyAt(key), STATE) != LOGS_VALUE) return;
   const length = recordValueLength(copyAt(key) + RECORD_COPY);
   const last = min(end, length);

@@ -84,7 +84,11 @@ export function applyPatch(id: u32, patch: u32, length: u32, stamp: u64, node: u
     const offset = (u32(position % BLOCK_BITS) >> 6) << 3;
     findBlock(u32(position / BLOCK_BITS));
     // An incremental reader must keep seeing the old block.
-    if ((offset >= foundBytes || !mayOverwrite(foundAt, foundBytes)) && !replaceBlock(totalBytes, stamp, node)) return false;
+    if (
+      (offset >= foundBytes || !mayOverwrite(foundAt, foundBytes)) &&
+      !replaceBlock(totalBytes, stamp, node)
+    )
+      return false;
     const word = load<u64>(foundAt + offset) | (u64(1) << (position & 63));
     if (RING) setStampedWord(foundAt + offset, word, stamp, node);
     else setWord(foundAt + offset, word);
