@@ -19,7 +19,7 @@ import { configurationWarning } from "../server/configuration-warning.ts";
 import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../server/disk-use.ts";
 import { leaveGroupWithoutDirectory } from "../server/lost-directory.ts";
 import { memoryWarning } from "../server/memory-use.ts";
-import { hasDiskFailure, isOutOfMemory } from "../server/storage-faults.ts";
+import { hasDiskFailure, isContainerFull, isOutOfMemory } from "../server/storage-faults.ts";
 import { hasMostlyTombstones } from "../store/fullness.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
@@ -99,6 +99,7 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     backendRefusal: backend?.refusal,
     hasWrongClock: ring!.hasWrongClock || undefined,
     isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
+    isContainerFull: isContainerFull(served.dispatcher) || undefined,
     isRingFull: isRingFull || undefined,
     memoryWarning: memoryWarning(served.dispatcher),
     diskWarning: diskWarning(served.dispatcher),

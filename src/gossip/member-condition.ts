@@ -38,6 +38,8 @@ export interface MemberCondition extends WriteFindings {
   readonly isOutOfDiskSpace?: boolean | undefined;
   /** True if the member refuses writes for lack of memory, in any database. */
   readonly isOutOfMemory?: boolean | undefined;
+  /** True if the limit is that of the member's container. Omitted up to release 0.9.0. */
+  readonly isContainerFull?: boolean | undefined;
   /** True if that concerns the ring databases. A full member still applies a Raft log. */
   readonly isRingFull?: boolean | undefined;
   /** True with `isRingFull` if the member has more tombstones than keys. */

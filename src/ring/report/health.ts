@@ -144,7 +144,7 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
     return ["Degraded", `${node} is at its ${setting} limit, and rejects writes that do not fit`];
   }
   if (info.get("kernel_memory_full") === "1") {
-    const limits = info.get("memory_warning")?.includes("container")
+    const limits = info.has("container_memory_full")
       ? "the limit of its container"
       : `${setting} or the memory ceiling`;
     return ["Degraded", `${node} is out of memory (${limits}), and rejects writes that do not fit`];
@@ -315,9 +315,7 @@ function memoryClause(ring: RingDescription): string | undefined {
     .map(({ address }) => clientAddressOf(ring, address));
   if (full.length === 0) return undefined;
   const who = `${full.join(", ")} ${full.length === 1 ? "is" : "are"}`;
-  const isOfContainer = ring.members.some(
-    (one) => one.outOfMemory && one.memoryWarning?.includes("container"),
-  );
+  const isOfContainer = ring.members.some(({ containerFull }) => containerFull);
   const limit = isOfContainer ? "the limit of the container" : "maxmemory or the memory ceiling";
   return `${who} out of memory (${memoryRemedy(ring)}, or raise ${limit})`;
 }

@@ -5,7 +5,7 @@ import { pageCapacityOf } from "../../../store/capacity.ts";
 import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../../disk-use.ts";
 import { memoryWarning } from "../../memory-use.ts";
 import type { CommandHost } from "../../session-command.ts";
-import { isOutOfMemory } from "../../storage-faults.ts";
+import { isContainerFull, isOutOfMemory } from "../../storage-faults.ts";
 import { busyScriptOf } from "../../write-blockers.ts";
 import type { Line, Section } from "./section.ts";
 
@@ -30,6 +30,7 @@ export const ringlet: Section = {
       ["kernel_memory_ceiling_bytes", settings.get("ceilingBytes")],
       ["kernel_memory_capacity_bytes", Math.min(...capacities)],
       ["kernel_memory_full", Number(isOutOfMemory(host))],
+      ...(isContainerFull(host) ? [["container_memory_full", 1] as const] : []),
       ...(warning === undefined ? [] : [["memory_warning", warning] as const]),
       ...diskLines(host),
       ["kernel_held_bytes", held],
