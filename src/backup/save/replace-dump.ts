@@ -26,12 +26,13 @@ const LAST_OUTAGE_MS = 5000;
 /**
  * `isLast` is true for SHUTDOWN SAVE. A node with a data directory can stop even if it cannot read
  * all keys, as when the other members have already stopped. It then renames the outdated file, and
- * resolves to the reason.
+ * resolves to the reason. `signal` cancels the save while it reads the keys.
  */
 export async function replaceDump(
   served: ServedNode,
   target: SaveTarget,
   isLast: boolean,
+  signal?: AbortSignal,
 ): Promise<string | undefined> {
   const { log } = served.node;
   const maySkip = isLast && target.folder !== "";
@@ -51,6 +52,7 @@ export async function replaceDump(
         space: new FreeSpace(dirname(path), folder),
         appendOnlyBytes,
         maxOutageMs: maySkip ? LAST_OUTAGE_MS : undefined,
+        signal,
       });
     } catch (error) {
       if (!maySkip || isDiskError(error)) throw error;

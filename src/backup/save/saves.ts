@@ -11,6 +11,7 @@ import type { Settings } from "../../base/settings/settings.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { RdbFile, SaveRequest, SaveStatus } from "../../server/rdb-file.ts";
 import { readSaveMark } from "./file-identity.ts";
+import type { replaceDump } from "./replace-dump.ts";
 import { changesForSave, parseSaveRules } from "./save-rules.ts";
 import { warnOfAppendOnly } from "./stale-files.ts";
 import { type RdbPlace, type SaveTarget, targetOf } from "./target.ts";
@@ -21,7 +22,7 @@ interface SavesParts {
   readonly settings: Settings;
   readonly log: Logger;
   /** See replaceDump(). */
-  write(isLast: boolean): Promise<string | undefined>;
+  write(isLast: boolean, signal: AbortSignal): Promise<string | undefined>;
   /** Returns the number of changes that the file lacks. Never rejects. */
   unsavedChanges(): Promise<number> | number;
   /** Makes a new status visible to all clients. */
@@ -42,6 +43,8 @@ interface Outcome {
   readonly error: string | undefined;
   /** True if the server may stop, because no outdated file is in place. */
   readonly mayStop: boolean;
+  /** True if the save was cancelled in favour of the last save. */
+  readonly isCancelled?: true;
 }
 
 export class Saves {
@@ -51,6 +54,8 @@ export class Saves {
   /** The running save and the one after it. */
   #running: Promise<Outcome> | undefined;
   #next: Promise<Outcome> | undefined;
+  /** Cancels the running save. The last save cannot be cancelled. */
+  #cancel: AbortController | undefined;
   /** The members at which the running and the next save were requested. */
   readonly #requesters = new Set<number>();
   /**
@@ -144,6 +149,8 @@ export class Saves {
     else {
       this.#nextIs.polled ||= !waits;
       this.#nextIs.last ||= kind === "last";
+      // A stopping server may be killed before it has had the time for two saves.
+      if (kind === "last") this.#cancel?.abort();
       // The running save may lack the writes that came before this request.
       this.#next ??= this.#running.then(() => {
         this.#next = undefined;
@@ -155,8 +162,9 @@ export class Saves {
       await this.#published;
       return undefined;
     }
-    const { error, mayStop } = await (this.#next ?? this.#running);
-    return kind === "last" && mayStop ? undefined : error;
+    let outcome = await (this.#next ?? this.#running);
+    if (outcome.isCancelled) outcome = await (this.#next ?? this.#running);
+    return kind === "last" && outcome.mayStop ? undefined : outcome.error;
   }
 
   async #run(isLast: boolean): Promise<Outcome> {
@@ -164,6 +172,8 @@ export class Saves {
     const { path } = this.target;
     const startedAt = Date.now();
     this.#nextIs = { polled: false, last: false };
+    const cancel = new AbortController();
+    this.#cancel = isLast ? undefined : cancel;
     clearTimeout(this.#timer);
     await this.#update({ startedAt });
     let reason: string | undefined;
@@ -171,9 +181,10 @@ export class Saves {
     try {
       this.#claim ??= await (await import("./other-writers.ts")).claimFile(this.target);
       if (!this.#isOpen) this.#claim?.close();
-      reason = await write(isLast);
+      reason = await write(isLast, cancel.signal);
       mayStop = true;
     } catch (error) {
+      if (cancel.signal.aborted) return { error: undefined, mayStop, isCancelled: true };
       reason = messageOf(error);
     }
     const now = Date.now();
@@ -302,8 +313,8 @@ export class NodeRdbFile implements RdbFile {
 }
 
 /** Calls replaceDump(), which is loaded on first use. */
-export const writeRdbFile = async (served: ServedNode, target: SaveTarget, isLast: boolean) =>
-  (await import("./replace-dump.ts")).replaceDump(served, target, isLast);
+export const writeRdbFile: typeof replaceDump = async (...args) =>
+  (await import("./replace-dump.ts")).replaceDump(...args);
 
 /** Gives a node without a supervisor its RDB file, until `closed` resolves. */
 export function serveSaves(served: ServedNode, place: RdbPlace, closed: Promise<unknown>): void {
@@ -311,7 +322,7 @@ export function serveSaves(served: ServedNode, place: RdbPlace, closed: Promise<
   const saves: Saves = new Saves(place, {
     settings,
     log,
-    write: (isLast) => writeRdbFile(served, saves.target, isLast),
+    write: (isLast, signal) => writeRdbFile(served, saves.target, isLast, signal),
     unsavedChanges: () => file.unsavedChanges,
     publish: (status) => file.update(status),
   });

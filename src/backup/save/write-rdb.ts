@@ -32,7 +32,7 @@ interface WriteOptions {
   readonly maxOutageMs?: number | undefined;
   /** See SaveMark. */
   readonly appendOnlyBytes: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Set for `ringlet snapshot export`, whose file has no SaveMark. */
   readonly exported?: RunningExport | undefined;
 }
