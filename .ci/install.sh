@@ -5,7 +5,7 @@ PREVIOUS_RELEASE=51df7e8f
 
 # The Debian packages of the programs that system tests and long tests start.
 test_programs=(redis-server redis-tools openssl curl memcached tcl chromium procps bsdutils
-  python3-redis haproxy)
+  python3-redis haproxy busybox)
 if $full; then
   test_programs+=(firefox-esr python3-celery python3-rq ruby-sidekiq php-cli php-redis php-symfony-lock)
   # For promtool, which has no package of its own in Debian 12.

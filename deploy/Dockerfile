@@ -32,13 +32,15 @@ RUN groupadd --system --gid 999 redis \
   && groupadd --system --non-unique --gid 999 valkey \
   && useradd --system --non-unique --gid 999 --uid 999 valkey \
   && apt-get update \
-  && apt-get install --yes --no-install-recommends redis-tools \
+  && apt-get install --yes --no-install-recommends busybox redis-tools \
   && rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/package /opt/ringlet
 COPY deploy/redis-image/ /usr/local/bin/
 # A new volume gets the mode of /data, so that every user of a container can write to it.
 RUN cd /usr/local/bin \
-  && chmod 755 docker-entrypoint.sh redis-server valkey-cli \
+  && chmod 755 docker-entrypoint.sh redis-server sh valkey-cli \
+  && ln -sf /usr/local/bin/sh /bin/sh \
+  && ln -s /usr/local/bin/sh /bin/ash \
   && ln -s /opt/ringlet/bin/ringlet.mjs ringlet \
   && ln -s /usr/bin/redis-cli /usr/bin/redis-benchmark . \
   && ln -s redis-server valkey-server \

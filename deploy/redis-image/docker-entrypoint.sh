@@ -16,16 +16,6 @@ case ${1##*/} in
     set -f
     exec "$@" $VALKEY_EXTRA_FLAGS
     ;;
-  sh | ash)
-    # Debian's sh stays the parent of a script's last command, and does not pass SIGTERM on. bash
-    # replaces itself with that command, as Alpine's sh does. xpg_echo gives it Debian's echo.
-    case "$2 $3" in
-      -*c\ *redis-server* | -*c\ *valkey-server*)
-        shift
-        exec bash --norc -O xpg_echo "$@"
-        ;;
-    esac
-    ;;
 esac
 
 exec "$@"

@@ -18,10 +18,11 @@ async function begin(): Promise<void> {
     (await import("./members/member.ts")).runMember();
     return;
   }
-  // deploy/redis-image/redis-server passes this word.
-  if (process.argv[2] === "image-redis-server") {
+  // deploy/redis-image/redis-server passes one of these words.
+  if (process.argv[2] === "image-redis-server" || process.argv[2] === "image-valkey-server") {
     const { redisServer } = await import("./redis-image/redis-server.ts");
-    process.exitCode = await redisServer(process.argv.slice(3));
+    const program = process.argv[2] === "image-redis-server" ? "redis-server" : "valkey-server";
+    process.exitCode = await redisServer(program, process.argv.slice(3));
     return;
   }
   const { env, stdout, stderr } = process;

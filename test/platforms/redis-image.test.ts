@@ -45,7 +45,7 @@ class Project {
   /** Returns the user IDs of the server's processes. */
   async users(): Promise<string[]> {
     const top = await run(`cd ${this.folder}; docker top $(docker compose ps -q) -o pid,uid,args`);
-    return [...top.matchAll(/^\d+ +(\d+) .*ringlet/gm)].map(([, user]) => user!);
+    return [...top.matchAll(/^\d+ +(\d+) +(?:redis|valkey)-server/gm)].map(([, user]) => user!);
   }
 
   compose(command: string): Promise<string> {
@@ -101,6 +101,15 @@ const FORMS: Record<string, Form> = {
     service: { command: ["sh", "-c", `redis-server ${withPassword}`] },
     password: PASSWORD,
   },
+  "a shell in place of the entry point": {
+    service: { entrypoint: ["/bin/sh", "-c", "if true; then\n  redis-server 2>&1\nfi\n"] },
+  },
+  "Alpine's ash": { service: { command: ["ash", "-c", "redis-server"] } },
+  "an application's NODE_OPTIONS": {
+    service: { environment: { NODE_OPTIONS: "--require ./tracing.js" } },
+  },
+  SKIP_DROP_PRIVS: { service: { environment: { SKIP_DROP_PRIVS: "1" } }, user: "0" },
+  "a health check with pidof": { service: check("CMD", "pidof", "redis-server") },
   "a flag and its values in one word": {
     service: { command: ["redis-server", "--save 900 1", "--maxmemory 100mb"] },
     config: LIMITED,

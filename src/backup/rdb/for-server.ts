@@ -30,7 +30,7 @@ export function requireLoadable(target: ExportTarget, key: Uint8Array, start: Ui
   if (moduleOf(start) !== FOREIGN_FILTERS[target]) return;
   throw new RdbError(
     "RDB_DOES_NOT_FIT",
-    `the key ${shownKey(key)} is a Bloom filter, which ${target} cannot load because its filters use another hash; nothing was written. Delete the keys of the type ${FOREIGN_FILTERS[target]}, or choose the other target`,
+    `the key ${shownKey(key)} is a Bloom filter, which ${target} cannot load because its filters use another hash; nothing was written. Delete the keys of the type ${FOREIGN_FILTERS[target]}, or choose the other target with --target, or with the setting rdb-target for saves`,
   );
 }
 

@@ -58,7 +58,9 @@ async function socketFor(path: string): Promise<string> {
  * reports that, and only for the processes that this user may inspect.
  */
 export function findRedisIn(dir: string): string | undefined {
+  // The server of the Redis image has the same name.
   const isRedis = (id: string) =>
+    id !== readlinkSync("/proc/self") &&
     readlinkSync(`/proc/${id}/cwd`) === realpathSync(dir) &&
     /^(redis|valkey)-server$/m.test(readFileSync(`/proc/${id}/comm`, "latin1"));
   const ids = unlessFailing(() => readdirSync("/proc"));

@@ -6,6 +6,7 @@ import type { FileHandle } from "node:fs/promises";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
+import { withDenialAdvice } from "../../runtime/node/files/named-file.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import { loadRdbModule } from "../../runtime/node/wasm/rdb.ts";
 import type { RunningExport } from "../../server/serving-state.ts";
@@ -150,7 +151,7 @@ export function withDiskAdvice(cause: unknown, folder: string): Error {
   if (!(cause instanceof Error && "syscall" in cause)) return cause as Error;
   return new RdbError(
     "DISK_FAILED",
-    `${cause.message}. Make sure that ${folder} is writable, and has free space for twice the size of the file`,
+    `${withDenialAdvice(cause.message, cause)}. Make sure that ${folder} is writable, and has free space for twice the size of the file`,
     { cause },
   );
 }

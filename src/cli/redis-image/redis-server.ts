@@ -4,7 +4,12 @@
 import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
 import { RINGLET_VERSION } from "../../base/version.ts";
 import { warningOf } from "../../conf/diagnostic.ts";
-import { readTextFile, whyNot } from "../../runtime/node/files/named-file.ts";
+import {
+  adviseOnDenials,
+  readTextFile,
+  whyNot,
+  withDenialAdvice,
+} from "../../runtime/node/files/named-file.ts";
 import { readCommandLine } from "../arguments/command-line.ts";
 import { GivenFlags, UsageError } from "../arguments/given.ts";
 import { commandHelp } from "../arguments/help.ts";
@@ -15,6 +20,7 @@ import { DIRECTIVES } from "../serve/redis-flags.ts";
 import { serve } from "../serve/serve.ts";
 import { readServe, type ServeOptions } from "../serve/serve-options.ts";
 import { readServerArguments } from "./arguments.ts";
+import { defaultsOf, type Program, REDIS_VERSION } from "./defaults.ts";
 import {
   becomeServerUser,
   giveFilesToServer,
@@ -22,45 +28,57 @@ import {
   SERVER_ID,
 } from "./server-user.ts";
 
-/** A file, a flag or a variable overrides these settings. */
-const DEFAULTS = { protectedMode: false, redisVersion: "8.4.0" } as const;
-
 /** The variables with which other images, such as Bitnami's and Redis Stack's, set a password. */
 const FOREIGN_VARIABLES = ["REDIS_PASSWORD", "VALKEY_PASSWORD", "REDIS_ARGS"];
 
 const GOING_BACK =
-  "This is Ringlet, in place of Redis or Valkey. Going back takes more than changing the image, because Ringlet never updates their append-only files. Also, a stop saves the RDB file in Redis's format unless rdb-target is valkey, so if a hash has an expiring field, Valkey refuses the file with: Can't handle RDB format version 12. Follow the steps in docs/operations/redis-image.md#going-back-to-redis.";
+  "This is Ringlet, in place of Redis or Valkey. Going back takes more than changing the image, because Ringlet never updates their append-only files.";
+const STEPS = "To go back, follow the steps in docs/operations/redis-image.md#going-back-to-redis.";
+
+/** The program's name does not show which server it replaces, because Valkey's image has both. */
+const IF_VALKEY =
+  "If this server replaces Valkey, pass --rdb-target valkey. Otherwise Valkey refuses the RDB file if a hash has an expiring field, with: Can't handle RDB format version 12.";
 
 /** Returns the exit code. Like redis-server, the program exits with 1 if it cannot start. */
-export async function redisServer(args: readonly string[]): Promise<number> {
+export async function redisServer(program: Program, args: readonly string[]): Promise<number> {
+  // Health checks look for this name, and the title hides a password in the arguments.
+  process.title = program;
+  // Without a listener, this signal would open the debugger of Node.js.
+  process.on("SIGUSR1", () => {});
   try {
-    const notes = [GOING_BACK];
-    const read = readOptions(args, notes);
+    const notes: string[] = [];
+    const read = readOptions(program, args, notes);
     if (typeof read === "string") {
       process.stdout.write(read);
       return 0;
     }
+    notes.unshift([GOING_BACK, ...(read.settings.rdbTarget ? [] : [IF_VALKEY]), STEPS].join(" "));
     const remedy = ownershipRemedy();
     // The configuration was read as root, because a script may have written it for root alone.
-    if (process.getuid?.() === 0) leaveRoot(read, notes);
+    const hasLeftRoot = leaveRoot(read, notes);
     const options = withUsableFolder(read, remedy, notes);
+    if (hasLeftRoot) adviseOnDenials(denialAdvice(read, remedy));
     const warnings = [...notes.map(warningOf), ...options.warnings];
     const savesAtStop = Boolean(options.settings.dataFolder);
     return await exitAfterOutput(await serve({ ...options, warnings, savesAtStop }));
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof CannotServeError)) throw error;
-    process.stderr.write(`ringlet: ${error.message}\n`);
+    process.stderr.write(`ringlet: ${withDenialAdvice(error.message, error)}\n`);
     return 1;
   }
 }
 
 /** Returns the options, or the text that `--version` or `--help` asks for. Throws UsageError. */
-function readOptions(args: readonly string[], notes: string[]): ServeOptions | string {
+function readOptions(
+  program: Program,
+  args: readonly string[],
+  notes: string[],
+): ServeOptions | string {
   const { confFile, directives, others } = readServerArguments(args, () => readFileSync(0, "utf8"));
   const line = readCommandLine(["serve", ...others]);
   if (line.asks === "help") return commandHelp("serve", line.isWhole);
   if (line.asks === "version") {
-    return `Redis server v=${DEFAULTS.redisVersion} (Ringlet ${RINGLET_VERSION})\n`;
+    return `Redis server v=${REDIS_VERSION} (Ringlet ${RINGLET_VERSION})\n`;
   }
   const flags = new Map(line.flags);
   flags.set(
@@ -72,7 +90,7 @@ function readOptions(args: readonly string[], notes: string[]): ServeOptions | s
       `The configuration file ${confFile} is a directory, so the defaults apply, as in Redis. Docker creates a directory if the mounted file does not exist.`,
     );
   } else if (confFile !== undefined) flags.set("conf-file", [confFile]);
-  const options = readServe(new GivenFlags(flags, process.env), readTextFile, DEFAULTS);
+  const options = readServe(new GivenFlags(flags, process.env), readTextFile, defaultsOf(program));
   if (options.cluster || options.autopilot || options.settings.members || flags.has("test-conf")) {
     throw new UsageError(
       "redis-server only runs a standalone node. For a cluster, --members or --test-conf, run ringlet serve in the default image",
@@ -94,19 +112,31 @@ function readOptions(args: readonly string[], notes: string[]): ServeOptions | s
  */
 function ownershipRemedy(): string | undefined {
   if (process.getuid?.() !== 0) return "start the container as root";
-  if (process.env.SKIP_FIX_PERMS) return "unset SKIP_FIX_PERMS";
+  const skips = ["SKIP_DROP_PRIVS", "SKIP_FIX_PERMS"].filter((name) => process.env[name]);
+  if (skips.length > 0) return `unset ${skips.join(" and ")}`;
   const missing = missingCapabilities();
   if (missing.length === 0) return undefined;
   const noun = missing.length === 1 ? "capability" : "capabilities";
   return `add the missing ${noun} ${missing.join(", ")} to the container`;
 }
 
-function leaveRoot(options: ServeOptions, notes: string[]): void {
-  if (!process.env.SKIP_FIX_PERMS) giveFilesToServer(options);
-  if (becomeServerUser()) return;
+/** Returns the advice for a permission error of a server that was started as root. */
+function denialAdvice({ redisFiles }: ServeOptions, remedy: string | undefined): string {
+  const inDir = remedy ? `. For its files in ${redisFiles!.dir}, you can also ${remedy}` : "";
+  return `the server has changed from root to the user ${SERVER_ID}: give that user access, or set SKIP_DROP_PRIVS=1 to stay root${inDir}`;
+}
+
+/** Returns true if the process was root, and has become the image's user. */
+function leaveRoot(options: ServeOptions, notes: string[]): boolean {
+  if (process.getuid?.() !== 0 || process.env.SKIP_DROP_PRIVS) return false;
+  // A server that stays root may lack the capability to use the files of another user.
+  const canLeave = missingCapabilities().every((name) => name === "CHOWN");
+  if (canLeave && !process.env.SKIP_FIX_PERMS) giveFilesToServer(options);
+  if (becomeServerUser()) return true;
   notes.push(
     `The server cannot stop being root, because the container lacks the capabilities SETUID and SETGID. Add them, or run the container as the user ${SERVER_ID}:${SERVER_ID}.`,
   );
+  return false;
 }
 
 /**

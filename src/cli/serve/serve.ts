@@ -34,7 +34,8 @@ import { warnOfUnreadDump } from "./storage.ts";
 export async function serve(options: ServeOptions): Promise<number> {
   const log = openLog(options.logLevel, options.logFile);
   enableProbeThread(log);
-  const stop = new StopRequest();
+  // As in Redis, a repeated SIGTERM, or one after SHUTDOWN, does not interrupt the last save.
+  const stop = new StopRequest(options.savesAtStop ? ["SIGINT"] : undefined);
   const hangUp = new HangUp(log);
   for (const sentence of unknownVariables(process.env, "serve")) log.warn(sentence);
   for (const warning of options.warnings) logDiagnostic(log, options.confFile?.path ?? "", warning);

@@ -31,7 +31,7 @@ const CIPHERS: Unsupported = {
   severity: "error",
   harmless: EMPTY,
   advice:
-    "Ringlet uses the ciphers of Node.js. Set them with --tls-cipher-list=… in the environment variable NODE_OPTIONS",
+    "Ringlet uses the ciphers of Node.js. Set them with --tls-cipher-list=… in the environment variable NODE_OPTIONS, or RINGLET_NODE_OPTIONS in the Redis image",
 };
 
 export const FIXED_FILTER_DEFAULTS =

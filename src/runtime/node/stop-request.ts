@@ -20,15 +20,15 @@ export class StopRequest {
   #resolve!: (reason: string) => void;
   #since: number | undefined;
 
-  /** Installs the signal handlers. By default, a second signal exits immediately. */
-  constructor(onSecondSignal: "exit" | "ignore" = "exit") {
+  /** Installs the signal handlers. As a second request, the signals in `cutShortBy` exit immediately. */
+  constructor(cutShortBy: readonly string[] = WINDOWS_SIGNALS) {
     this.requested = new Promise((resolve) => {
       this.#resolve = resolve;
     });
     for (const signal of process.platform === "win32" ? WINDOWS_SIGNALS : SIGNALS) {
       process.on(signal, () => {
         const isSecond = performance.now() - (this.#since ?? Infinity) > SAME_REQUEST_MS;
-        if (isSecond && onSecondSignal === "exit") process.exit(CUT_SHORT);
+        if (isSecond && cutShortBy.includes(signal)) process.exit(CUT_SHORT);
         this.request(signal);
       });
     }

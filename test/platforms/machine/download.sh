@@ -41,7 +41,7 @@ part_root() {
 part_images() {
   mkdir "$1/debs"
   debian "$1/debian.tar" \
-    --customize-hook='chroot "$1" apt-get -qq install --download-only --no-install-recommends haproxy redis-tools' \
+    --customize-hook='chroot "$1" apt-get -qq install --download-only --no-install-recommends busybox haproxy redis-tools' \
     --customize-hook="sync-out /var/cache/apt/archives '$1/debs'"
   (cd "$1/debs" && apt-ftparchive packages . > Packages)
 }

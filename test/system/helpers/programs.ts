@@ -13,6 +13,7 @@ const PROGRAMS = {
   "redis-server": "apt-get install redis-server",
   memcached: "apt-get install memcached",
   haproxy: "apt-get install haproxy",
+  busybox: "apt-get install busybox",
   openssl: "apt-get install openssl",
   curl: "apt-get install curl",
   script: "apt-get install bsdutils",

@@ -67,9 +67,10 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
 
   it("gets SIGTERM behind a shell, whose file wins over the defaults", async (context) => {
     requireProgram(context, "redis-cli");
+    requireProgram(context, "busybox");
     const { root, data, run, exec } = await container();
     const script = `echo 'protected-mode yes\\nsave ""\\ndir .' > ${root}/conf && redis-server ${root}/conf '--requirepass "a b"'`;
-    const server = await run(["/bin/sh", "-ec", script]);
+    const server = await run(["sh", "-ec", script]);
     expect(await exec("redis-cli -a 'a b' config get protected-mode")).toBe("protected-mode\nyes");
     expect(await server.stop()).toBe(0);
     expect(filesIn(data)).toEqual([]);
@@ -106,7 +107,11 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
     for (const path of [join(data, "other"), join(root, "outside")]) fs.writeFileSync(path, "");
     fs.mkdirSync(join(data, "appendonlydir"));
     fs.symlinkSync(join(root, "outside"), join(data, "appendonlydir/link"));
-    const { pid } = await run(["sh", "-c", "exec redis-server --appendonly yes --logfile ../log"]);
+    const { pid } = await run([
+      "/bin/sh",
+      "-c",
+      "exec redis-server --appendonly yes --logfile ../log",
+    ]);
     const status = fs.readFileSync(`/proc/${pid}/status`, "utf8");
     expect(status).toMatch(/^Uid:(\t999){4}\nGid:(\t999){4}$/m);
     expect(status).toMatch(/^CapEff:\t0+$/m);
@@ -115,6 +120,54 @@ describe.runIf(CAN_RUN)("the entry point of the Redis image", () => {
       999, 999, 999, 999, 0, 0,
     ]);
   });
+
+  it.runIf(IS_ROOT)("stays root and changes no owner with SKIP_DROP_PRIVS", async () => {
+    const { data, run } = await container();
+    const { pid } = await run(["redis-server"], { env: { SKIP_DROP_PRIVS: "1" } });
+    expect(fs.readFileSync(`/proc/${pid}/status`, "utf8")).toMatch(/^Uid:(\t0){4}$/m);
+    expect([data, join(data, "ringlet")].map((path) => fs.statSync(path).uid)).toEqual([0, 0]);
+  });
+
+  it.runIf(IS_ROOT)("changes no owner if it cannot stop being root", async () => {
+    const { data, run } = await container();
+    const dropped = ["--bounding-set=-setuid,-setgid", "--inh-caps=-setuid,-setgid"];
+    const server = await run(["setpriv", ...dropped, "redis-server"]);
+    expect(server.log()).toContain("cannot stop being root");
+    expect(fs.statSync(data).uid).toBe(0);
+  });
+
+  it.runIf(IS_ROOT)(
+    "names the remedies in permission errors after leaving root",
+    async (context) => {
+      requireProgram(context, "redis-cli");
+      const { root, data, run, exec } = await container();
+      const advice = /give that user access, or set SKIP_DROP_PRIVS=1/g;
+      fs.chmodSync(data, 0o777);
+      fs.mkdirSync(join(data, "appendonlydir"), 0o700);
+      const withoutChown = ["setpriv", "--bounding-set=-chown", "--inh-caps=-chown"];
+      const unread = await run([...withoutChown, "redis-server", "--appendonly", "yes"]);
+      expect(unread.log().match(advice)).toHaveLength(1);
+      expect(unread.log()).toContain("you can also add the missing capability CHOWN");
+      expect(await unread.code).toBe(1);
+
+      const conf = join(root, "redis.conf");
+      fs.writeFileSync(conf, "", { mode: 0o600 });
+      const server = await run([conf]);
+      await exec("redis-cli config set timeout 100");
+      expect(await exec("redis-cli config rewrite")).toMatch(advice);
+      fs.chownSync(data, 0, 0);
+      fs.chmodSync(data, 0o755);
+      expect(await exec("redis-cli save")).toMatch(advice);
+      await exec("redis-cli shutdown nosave");
+      await server.code;
+
+      for (const name of filesIn(join(data, "ringlet")))
+        fs.chownSync(join(data, "ringlet", name), 0, 0);
+      const unopened = await run(["redis-server"], { env: { SKIP_FIX_PERMS: "1" } });
+      expect(unopened.log().match(advice)).toHaveLength(1);
+      expect(unopened.log()).toContain("you can also unset SKIP_FIX_PERMS");
+    },
+  );
 
   it.runIf(IS_ROOT)("serves from memory only if nobody asked for persistence", async (context) => {
     requireProgram(context, "redis-cli");

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
+import { processWide } from "../process-wide.ts";
 
 /**
  * Reads a text file as UTF-8, or as UTF-16 if it has such a byte order mark, as files from Windows
@@ -36,7 +37,26 @@ function parts(path: string): { readonly there: string; readonly missing: string
 export function whyNot(path: string, error: unknown): string {
   const { code = "", message = String(error) } = (error ?? {}) as NodeJS.ErrnoException;
   const reason = REASONS[code];
-  return reason === undefined ? message : `${code}: ${reason(path)}`;
+  return reason === undefined ? message : withDenialAdvice(`${code}: ${reason(path)}`, error);
+}
+
+const denials = () => processWide("denials", () => ({ advice: "" }));
+
+/** Sets the advice for all later permission errors. A process calls it when it changes its user. */
+export function adviseOnDenials(advice: string): void {
+  denials().advice = advice;
+}
+
+/** Adds the advice of adviseOnDenials() once, if the error or one of its causes is a permission error. */
+export function withDenialAdvice(message: string, error: unknown): string {
+  const { advice } = denials();
+  return isDenial(error) && !message.includes(advice) ? `${message} (${advice})` : message;
+}
+
+function isDenial(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { code, cause } = error as NodeJS.ErrnoException;
+  return code === "EACCES" || code === "EPERM" || isDenial(cause);
 }
 
 /**

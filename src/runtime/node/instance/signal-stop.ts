@@ -66,7 +66,7 @@ class SignalStop {
   }
 
   #listen(): Promise<string> {
-    const stop = new StopRequest("ignore");
+    const stop = new StopRequest([]);
     // Windows has no signals between processes, so PM2 sends a message there.
     if (process.env.pm_id !== undefined) {
       process.on("message", (message) => message === "shutdown" && stop.request(message));
