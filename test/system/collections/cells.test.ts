@@ -137,9 +137,9 @@ it("a cell accepts writes while a majority is up, and reports that it is offline
   await cell.set("all");
   await nodes[2]!.close();
   await cell.set("two of three");
-  const offline = cell.when.offline();
+  // A leader that closes hands over, which takes the group offline for a moment, so wait afterwards.
   await nodes[1]!.close();
-  await offline;
+  await cell.when.offline();
   expect([cell.isOnline, cell.value]).toEqual([false, "two of three"]);
   const { group } = nodes[0]!;
   expect(group.unavailableReason).toEqual(expect.any(String));

@@ -74,9 +74,9 @@ it("groups run independently, and each has the same ID on all nodes", async () =
   expect(new Set([mine.groupId, all.groupId, cellIn("local").groupId]).size).toBe(3);
 
   // The one that needs a majority of three stands still, and the other does not notice.
-  const offline = all.when.offline();
+  // A leader that closes hands over, which takes the group offline for a moment, so wait afterwards.
   await Promise.all(nodes.slice(1).map((node) => node.close()));
-  await offline;
+  await all.when.offline();
   for (let value = 2; value < 50; value++) await mine.set(value);
   expect(mine.value).toBe(49);
   expect(all.isOnline).toBe(false);
