@@ -15,6 +15,15 @@ export class UnsafeCutover extends Error {}
 /** It is unknown which commands the target has applied, so the data must be copied again. */
 export class UnknownOutcome extends Error {}
 
+/** Returns the error for a target that has data, or the marker of an earlier migration. */
+export function targetNotEmpty(address: string, hasMarker: boolean): MigrationError {
+  const what = hasMarker ? "an earlier migration" : "keys or functions";
+  return new MigrationError(
+    "MIGRATION_TARGET_NOT_EMPTY",
+    `the target at ${address} is not empty: it has ${what}. Nothing was changed. To delete all its data, add --replace. To copy out of this server instead, give it with --from`,
+  );
+}
+
 /** Returns a server's text as a part of a one-line message. */
 export const shortClause = (text: string): string =>
   text

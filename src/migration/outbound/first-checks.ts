@@ -1,7 +1,7 @@
 // The checks before an outbound migration changes its target.
 
 import { randomUUID } from "node:crypto";
-import { MigrationError } from "../../backup/migration-errors.ts";
+import { MigrationError, targetNotEmpty } from "../../backup/migration-errors.ts";
 import { awaitWritable, MARKER_KEY, requireNotRunning } from "../../backup/migration-marker.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { clockDifference } from "../../digest/difference-rules.ts";
@@ -39,12 +39,7 @@ export async function checkSides(
 }
 
 export async function requireEmpty(target: CopyTarget, hasMarker = false): Promise<void> {
-  if ((await target.countData()) === 0) return;
-  const what = hasMarker ? "an earlier migration" : "keys or functions";
-  throw new MigrationError(
-    "MIGRATION_TARGET_NOT_EMPTY",
-    `the target at ${target.control.at} is not empty: it has ${what}. To delete all its data, add --replace`,
-  );
+  if ((await target.countData()) !== 0) throw targetNotEmpty(target.control.at, hasMarker);
 }
 
 async function isSameStore(source: RingletSource, target: CopyTarget): Promise<boolean> {

@@ -7,6 +7,7 @@ import {
   MigrationError,
   reasonOf,
   SourceError,
+  targetNotEmpty,
   UnknownOutcome,
   UnsafeCutover,
 } from "../../backup/migration-errors.ts";
@@ -197,13 +198,7 @@ export class Migration implements Target {
 
   async #requireEmpty(marker: Marker): Promise<void> {
     const node = this.#control;
-    if (await hasData(node)) {
-      const what = marker.state === undefined ? "keys or functions" : "an earlier migration";
-      throw new MigrationError(
-        "MIGRATION_TARGET_NOT_EMPTY",
-        `the target at ${node.at} is not empty: it has ${what}. Nothing was changed. To delete all its data, add --replace. To copy out of this node instead, give it with --from`,
-      );
-    }
+    if (await hasData(node)) throw targetNotEmpty(node.at, marker.state !== undefined);
     await node.require("SELECT", 0);
   }
 
