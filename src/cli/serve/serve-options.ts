@@ -5,6 +5,7 @@ import type { BackendOptions } from "../../backend/options.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { LOG_LEVELS, type LogLevel } from "../../base/logger.ts";
+import { LOGIN_SETTINGS } from "../../base/settings/requires-auth.ts";
 import { confKeyOf, type Setting, wantedBy } from "../../base/settings/setting.ts";
 import {
   SETTINGS,
@@ -135,9 +136,7 @@ export function readServe(
     ...disabledByAny(loaded.settings, readSettings(given, ["disabledCommands"])),
   };
   // The image accepts remote clients without a password. That excuses no port beside a password.
-  const hasLogin = Boolean(
-    chosen.password || chosen.aclFile || chosen.aclUsers || chosen.ticketKeysFile,
-  );
+  const hasLogin = LOGIN_SETTINGS.some((name) => chosen[name]);
   const isMember = ["tokens", "join"].some((name) =>
     given.last(CLUSTER_FLAGS.find((one) => one.name === name)!),
   );

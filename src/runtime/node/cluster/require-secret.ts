@@ -1,6 +1,7 @@
 /** Refuses to open an unprotected peer port to other machines. */
 import { RingletError } from "../../../base/errors.ts";
 import { formatHostPort, isLoopback } from "../../../base/host-port.ts";
+import { LOGIN_SETTINGS } from "../../../base/settings/requires-auth.ts";
 import { SettingError, type Settings } from "../../../base/settings/settings.ts";
 import { meansNoSecret } from "../../../link/first-secret.ts";
 import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
@@ -43,18 +44,14 @@ export function requireSecret(
   const wantsTls = settings.get("tlsReplication") || settings.get("tlsCluster");
   const isInClear = wantsTls && settings.get("peerTlsCertFile") === "";
   if (peers !== undefined || isInClear) throw refused(remedy);
-  if (!settings.get("protectedMode") || (isDynomiteFile && !hasLogin(settings))) {
+  const hasLogin = LOGIN_SETTINGS.some((name) => settings.get(name) !== "");
+  if (!settings.get("protectedMode") || (isDynomiteFile && !hasLogin)) {
     return `${open} Set --cluster-secret-file, or --peer-tls-cert-file, on all members.`;
   }
   throw refused(
     `${remedy}. If the other members are running without a secret, also set RINGLET_CLUSTER_PREVIOUS_SECRET=none (cluster.previousSecret) until all have it. If only trusted machines can reach the address, you can set --protected-mode no instead`,
   );
 }
-
-const hasLogin = (settings: Settings): boolean =>
-  (["password", "aclFile", "aclUsers", "ticketKeysFile"] as const).some(
-    (name) => settings.get(name) !== "",
-  );
 
 /** Throws SettingError if an instance would accept peers without a secret. */
 export function refuseNoSecret({ previousSecret }: ClusterOptions): void {
