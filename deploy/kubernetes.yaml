@@ -149,7 +149,10 @@ spec:
       # Imports and migrations write temporary files, which can be as large as the data.
       volumes: [{ name: tmp, emptyDir: {} }]
   volumeClaimTemplates:
-    - metadata: { name: data }
+    # Kubernetes adds these two fields, so Argo CD would report a difference without them.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
 ---
 apiVersion: policy/v1

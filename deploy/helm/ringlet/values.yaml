@@ -46,7 +46,6 @@ nodeSelector: {}
 tolerations: []
 # For the members.
 podAnnotations: {}
-# On OpenShift, which assigns the IDs, set fsGroup and the balancer's runAsUser to null.
 podSecurityContext:
   runAsNonRoot: true
   fsGroup: 1000
@@ -68,6 +67,13 @@ prometheus:
   # Creates a PodMonitor with these labels, for the Prometheus Operator.
   enabled: false
   labels: {}
+
+# Omits fsGroup and runAsUser from all pods, because OpenShift assigns these IDs.
+openshift: false
+
+# The name of the Service for clients, and the prefix of all other names. The volumes are found by
+# this name, so a release that gets another one starts empty.
+fullnameOverride: ""
 
 clusterDomain: cluster.local
 # Listens on IPv6 too. Required if the Kubernetes cluster has only IPv6, or prefers it.

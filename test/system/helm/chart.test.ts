@@ -3,21 +3,10 @@ import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { RINGLET_VERSION } from "../../../src/base/version.ts";
 import { type DeployedMember, readDeployFile } from "../helpers/deploy-files.ts";
-import { chartMembers, find, type Objects, render } from "./chart.ts";
+import { chartMembers, find, type Objects, refusal, render, uninstalled } from "./chart.ts";
+import { CHART, parentOf } from "./chart-folders.ts";
 
 const SECRETS = { password: "password", cluster: "secret" };
-
-/** Returns the objects that remain after `helm uninstall`. */
-function uninstalled(objects: Objects) {
-  const { replicas, volumeClaimTemplates } = find(objects, "StatefulSet").spec;
-  const claims = Array.from({ length: replicas }, (_, i) => ({
-    apiVersion: "v1",
-    kind: "PersistentVolumeClaim",
-    metadata: { ...volumeClaimTemplates[0].metadata, name: `data-ringlet-${i}` },
-  }));
-  const isKept = ({ metadata }) => metadata.annotations?.["helm.sh/resource-policy"] === "keep";
-  return [...objects.filter(isKept), ...claims];
-}
 
 /** Returns the security contexts of the members' pods and of the balancer's. */
 const securityContexts = (objects: Objects) =>
@@ -53,6 +42,11 @@ it("installs three strict members behind the HAProxy of kubernetes.yaml", async 
   expect(podOf(objects).spec.containers).toEqual([haproxy]);
   expect(find(objects, "Service").spec.selector).toEqual(podOf(objects).metadata.labels);
   expect(securityContexts(objects)).toMatchObject(securityContexts(manifest));
+  for (const all of [objects, manifest]) {
+    expect(find(all, "StatefulSet").spec.volumeClaimTemplates).toMatchObject([
+      { apiVersion: "v1", kind: "PersistentVolumeClaim" },
+    ]);
+  }
 });
 
 it("passes the mode of a ring, which could not be founded with five members otherwise", async (context) => {
@@ -92,18 +86,22 @@ it("generates secrets, and reuses them after an uninstall", async (context) => {
 
 it("refuses another mode, also after an uninstall", async (context) => {
   const strict = await render(context);
-  for (const installed of [strict, uninstalled(strict)]) {
-    await expect(render(context, { mode: "standalone" }, installed)).rejects.toThrow(
-      /have the mode strict.*Install a second release with mode=standalone/,
-    );
-  }
+  expect(await refusal(context, { mode: "standalone" }, strict)).toMatch(
+    /have the mode strict.*Install a second release with mode=standalone/,
+  );
+  expect(await refusal(context, { mode: "standalone" }, uninstalled(strict))).toMatch(
+    /have the mode strict.*--set mode=strict.*\n *kubectl delete pvc .*instance=ringlet/,
+  );
 });
 
 it("needs a confirmation for fewer members, which holds only once", async (context) => {
   const five = await render(context, { members: 5 });
   const steps = /ringlet leave ringlet-4:8101.*\n.*ringlet leave ringlet-3:8101.*\n.*RemovalTo=3/;
   await expect(render(context, {}, five)).rejects.toThrow(steps);
-  await expect(render(context, { confirmRemovalTo: 4 }, uninstalled(five))).rejects.toThrow(steps);
+  // After an uninstall, there are no pods in which the members could leave.
+  expect(await refusal(context, { confirmRemovalTo: 4 }, uninstalled(five))).toMatch(
+    /Install with --set members=5 --set confirmRemovalTo=0\..*\n.*pvc .* data-ringlet-3 data-ringlet-4\n/,
+  );
   const three = await render(context, { confirmRemovalTo: 3 }, five);
   expect(find(three, "StatefulSet").spec.replicas).toBe(3);
   await expect(render(context, { members: 5, confirmRemovalTo: 3 }, three)).rejects.toThrow(
@@ -153,6 +151,22 @@ it("lets the user change and remove the IDs of the pods", async (context) => {
   ]);
 });
 
+it("leaves the IDs to OpenShift, also as a dependency", async (context) => {
+  const release = { name: "ringlet", chart: parentOf(CHART, "cache") };
+  const objects = await render(context, { "cache.openshift": true }, undefined, release);
+  const restricted = { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } };
+  expect(securityContexts(objects)).toEqual([
+    { ...restricted, fsGroupChangePolicy: "OnRootMismatch" },
+    restricted,
+  ]);
+});
+
+it("names the values of a dependency in its advice", async (context) => {
+  const release = { name: "ringlet", chart: parentOf(CHART, "cache") };
+  const five = await render(context, { "cache.members": 5 }, undefined, release);
+  expect(await refusal(context, {}, five, release)).toContain("--set cache.confirmRemovalTo=3");
+});
+
 it("opens every port on IPv6 too", async (context) => {
   const objects = await render(context, { ipv6: true });
   const [{ args, env }] = chartMembers(objects, SECRETS) as [DeployedMember];
@@ -174,7 +188,7 @@ it("names each value that has a wrong type or form", async (context) => {
     "nodeSelector.ssd": true,
     "podAnnotations.build": 20270104,
   };
-  const message = await render(context, values).catch(({ stderr }) => stderr);
+  const message = await refusal(context, values);
   // Helm's versions separate the parts of a name with dots or slashes.
   for (const name of Object.keys(values)) expect(message).toMatch(new RegExp(name));
 });
@@ -182,10 +196,10 @@ it("names each value that has a wrong type or form", async (context) => {
 it.for([
   [{ "image.tag": 20270104 }, "Quote it"],
   [{ replicas: 5 }, "replicas"],
+  [{ fullnameOverride: "1st" }, "must begin with a letter"],
   [{ members: 2 }, "at least 3 members"],
   [{ "env.RINGLET_STRICT": 0 }, "env cannot set RINGLET_STRICT"],
   [{ "tls.authClients": true }, "set tls.existingSecret"],
 ] as const)("refuses the values %j", async ([values, message], context) => {
-  // The message of the rejection would also quote the arguments.
-  expect(await render(context, values).catch(({ stderr }) => stderr)).toContain(message);
+  expect(await refusal(context, values)).toContain(message);
 });

@@ -1,12 +1,8 @@
 // Renders the Helm chart, optionally against a mock of the Kubernetes API that holds installed objects.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { onTestFinished, type TestContext } from "vitest";
 import { type parse, parseAllDocuments } from "yaml";
@@ -17,8 +13,7 @@ import {
   type Secrets,
 } from "../helpers/deploy-files.ts";
 import { requireServer } from "../helpers/programs.ts";
-
-const CHART = fileURLToPath(new URL("../../../deploy/helm/ringlet", import.meta.url));
+import { CHART, newFolder } from "./chart-folders.ts";
 
 /** Kubernetes objects, as YAML parses them. */
 export type Objects = ReturnType<typeof parse>[];
@@ -32,12 +27,15 @@ const KINDS = {
 
 const pluralOf = (kind: string) => `${kind.toLowerCase()}s`;
 
-/** Returns the objects of the release "ringlet" in the namespace "shop". Rejects with Helm's error. */
-export async function render(context: TestContext, values: object = {}, installed?: Objects) {
+/** Returns the objects of a release in the namespace "shop". Rejects with Helm's error. */
+export async function render(
+  context: TestContext,
+  values: object = {},
+  installed?: Objects,
+  release = { name: "ringlet", chart: CHART },
+) {
   const helm = requireServer(context, "helm");
-  const home = mkdtempSync(join(tmpdir(), "ringlet-helm-"));
-  onTestFinished(() => rmSync(home, { recursive: true }));
-  const args = ["template", "ringlet", CHART, "--namespace", "shop"];
+  const args = ["template", release.name, release.chart, "--namespace", "shop"];
   for (const [name, value] of Object.entries(values)) {
     args.push(typeof value === "string" ? "--set-string" : "--set", `${name}=${value}`);
   }
@@ -47,8 +45,27 @@ export async function render(context: TestContext, values: object = {}, installe
     args.push("--kube-apiserver", url);
   }
   // Helm gets no variable of the test run, so that it cannot find the user's own cluster.
-  const { stdout } = await promisify(execFile)(helm, args, { env: { HOME: home } });
+  const { stdout } = await promisify(execFile)(helm, args, { env: { HOME: newFolder() } });
   return parseAllDocuments(stdout).map((each) => each.toJS());
+}
+
+/** Returns Helm's error. The message of the rejection would also quote the arguments. */
+export const refusal = (...args: Parameters<typeof render>): Promise<string> =>
+  render(...args).then(
+    () => "accepted",
+    ({ stderr }) => stderr,
+  );
+
+/** Returns the objects that remain after `helm uninstall`. */
+export function uninstalled(objects: Objects): Objects {
+  const { metadata, spec } = objects.find(({ kind }) => kind === "StatefulSet");
+  const [template] = spec.volumeClaimTemplates;
+  const claims = Array.from({ length: spec.replicas }, (_, i) => ({
+    ...template,
+    metadata: { ...template.metadata, name: `data-${metadata.name}-${i}` },
+  }));
+  const isKept = ({ metadata }) => metadata.annotations?.["helm.sh/resource-policy"] === "keep";
+  return [...objects.filter(isKept), ...claims];
 }
 
 export const find = (objects: Objects, kind: string, name = "ringlet") =>

@@ -1,9 +1,3 @@
-{{/* The name of the Service for clients, and the prefix of all other names. */}}
-{{- define "ringlet.name" -}}
-{{- $name := ternary .Release.Name (print .Release.Name "-ringlet") (contains "ringlet" .Release.Name) -}}
-{{- $name | replace "." "-" | trunc 52 | trimSuffix "-" -}}
-{{- end }}
-
 {{- define "ringlet.secret" -}}
 {{- .Values.existingSecret | default (include "ringlet.name" .) -}}
 {{- end }}
@@ -14,7 +8,14 @@
 
 {{/* Takes the root context and a component. Returns the labels of its pods. */}}
 {{- define "ringlet.labels" -}}
-{{- dict "app.kubernetes.io/name" "ringlet" "app.kubernetes.io/instance" (first .).Release.Name "app.kubernetes.io/component" (last .) | toJson -}}
+{{- $root := first . -}}
+{{- $component := last . -}}
+{{- $name := include "ringlet.name" $root -}}
+{{- /* The selectors of several instances in one release must not overlap. */ -}}
+{{- if not (has $name (list (include "ringlet.releaseName" $root) (include "ringlet.defaultName" $root))) -}}
+{{- $component = print $name "-" $component -}}
+{{- end -}}
+{{- dict "app.kubernetes.io/name" "ringlet" "app.kubernetes.io/instance" $root.Release.Name "app.kubernetes.io/component" $component | toJson -}}
 {{- end }}
 
 {{/* Takes the same arguments. Returns the part of a pod that members and balancers share. */}}
@@ -22,9 +23,11 @@
 {{- $values := (first .).Values -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-imagePullSecrets: {{ $values.imagePullSecrets | default list | toJson }}
-nodeSelector: {{ $values.nodeSelector | default dict | toJson }}
-tolerations: {{ $values.tolerations | default list | toJson }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get $values $field }}
+{{ $field }}: {{ toJson . }}
+{{- end }}
+{{- end }}
 affinity:
   podAntiAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
@@ -32,6 +35,12 @@ affinity:
         podAffinityTerm:
           topologyKey: kubernetes.io/hostname
           labelSelector: { matchLabels: {{ include "ringlet.labels" . }} }
+{{- end }}
+
+{{/* Takes the root context and the security context of a pod. OpenShift assigns the IDs itself. */}}
+{{- define "ringlet.podSecurityContext" -}}
+{{- $context := last . | default dict -}}
+{{- ternary (omit $context "fsGroup" "runAsUser") $context ((first .).Values.openshift | default false) | toJson -}}
 {{- end }}
 
 {{- define "ringlet.restrictions" -}}

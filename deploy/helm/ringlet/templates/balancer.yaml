@@ -18,7 +18,7 @@ spec:
       annotations: { checksum/config: {{ sha256sum $config | quote }} }
     spec:
       {{- include "ringlet.pod" (list . "balancer") | nindent 6 }}
-      securityContext: {{ .Values.balancer.podSecurityContext | default dict | toJson }}
+      securityContext: {{ include "ringlet.podSecurityContext" (list . .Values.balancer.podSecurityContext) }}
       containers:
         - name: haproxy
           image: {{ quote .Values.balancer.image }}

@@ -33,7 +33,7 @@
 # The address for clients.
 apiVersion: v1
 kind: Service
-metadata: { name: {{ $name }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
+metadata: { name: {{ quote $name }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
 spec:
   selector: {{ include "ringlet.labels" (list . (ternary "balancer" "member" $isCluster)) }}
   ports: [{ name: redis, port: 6379, targetPort: redis }]
@@ -41,12 +41,12 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   namespace: {{ quote $namespace }}
   labels: {{ merge (dict "ringlet-mode" .Values.mode "ringlet-members" (toString $replicas)) (fromJson $labels) | toJson }}
 spec:
   # Required, but unused: each member has a Service of its own.
-  serviceName: {{ $name }}
+  serviceName: {{ quote $name }}
   replicas: {{ $replicas }}
   # A member is ready only when a majority is running, so the pods must start together.
   podManagementPolicy: Parallel
@@ -64,7 +64,7 @@ spec:
       {{- include "ringlet.pod" (list . "member") | nindent 6 }}
       # Longer than --drain-timeout-ms.
       terminationGracePeriodSeconds: 30
-      securityContext: {{ .Values.podSecurityContext | default dict | toJson }}
+      securityContext: {{ include "ringlet.podSecurityContext" (list . .Values.podSecurityContext) }}
       containers:
         - name: ringlet
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -128,8 +128,11 @@ spec:
         - { name: tls, secret: { secretName: {{ quote $tls }} } }
         {{- end }}
   volumeClaimTemplates:
-    # Kubernetes refuses a change of this label, also where the chart's own check cannot run.
-    - metadata: { name: data, labels: { ringlet-mode: {{ .Values.mode }} } }
+    # Kubernetes adds these two fields, so Argo CD would report a difference without them.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      # Kubernetes refuses a change of this label, also where the chart's own check cannot run.
+      metadata: { name: data, labels: { ringlet-mode: {{ .Values.mode }} } }
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: {{ quote .Values.storage.size }} } }
@@ -165,7 +168,7 @@ data: { peers: {{ join "," $peers | quote }} }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: { name: {{ $name }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
+metadata: { name: {{ quote $name }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
 spec: { maxUnavailable: 1, selector: { matchLabels: {{ $labels }} } }
 {{- end }}
 {{- if .Values.prometheus.enabled }}
@@ -173,7 +176,7 @@ spec: { maxUnavailable: 1, selector: { matchLabels: {{ $labels }} } }
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   namespace: {{ quote $namespace }}
   labels: {{ merge (fromJson $labels) (.Values.prometheus.labels | default dict) | toJson }}
 spec:

@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{ include "ringlet.labels" (list . "member") }}
   # The volumes outlast an uninstall too.
