@@ -12,6 +12,14 @@ import type { DeployedMember } from "./deploy-files.ts";
 import { type RingletProcess, startRinglet } from "./harness.ts";
 import { until } from "./until.ts";
 
+interface StartOptions {
+  /** The program of another release. */
+  readonly main?: string;
+  readonly flags?: readonly string[];
+  /** Other arguments and variables, with the same address and volume. */
+  readonly as?: DeployedMember;
+}
+
 /** Gives each member an address and a directory, and returns functions that operate it. */
 export async function onLoopback(members: readonly DeployedMember[]) {
   // The files use fixed ports. A reserved port number makes the addresses unique to this test.
@@ -34,9 +42,9 @@ export async function onLoopback(members: readonly DeployedMember[]) {
         .replace(/^(0\.0\.0\.0|127\.0\.0\.1)\b/, address)
         .replace(/^\/tmp\//, `${root}/${i}-`)
         .replace(member.volume, volume);
-    const env = Object.fromEntries(
-      Object.entries(member.env).map(([name, value]) => [name, local(value)]),
-    );
+    const envOf = ({ env }: DeployedMember) =>
+      Object.fromEntries(Object.entries(env).map(([name, value]) => [name, local(value)]));
+    const env = envOf(member);
     const checks = (member.probes ?? []).map(
       (probe) => async () => (await fetch(`http://${address}:${probe}`)).ok,
     );
@@ -47,10 +55,15 @@ export async function onLoopback(members: readonly DeployedMember[]) {
     return {
       address,
       volume,
-      /** Starts the member, and resolves when its ports are open. `main` is another release. */
-      async start({ main, flags = [] }: { main?: string; flags?: readonly string[] } = {}) {
-        const options = { env, cwd: root, hasDefaultStorage: true, ...(main && { main }) };
-        const started = startRinglet([...member.args.map(local), ...flags], options);
+      /** Starts the member, and resolves when its ports are open. */
+      async start({ main, flags = [], as = member }: StartOptions = {}) {
+        const options = {
+          env: envOf(as),
+          cwd: root,
+          hasDefaultStorage: true,
+          ...(main && { main }),
+        };
+        const started = startRinglet([...as.args.map(local), ...flags], options);
         processes.push(started);
         await until(() => started.stdout !== "" || started.process.exitCode !== null);
         expect(started.stdout).toContain(`ready on ${address}:${member.clientPort}`);
