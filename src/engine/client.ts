@@ -29,6 +29,10 @@ export interface Client extends IndexReader {
   readonly isEncrypted?: boolean;
   /** Whether its database is strict and its requests may go to the Raft log without dispatch. */
   readonly isPlainAndStrict: boolean;
+  /** Returns true if a SELECT of this database would succeed, and keep `isPlainAndStrict` true. */
+  maySelectInRun?(database: number): boolean;
+  /** Has the effect of a SELECT that maySelectInRun() has allowed. */
+  selectInRun?(database: number): void;
   /** Set if only CLIENT TRACKING makes `isPlainAndStrict` false, and its commands need no dispatch. */
   readonly strictTracker?: KeyTracker | undefined;
   /** Set while MONITOR or a command log must see the requests that skip the dispatcher. */

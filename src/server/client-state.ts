@@ -51,6 +51,9 @@ export interface CommandObserver extends RequestObserver {
 export interface StrictDatabases {
   has(database: number): boolean;
   newObserver(session: ClientState): CommandObserver;
+  /** See Client.maySelectInRun() and Client.selectInRun(). */
+  maySelect(session: ClientState, database: number): boolean;
+  select(session: ClientState, database: number): void;
 }
 
 export type LastingCommand = "blocking" | "monitor" | "ringlet|changes" | "ringlet|sync";
@@ -330,6 +333,14 @@ export class ClientState implements Client {
   /** True if the selected database is strict and nothing else requires special handling. */
   get isPlainAndStrict(): boolean {
     return (this.#hostReasons & ~MET_IN_STRICT) === HOST_REASONS.strict && this.#authenticated;
+  }
+
+  maySelectInRun(database: number): boolean {
+    return this.#fenced?.has(database) !== true && this.#strict?.maySelect(this, database) === true;
+  }
+
+  selectInRun(database: number): void {
+    this.#strict!.select(this, database);
   }
 
   get strictTracker(): Tracker | undefined {

@@ -43,6 +43,7 @@ import { type ClientState, DEFAULT_USER, type StrictDatabases } from "./client-s
 import { ClientRegistry } from "./clients.ts";
 import { Clustering } from "./clustering/clustering.ts";
 import type { CommandSet, LazyCommands } from "./command-set.ts";
+import { maySelect, selectDatabase } from "./commands/select.ts";
 import type { DatabaseFence } from "./conversion/fence.ts";
 import { DiskTotals } from "./disk-totals.ts";
 import type { DispatcherParts } from "./dispatcher-parts.ts";
@@ -266,6 +267,13 @@ export class Dispatcher implements CommandHost {
   readonly #strictDatabases: StrictDatabases = {
     has: (database) => this.strict!.covers(database),
     newObserver: (session) => new ObservedCommands(this, session),
+    maySelect: (session, database) =>
+      this.strict!.covers(database) && maySelect(this, session, database),
+    select: (session, database) => {
+      // The number of databases may have fallen since the SELECT was admitted.
+      if (database < this.keyspaces.count) selectDatabase(this, session, database);
+      else this.clients.get(session.id)?.kill(false);
+    },
   };
 
   /** Calls `listener` once, as soon as the node has strict databases. */

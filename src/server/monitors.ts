@@ -88,15 +88,21 @@ export class Monitors {
     this.#show(`${session.database} ${session.facts.remoteAddress}`, row, args, session);
   }
 
-  /** Sends the requests of a client that skip the dispatcher to the monitors, in one write. */
-  reportRequests(session: ClientState, requests: readonly Uint8Array[]): void {
-    const source = `${session.database} ${session.facts.remoteAddress}`;
+  /**
+   * Sends the requests of a client that skip the dispatcher to the monitors, in one write. The
+   * monitors have already seen the first `shown` requests.
+   */
+  reportRequests(session: ClientState, requests: readonly Uint8Array[], shown: number): void {
+    let { database } = session;
     let lines = "";
-    for (const request of requests) {
+    for (const [index, request] of requests.entries()) {
       const texts = leadingWords(request).words.map((word) => latin1(word));
       const row = this.#table.get(texts[0]!.toLowerCase());
       if (row && (row.facts.flags.includes("admin") || !fitsArity(row, texts.length))) continue;
-      lines += this.#lineOf(source, texts);
+      if (index >= shown)
+        lines += this.#lineOf(`${database} ${session.facts.remoteAddress}`, texts);
+      const selects = row?.fullName === "select" && /^(0|[1-9]\d*)$/.test(texts[1]!);
+      if (selects && session.maySelectInRun(Number(texts[1]))) database = Number(texts[1]);
     }
     if (lines === "") return;
     this.#relay?.(lines);

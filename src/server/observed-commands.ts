@@ -48,7 +48,7 @@ export class ObservedCommands implements CommandObserver {
     const requests = splitRequests(bytes);
     const shown = Math.min(this.#shown, requests.length);
     this.#shown -= shown;
-    if (monitors.isActive) monitors.reportRequests(this.#session, requests.slice(shown));
+    if (monitors.isActive) monitors.reportRequests(this.#session, requests, shown);
     this.#started = requests.map((request) => ({
       words: timings.logsAll ? loggedRequest(request) : undefined,
       requestBytes: request.length,
@@ -59,8 +59,8 @@ export class ObservedCommands implements CommandObserver {
   showAhead(bytes: Uint8Array, remaining: number): void {
     const { monitors } = this.#node;
     this.#takeBack();
-    const requests = splitRequests(bytes).slice(this.#shown);
-    if (monitors.isActive) monitors.reportRequests(this.#session, requests);
+    if (monitors.isActive)
+      monitors.reportRequests(this.#session, splitRequests(bytes), this.#shown);
     this.#shown = Math.max(this.#shown, remaining);
   }
 

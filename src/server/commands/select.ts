@@ -1,9 +1,12 @@
 // SELECT: changes the connection's database.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import { readInteger } from "../../commands/parse.ts";
 import { SELECT, selectedBy } from "../../engine/connection-commands.ts";
+import { ListedArguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
-import type { SessionCommand } from "../session-command.ts";
+import type { ClientState } from "../client-state.ts";
+import type { CommandHost, SessionCommand } from "../session-command.ts";
 
 export const select: SessionCommand = {
   ...SELECT,
@@ -18,8 +21,24 @@ export const select: SessionCommand = {
       if (refusal.startsWith("TRYAGAIN")) session.closing = true;
       throw new CommandError(refusal);
     }
-    session.database = selectedBy(args, host.keyspaces.count);
-    host.clustering.shares.exempt(session);
+    selectDatabase(host, session, selectedBy(args, host.keyspaces.count));
     reply.ok();
   },
 };
+
+export function selectDatabase(host: CommandHost, session: ClientState, database: number): void {
+  session.database = database;
+  host.clustering.shares.exempt(session);
+}
+
+/** Returns true if the database exists, and the client may select it. */
+export function maySelect(host: CommandHost, session: ClientState, database: number): boolean {
+  if (database >= host.keyspaces.count) return false;
+  if (database !== 0 && host.clustering.ports.hasOneDatabase(session)) return false;
+  const row = host.table.get("select")!;
+  if (session.disabled?.has(row) || !host.clustering.ports.answers(session, "select")) return false;
+  const { permissions } = session;
+  if (permissions === undefined) return true;
+  const args = new ListedArguments(["select", String(database)].map(fromLatin1));
+  return permissions.check(row, args) === undefined;
+}

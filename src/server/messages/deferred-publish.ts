@@ -22,13 +22,14 @@ export type PublishingNode = Pick<
   | "settings"
   | "statistics"
   | "store"
+  | "strict"
   | "table"
   | "timings"
   | "untilLinked"
 >;
 
 /**
- * - keys: a command on keys that has exactly one reply, and neither blocks nor publishes.
+ * - keys: a command on keys, or SELECT, that has exactly one reply, and neither blocks nor publishes.
  * - plain: like "keys", but it only reads, overwrites or deletes keys, as GET, SET and DEL do. A ring
  *   may run consecutive plain commands in parallel if their keys have different owners.
  * - other: a command that must wait for every earlier PUBLISH.
@@ -45,6 +46,8 @@ export function pipelineRole(
   if (row === undefined || session.disabled?.has(row)) return "other";
   if (name === "publish" || name === "spublish") return "message";
   if (name === "multi" || name === "exec") return name;
+  // The commands after a SELECT take the same path as before if all databases are strict.
+  if (name === "select") return node.strict?.databaseWait === undefined ? "other" : "keys";
   const { keyspace, findKeys, facts } = row;
   if (keyspace === undefined || runsScripts(facts) || facts.flags.includes("blocking"))
     return "other";

@@ -68,6 +68,12 @@ export class KeyWaits {
     return this.#keys.size === 0;
   }
 
+  /** Returns true if a client is blocked on the key. */
+  has(database: number, key: Uint8Array): boolean {
+    const places = this.#keys.get(nameOf(database, this.#hashOf(key)));
+    return places?.some((place) => areEqualBytes(place.key, key)) === true;
+  }
+
   get counts(): AwaitedCounts {
     const places = [...this.#keys.values()].flat();
     const withRemoval = places.filter(({ waits }) => [...waits].some((wait) => wait.mindsRemoval));
@@ -190,10 +196,13 @@ export class KeyWaits {
     }
   }
 
-  #placeOf(database: number, key: Uint8Array): AwaitedKey {
-    const { types } = this.#store;
+  #hashOf(key: Uint8Array): number {
     const { pointer, length } = this.#store.place(key);
-    const hash = types.hashOfKey(pointer, length) >>> 0;
+    return this.#store.types.hashOfKey(pointer, length) >>> 0;
+  }
+
+  #placeOf(database: number, key: Uint8Array): AwaitedKey {
+    const hash = this.#hashOf(key);
     const name = nameOf(database, hash);
     const places = this.#keys.get(name) ?? [];
     const found = places.find((place) => areEqualBytes(place.key, key));
@@ -201,7 +210,7 @@ export class KeyWaits {
     const place = { database, key, hash, waits: new Set<KeyWait>() };
     places.push(place);
     this.#keys.set(name, places);
-    types.awaitHash(hash, 1);
+    this.#store.types.awaitHash(hash, 1);
     return place;
   }
 

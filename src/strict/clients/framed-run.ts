@@ -1,8 +1,9 @@
 /**
  * A part of a client's pipeline that enters the log as plain commands, although it has transactions
- * or ends with a blocking command. A proposal is atomic, so MULTI and EXEC are left out, and their
- * replies are added afterwards. A blocking command in a proposal replies with null if it finds no data.
- * A transaction after WATCH enters the log together with the versions of the watched keys.
+ * or SELECT, or ends with a blocking command. A proposal is atomic and names its databases, so MULTI,
+ * EXEC and SELECT are left out, and their replies are added afterwards. A blocking command in a
+ * proposal replies with null if it finds no data. A transaction after WATCH enters the log together
+ * with the versions of the watched keys.
  */
 
 import type { Copies } from "../../base/copies.ts";
@@ -13,48 +14,93 @@ import { isNull, repliesEnd } from "../../engine/encoded-replies.ts";
 import { writeQueued } from "../../engine/kernel-driver.ts";
 import type { WatchedKey } from "../../engine/transaction.ts";
 import { replyTooLong } from "../../store/reply.ts";
+import type { Segment } from "../log/entry.ts";
 import type { TransactionEncoder } from "../log/transaction.ts";
+import { EXEC, encodeSelect, MULTI } from "./framing-requests.ts";
 
-export const MULTI = fromLatin1("*1\r\n$5\r\nmulti\r\n");
-export const EXEC = fromLatin1("*1\r\n$4\r\nexec\r\n");
+const OK = fromLatin1("+OK\r\n");
 
 /** Commands that are answered together or not at all. */
 export interface Unit {
-  readonly kind: "plain" | "transaction" | "blocking";
+  readonly kind: "plain" | "transaction" | "blocking" | "select";
+  /** The number of commands on keys. */
   readonly commands: number;
-  /** The offsets of the commands in the client's input, without MULTI and EXEC. */
+  /** The database that is selected after the unit. */
+  readonly database: number;
+  /** The offsets of the commands in the client's input, without MULTI and EXEC. Equal for SELECT. */
   readonly start: number;
   readonly end: number;
+  /** The offset after the whole unit. */
+  readonly inputEnd: number;
+  /** Set for a transaction with SELECT: its contents, as units of the kinds "plain" and "select". */
+  readonly parts?: readonly Unit[] | undefined;
   /** Set for a transaction after WATCH, which is the only unit of its run. */
-  readonly watched?: readonly WatchedKey[];
+  readonly watched?: readonly WatchedKey[] | undefined;
 }
+
+/** Returns the number of SELECT commands in a unit. */
+export const selectsIn = ({ kind, parts }: Unit): number =>
+  parts?.filter((part) => part.kind === "select").length ?? Number(kind === "select");
+
+/** Returns the number of a unit's commands, including SELECT, but without MULTI and EXEC. */
+export const requestsIn = (unit: Unit): number => unit.commands + selectsIn(unit);
+
+/** Returns the size of a unit in the body. */
+const lengthOf = ({ start, end, parts }: Unit): number =>
+  parts?.reduce((sum, part) => sum + lengthOf(part), 0) ?? end - start;
 
 export class FramedRun {
   readonly units: readonly Unit[];
-  /** A copy of the commands of all units, and their number. */
+  /** A copy of the commands on keys of all units, and their number. */
   readonly body: Uint8Array;
   readonly commands: number;
+  /** The parts of the body that run in one database each. */
+  readonly segments: readonly Segment[];
 
   constructor(input: Uint8Array, units: readonly Unit[], copies: Copies) {
     const from = units[0]!.start;
     const copy = copies.of(input.subarray(from, units.at(-1)!.end));
+    const segments: { database: number; end: number }[] = [];
     let length = 0;
     let commands = 0;
     for (const unit of units) {
-      // Close the gaps that EXEC and MULTI leave.
-      if (unit.start - from !== length) copy.copyWithin(length, unit.start - from, unit.end - from);
-      length += unit.end - unit.start;
+      for (const { database, start, end } of unit.parts ?? [unit]) {
+        if (start === end) continue;
+        // Close the gaps that MULTI, EXEC and SELECT leave.
+        if (start - from !== length) copy.copyWithin(length, start - from, end - from);
+        length += end - start;
+        const last = segments.at(-1);
+        if (last?.database === database) last.end = length;
+        else segments.push({ database, end: length });
+      }
       commands += unit.commands;
     }
     this.units = units;
     this.body = length === copy.length ? copy : copy.subarray(0, length);
     this.commands = commands;
+    this.segments = segments;
   }
 
   /** The offset after the run in the client's input. */
   get inputEnd(): number {
-    const { kind, end } = this.units.at(-1)!;
-    return kind === "transaction" ? end + EXEC.length : end;
+    return this.units.at(-1)!.inputEnd;
+  }
+
+  /** Returns the database of the command at an offset in the body. */
+  databaseAt(offset: number): number {
+    return this.segments.find(({ end }) => offset < end)!.database;
+  }
+
+  /**
+   * Returns the database that the first `count` units select, if they have a SELECT. A transaction
+   * that has failed selects nothing.
+   */
+  selectedBy(count: number, hasFailed: boolean): number | undefined {
+    for (let index = count - 1; index >= 0; index--) {
+      const { kind, parts, database } = this.units[index]!;
+      if (kind === "select" || (parts !== undefined && !hasFailed)) return database;
+    }
+    return undefined;
   }
 
   get watched(): Unit["watched"] {
@@ -81,13 +127,26 @@ export class FramedRun {
     for (const reply of replies ?? []) to.raw(reply);
   }
 
-  /** Returns the units that end within the first `bytes` of the body, and at least one unit. */
-  unitsWithin(bytes: number): readonly Unit[] {
-    let left = bytes;
-    return this.units.filter(({ start, end }, index) => {
-      left -= end - start;
-      return left >= 0 || index === 0;
-    });
+  /**
+   * Returns the units within the first `bytes` of the body, which hold `commands` commands. Plain
+   * commands are divided there. A first transaction is included even if it is longer.
+   */
+  unitsWithin(bytes: number, commands: number): readonly Unit[] {
+    const units: Unit[] = [];
+    let [leftBytes, leftCommands] = [bytes, commands];
+    for (const unit of this.units) {
+      if (lengthOf(unit) > leftBytes) {
+        const end = unit.start + leftBytes;
+        if (unit.kind === "plain" && leftCommands !== 0)
+          units.push({ ...unit, commands: leftCommands, end, inputEnd: end });
+        else if (leftBytes === bytes) units.push(unit);
+        break;
+      }
+      units.push(unit);
+      leftBytes -= lengthOf(unit);
+      leftCommands -= unit.commands;
+    }
+    return units;
   }
 
   /**
@@ -97,14 +156,16 @@ export class FramedRun {
   answer(replies: Uint8Array, to: RespWriter, limitBytes: number): number {
     let at = 0;
     let answered = 0;
-    for (const { kind, commands } of this.units) {
+    for (const unit of this.units) {
+      const { kind, commands, parts } = unit;
       const end = repliesEnd(replies, at, commands);
       if (end < 0) break;
-      const own = replies.subarray(at, end);
+      let own = kind === "select" ? OK : replies.subarray(at, end);
       if (kind === "blocking" && isNull(own)) break;
+      if (parts !== undefined) own = withSelects(parts, own);
       if (kind === "transaction") {
-        writeQueued(to, commands);
-        to.array(commands);
+        writeQueued(to, requestsIn(unit));
+        to.array(requestsIn(unit));
       }
       if (kind === "transaction" && own.length > limitBytes) writeLimited(own, to, limitBytes);
       else to.raw(own);
@@ -114,30 +175,48 @@ export class FramedRun {
     return answered;
   }
 
-  /** Writes an error for each EXEC, and for each command outside a transaction. */
+  /**
+   * Writes an error for each EXEC, and for each command on keys outside a transaction. SELECT needs
+   * no log, and succeeds, so that the client's later commands use the right database.
+   */
   fail(errors: (count: number) => Uint8Array, to: RespWriter): void {
-    for (const { kind, commands } of this.units) {
-      if (kind === "transaction") failTransaction(commands, errors(1), to);
-      else to.raw(errors(commands));
+    for (const unit of this.units) {
+      if (unit.kind === "transaction") failTransaction(requestsIn(unit), errors(1), to);
+      else to.raw(unit.kind === "select" ? OK : errors(unit.commands));
     }
   }
 
   /** Returns the part of the body from the unit at `index` on. */
   bodyFrom(index: number): Uint8Array {
     const before = this.units.slice(0, index);
-    return this.body.subarray(before.reduce((sum, { start, end }) => sum + end - start, 0));
+    return this.body.subarray(before.reduce((sum, unit) => sum + lengthOf(unit), 0));
   }
 
   /** Returns the client's requests from the unit at `index` on. */
   requestsFrom(index: number): Uint8Array {
     let rest = this.bodyFrom(index);
-    const parts = this.units.slice(index).flatMap(({ kind, start, end }) => {
+    const requestsOf = ({ kind, database, start, end }: Unit): Uint8Array => {
       const own = rest.subarray(0, end - start);
       rest = rest.subarray(own.length);
-      return kind === "transaction" ? [MULTI, own, EXEC] : [own];
+      return kind === "select" ? encodeSelect(database) : own;
+    };
+    const requests = this.units.slice(index).flatMap((unit) => {
+      const own = (unit.parts ?? [unit]).map(requestsOf);
+      return unit.kind === "transaction" ? [MULTI[0], ...own, EXEC[0]] : own;
     });
-    return concat(parts);
+    return concat(requests);
   }
+}
+
+/** Returns the replies of a transaction together with those of its SELECT commands. */
+function withSelects(parts: readonly Unit[], replies: Uint8Array): Uint8Array {
+  let at = 0;
+  const all = parts.map(({ kind, commands }) => {
+    const start = at;
+    at = repliesEnd(replies, start, commands);
+    return kind === "select" ? OK : replies.subarray(start, at);
+  });
+  return concat(all);
 }
 
 /** Writes the replies of a failed transaction. During a long script, Redis refuses each command. */

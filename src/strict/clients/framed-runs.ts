@@ -8,8 +8,8 @@ import { isSlotsMoved } from "../error.ts";
 import type { Proposal } from "../log/entry.ts";
 import { decodeReplies } from "../log/transaction.ts";
 import { NeedsLog } from "../scripts/script-time-limit.ts";
-import type { TableCounters } from "../table-counters.ts";
-import type { FramedRun } from "./framed-run.ts";
+import { type FramedRun, selectsIn } from "./framed-run.ts";
+import type { PlainCommandParts } from "./plain-commands.ts";
 import type { Proposals } from "./proposals.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 import type { FramedRunTaker, WindowShare } from "./strict-driver.ts";
@@ -17,25 +17,29 @@ import type { FramedRunTaker, WindowShare } from "./strict-driver.ts";
 export interface FramedRunsParts {
   readonly proposals: Proposals;
   readonly scanner: RequestScanner;
-  readonly counters: Pick<TableCounters, "counterFor">;
+  readonly counters: PlainCommandParts["counters"];
   readonly runtime: Pick<Runtime, "after" | "nextTurn">;
 }
 
 /** Returns true for a single blocking command, or a single transaction of Celery. */
-const isOfWorker = ({ units, body }: FramedRun): boolean =>
-  units.length === 1 && (units[0]!.kind === "blocking" || isOfCelery(body));
+function isOfWorker({ units, body }: FramedRun): boolean {
+  const onKeys = units.filter(({ kind }) => kind !== "select");
+  return onKeys.length === 1 && (onKeys[0]!.kind === "blocking" || isOfCelery(body));
+}
 
 export class FramedRuns implements FramedRunTaker {
   readonly #parts: FramedRunsParts;
   readonly #writers = new SpareWriter();
   /** The call counters of MULTI and EXEC. */
   readonly #calls: readonly { total: number }[];
+  readonly #selectCalls: { total: number };
   /** The clients whose next unit has just been tried without success. */
   readonly #declined = new WeakSet<SessionClient>();
 
   constructor(parts: FramedRunsParts) {
     this.#parts = parts;
     this.#calls = ["multi", "exec"].map((name) => parts.counters.counterFor(name));
+    this.#selectCalls = parts.counters.counterFor("select");
   }
 
   declines(client: SessionClient): boolean {
@@ -56,10 +60,13 @@ export class FramedRuns implements FramedRunTaker {
     if (isWatched && proposals.slots === undefined) session.watched.clear();
     let isAwaited = false;
     let isAnswered = false;
-    const deliver = (write: (to: RespWriter) => number): void => {
+    const deliver = (hasFailed: boolean, write: (to: RespWriter) => number): void => {
       const writer = this.#writers.take(proposal.protocol);
       const answered = write(writer);
       append?.(writer);
+      const selected = run.selectedBy(answered, hasFailed);
+      // The kernel's record of a closed connection may already belong to another client.
+      if (selected !== undefined && !client.closing) session.selectInRun!(selected);
       isAnswered = answered === run.units.length;
       if (isAnswered && isWatched) session.watched.clear();
       if (isAnswered && isAwaited) client.answer(writer.view());
@@ -70,13 +77,13 @@ export class FramedRuns implements FramedRunTaker {
     this.#tally(run, 0, 1);
     proposals.serveOnce(proposal, run.commands, share, {
       answer: (replies) =>
-        deliver((to) =>
+        deliver(false, (to) =>
           isWatched
             ? this.#answerWatched(run, replies, to)
             : run.answer(replies, to, proposals.replyLimitBytes),
         ),
       fail: (error) =>
-        deliver((to) => {
+        deliver(true, (to) => {
           if (isSlotsMoved(error) || error instanceof NeedsLog) return 0;
           const errors = (count: number) => {
             const replies = proposals.failureFor(client, error, count);
@@ -121,6 +128,7 @@ export class FramedRuns implements FramedRunTaker {
     this.#parts.scanner.tally(sign);
     for (let at = index; at < units.length; at++) {
       if (units[at]!.kind === "transaction") for (const calls of this.#calls) calls.total += sign;
+      this.#selectCalls.total += sign * selectsIn(units[at]!);
     }
   }
 }

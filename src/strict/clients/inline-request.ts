@@ -12,6 +12,7 @@ const WORD = /[!#-&(-\xff]+/.source;
 const QUOTED = /"(?:[ !#-[\]-\xff]|\\[ -\xff])*"|'[ -&(-[\]-\xff]*'/.source;
 /** Matches only lines that the kernel accepts, but not all (assembly/codec/inline-arguments.ts). */
 const LINE = new RegExp(`^(\\w+)(?:[ \\t]+(?:${WORD}|${QUOTED}))*[ \\t]*\\r?$`);
+const WORDS = new RegExp(`${WORD}|${QUOTED}`, "g");
 
 /**
  * Returns the end of the line at `from` and the length of its command name. Returns undefined if
@@ -26,3 +27,6 @@ export function inlineRequest(
   const name = length < 0 ? undefined : LINE.exec(latin1(bytes, from, length))?.[1];
   return name === undefined ? undefined : { end: from + length + 1, nameLength: name.length };
 }
+
+/** Returns the number of words in a line that inlineRequest() has accepted. */
+export const countWords = (line: Uint8Array): number => latin1(line).match(WORDS)!.length;

@@ -27,12 +27,13 @@ export class PipelineWindow {
   /**
    * Returns how many of the costly commands in the last scan may be proposed together. A sample of
    * their keys is looked up in `store`, because earlier proposals say nothing about other keys.
+   * `databaseAt` returns the database of the command at an offset in `bytes`.
    */
   sizeFor(
     scanner: RequestScanner,
     bytes: Uint8Array,
     store: EmbeddedStore | undefined,
-    database: number,
+    databaseAt: (offset: number) => number,
   ): number {
     let size = Math.min(this.#commands, scanner.costly);
     if (store === undefined) return Math.min(size, FIRST_WINDOW);
@@ -40,6 +41,7 @@ export class PipelineWindow {
     for (let index = 0; index < size; index += SAMPLE_STRIDE) {
       const key = scanner.wholeValueKey(bytes, index);
       if (key === undefined || key.length > MAX_SAMPLED_KEY_BYTES) continue;
+      const database = databaseAt(key.byteOffset - bytes.byteOffset);
       const fitting = Math.ceil(SLICE_REPLY_BYTES / valueBytes(store, database, key));
       // The commands since the previous sample may have values of this size too.
       size = Math.min(size, Math.max(0, index - SAMPLE_STRIDE + 1) + fitting);

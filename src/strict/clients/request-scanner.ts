@@ -13,7 +13,7 @@ import { isCostly, readsWholeValue } from "../../engine/command-costs.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { allowsKey, type FastRule } from "../../engine/permissions/fast-rules.ts";
 import type { Command } from "../../store/command.ts";
-import { inlineRequest } from "./inline-request.ts";
+import { countWords, inlineRequest } from "./inline-request.ts";
 import type { PlainCommand } from "./plain-commands.ts";
 import { RequestHead } from "./request-head.ts";
 
@@ -85,6 +85,8 @@ export class RequestScanner {
   grows = false;
   /** Whether MULTI would certainly queue all of those commands. */
   areQueueable = false;
+  /** Whether any of those commands is inline. */
+  hasInline = false;
   /** The command at `end` and the offset after it, if the scan stopped only because it may block. */
   blocking: Command | undefined;
   blockingEnd = 0;
@@ -150,6 +152,7 @@ export class RequestScanner {
     this.changesData = false;
     this.grows = false;
     this.areQueueable = true;
+    this.hasInline = false;
     this.blocking = undefined;
     this.#firstWriteAt = from;
     const head = this.#head;
@@ -206,7 +209,13 @@ export class RequestScanner {
         this.blockingEnd = at;
         break;
       }
-      if (!fitsArity(known, argc)) this.areQueueable = false;
+      let words = argc;
+      if (argc === 0) {
+        this.hasInline = true;
+        // Only a transaction needs the number of words.
+        if (mode === "atomic") words = countWords(bytes.subarray(end, at));
+      }
+      if (!fitsArity(known, words)) this.areQueueable = false;
       if (known.isCostly) this.#costlyAt[costly++] = end;
       if (known.writes && !this.changesData) {
         if (!anyWrites) this.#firstWriteAt = end;

@@ -26,7 +26,7 @@ import {
   withoutProposals,
 } from "../log/entry.ts";
 import type { Applied, RepliesWanted } from "../machine/machine.ts";
-import { Replies, type Requester } from "../machine/replies.ts";
+import { Replies, type Requester, SAME_REQUESTER } from "../machine/replies.ts";
 import { BatchScheduler } from "./batch-scheduler.ts";
 
 interface Sealed {
@@ -193,9 +193,11 @@ export class StrictRequests implements RepliesWanted {
     if (this.#requesters.length === 0) this.#deadline = clock.monotonic() + timeoutMs;
     this.#writer.add(proposal);
     this.#waitingBytes += length;
-    this.#proposals++;
-    this.#requesters.push(requester);
-    this.#origins.push(proposal.origin);
+    for (let index = 0; index < (proposal.segments?.length ?? 1); index++) {
+      this.#proposals++;
+      this.#requesters.push(index === 0 ? requester : SAME_REQUESTER);
+      this.#origins.push(proposal.origin);
+    }
     this.scheduler.clientArrived();
     return undefined;
   }
@@ -263,7 +265,7 @@ export class StrictRequests implements RepliesWanted {
       const origins = remaining(batch.origins, undefined);
       this.#waiting.set(batch.number, { ...batch, bytes, requesters, origins });
       this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length + bytes.length);
-      if (!wasSent) this.scheduler.clientsAnswered(dropped.length);
+      if (!wasSent) this.scheduler.clientsAnswered(countClients(dropped));
     }
     for (const requester of dropped)
       requester.fail(wasSent ? notAnswered(CLOSED_WHILE_WAITING, requester.writes) : abandoned());
@@ -400,7 +402,7 @@ export class StrictRequests implements RepliesWanted {
     if (batch === undefined) return undefined;
     this.#waiting.delete(number);
     while (this.#floor < this.#nextNumber && !this.#waiting.has(this.#floor)) this.#floor++;
-    this.scheduler.clientsAnswered(batch.requesters.length);
+    this.scheduler.clientsAnswered(countClients(batch.requesters));
     this.#waitingBytes = Math.max(0, this.#waitingBytes - batch.bytes.length);
     this.#writer.reuse(batch.bytes);
     return batch.requesters;
@@ -426,8 +428,14 @@ export class StrictRequests implements RepliesWanted {
     const why = "this member was disconnected for too long";
     for (const { requesters, bytes } of sent!) {
       this.#waitingBytes = Math.max(0, this.#waitingBytes - bytes.length);
-      this.scheduler.clientsAnswered(requesters.length);
+      this.scheduler.clientsAnswered(countClients(requesters));
       for (const requester of requesters) requester.fail(notAnswered(why, requester.writes));
     }
   }
+}
+
+function countClients(requesters: readonly Requester[]): number {
+  let count = 0;
+  for (const requester of requesters) if (requester !== SAME_REQUESTER) count++;
+  return count;
 }

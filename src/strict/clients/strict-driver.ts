@@ -1,7 +1,7 @@
 /**
  * The fast path for strict databases, which wraps a listener's KernelDriver. The plain commands of
- * an input chunk become one proposal, without being dispatched. So do whole transactions, and
- * blocking commands that are likely to find data (see FramedRun). All other requests, such as
+ * an input chunk become one proposal, without being dispatched. So do whole transactions, SELECT,
+ * and blocking commands that are likely to find data (see FramedRun). All other requests, such as
  * connection commands, go to the wrapped driver.
  */
 
@@ -19,7 +19,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
 import { TransactionEncoder } from "../log/transaction.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
-import { FramedRun, type Unit } from "./framed-run.ts";
+import { FramedRun, requestsIn, type Unit } from "./framed-run.ts";
 import { MAX_UNLIMITED_COMMANDS, PipelineWindow } from "./pipeline-window.ts";
 import { type RequestScanner, type SlotFilter, scanModeOf } from "./request-scanner.ts";
 import { UnitScanner } from "./unit-scanner.ts";
@@ -117,6 +117,7 @@ export const proposalOf = (
   isFull: false,
   slot: undefined,
   routedBy: undefined,
+  segments: undefined,
   bytes,
 });
 
@@ -142,7 +143,7 @@ export class StrictDriver implements RequestDriver {
 
   /**
    * `narrow` can leave more commands of a shard to the wrapped driver. Without `framed`, that driver
-   * gets all transactions and blocking commands.
+   * gets all transactions, SELECT and blocking commands.
    */
   constructor(
     databases: ProposalTaker,
@@ -203,7 +204,7 @@ export class StrictDriver implements RequestDriver {
       const isLogged = !this.#isRead(session) || session.reads === "logged";
       const share =
         isLogged && scanner.costly !== 0 && scanner.count > 1
-          ? this.#fit(client, bytes, at)
+          ? this.#fit(client, bytes, at, () => session.database)
           : undefined;
       const { end, count, writes } = scanner;
       if (end === at || (writes && (isMoved || !databases.admits(end - at, scanner.grows)))) break;
@@ -292,11 +293,11 @@ export class StrictDriver implements RequestDriver {
     const isLogged = !this.#isRead(session) || session.reads === "logged";
     if (isLogged && !isWatched && scanner.costly !== 0) {
       const { end } = scanner;
-      const { window } = this.#fit(client, run.body, 0);
+      const { window } = this.#fit(client, run.body, 0, (offset) => run.databaseAt(offset));
       // A shortened scan may omit the writes although it still has all costly commands.
       if (scanner.end < end) {
         const fitting = scanner.end;
-        run = new FramedRun(bytes, run.unitsWithin(fitting), this.#copies);
+        run = new FramedRun(bytes, run.unitsWithin(fitting, scanner.count), this.#copies);
         scanner.rescan(run.body);
         // The replies of a transaction beyond the window could be cut off, also those of its writes.
         if (scanner.end > fitting && scanner.costly > MAX_UNLIMITED_COMMANDS) return undefined;
@@ -308,15 +309,20 @@ export class StrictDriver implements RequestDriver {
     if (!writes && session.reads === "here" && track === undefined) return undefined;
     if (writes && (session.isMoved || !databases.admits(run.body.length, scanner.grows)))
       return undefined;
-    for (const { kind, commands } of run.units) {
-      if (kind === "transaction") this.#count(client, commands + 2, "exec");
-      else this.#count(client, commands, scanner.lastName);
+    for (const unit of run.units) {
+      const requests = requestsIn(unit);
+      if (unit.kind === "transaction") this.#count(client, requests + 2, "exec");
+      else this.#count(client, requests, unit.kind === "select" ? "select" : scanner.lastName);
     }
     if (writes) session.hasStrictWrite = true;
     const watched = isWatched && run.encodeWatched(session.database, this.#encoder);
-    const proposal = watched
+    const { segments } = run;
+    let proposal = watched
       ? proposalOf(session, this.#copies.of(watched), false, false, runsLua, true)
       : proposalOf(session, run.body, this.#isRead(session), readsClock, runsLua);
+    const { database } = segments[0]!;
+    if (segments.length > 1) proposal = { ...proposal, database, segments };
+    else if (database !== proposal.database) proposal = { ...proposal, database };
     session.observer?.starting(run.requestsFrom(0));
     const isAnswered = this.#framed!.serve(client, run, proposal, share, track?.());
     return { end: run.inputEnd, isAnswered };
@@ -328,7 +334,12 @@ export class StrictDriver implements RequestDriver {
   }
 
   /** Shortens the last scan, which began at `from`, to the client's window. */
-  #fit(client: SessionClient, bytes: Uint8Array, from: number): WindowShare {
+  #fit(
+    client: SessionClient,
+    bytes: Uint8Array,
+    from: number,
+    databaseAt: (offset: number) => number,
+  ): WindowShare {
     const scanner = this.#scanner;
     const { settledStore, maxBulkBytes } = this.#databases;
     let window = this.#windows.get(client);
@@ -336,7 +347,7 @@ export class StrictDriver implements RequestDriver {
       window = new PipelineWindow();
       this.#windows.set(client, window);
     }
-    const size = window.sizeFor(scanner, bytes, settledStore, client.session.database);
+    const size = window.sizeFor(scanner, bytes, settledStore, databaseAt);
     if (size < scanner.costly) {
       const end = scanner.endOfCostly(size, client.session.reads === "logged");
       scanner.scan(bytes.subarray(0, end), from, maxBulkBytes, undefined, undefined, "atomic");

@@ -39,6 +39,13 @@ import { OwnedSlots } from "../shards/owned-slots.ts";
 /** Proposal.slot of commands without keys, which run in this member's shard. */
 export const ANY_SLOT = -1;
 
+/** Consecutive requests of a proposal that run in one database. */
+export interface Segment {
+  readonly database: number;
+  /** The offset after the requests in Proposal.bytes. */
+  readonly end: number;
+}
+
 /** Requests from one connection that run together as part of one entry. */
 export interface Proposal {
   readonly database: number;
@@ -72,6 +79,11 @@ export interface Proposal {
   readonly origin?: Origin | undefined;
   /** In a shard, the version of the slots against which the keys were checked. */
   routedBy?: number | undefined;
+  /**
+   * Set if the requests write, and use several databases. The log stores each segment as a proposal of
+   * its own. All are in one entry, so they are applied together or not at all.
+   */
+  readonly segments?: readonly Segment[] | undefined;
   readonly bytes: Uint8Array;
   /** For several joined proposals, the offset in `bytes` at which each ends. */
   readonly ends?: number[] | undefined;
@@ -192,11 +204,20 @@ export class BatchWriter {
 
   /** All proposals of a batch must have the same `routedBy`. */
   add(proposal: Proposal): void {
-    const { bytes } = proposal;
+    const { bytes, segments } = proposal;
     if (this.#length === 0) this.#begin(proposal.routedBy);
     const at = this.#take(bytes.length);
     this.#bytes.set(bytes, at);
-    this.#heads.push(flagsOf(proposal) | (proposal.database << 8), bytes.length);
+    const flags = flagsOf(proposal);
+    if (segments === undefined) {
+      this.#heads.push(flags | (proposal.database << 8), bytes.length);
+      return;
+    }
+    let start = 0;
+    for (const { database, end } of segments) {
+      this.#heads.push(flags | (database << 8), end - start);
+      start = end;
+    }
   }
 
   /**

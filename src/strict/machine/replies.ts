@@ -25,17 +25,26 @@ export interface Requester {
   cutOff?(): void;
 }
 
+/**
+ * Stands for the sender of each further segment of a proposal (see Proposal.segments). The requester
+ * before it gets the replies, and its limit applies to all of them together.
+ */
+export const SAME_REQUESTER: Requester = { writes: true, answer() {}, fail() {} };
+
+/** A proposal's wait request, and the promise that delays its replies. */
+interface Waits {
+  readonly waitRequest: WaitRequest | undefined;
+  readonly held: Promise<unknown> | undefined;
+}
+
 const FIRST_BYTES = 64 * 1024;
 
 export class Replies {
   readonly #buffer: GrowingBytes;
   /** The end offset of each proposal's replies. */
   #ends: number[] = [];
-  /** By proposal index: its wait request, and the promise that delays its replies. */
-  readonly #waits = new Map<
-    number,
-    { readonly waitRequest: WaitRequest | undefined; readonly held: Promise<unknown> | undefined }
-  >();
+  /** The waits by proposal index. */
+  readonly #waits = new Map<number, Waits>();
 
   /** The senders of the proposals, if any of them limits its replies. */
   #limited: readonly Requester[] | undefined;
@@ -67,7 +76,9 @@ export class Replies {
   }
 
   #beginProposal(): void {
-    this.#leftBytes = this.#limited?.[this.#ends.length]?.limitBytes ?? Number.POSITIVE_INFINITY;
+    const requester = this.#limited?.[this.#ends.length];
+    if (requester !== SAME_REQUESTER)
+      this.#leftBytes = requester?.limitBytes ?? Number.POSITIVE_INFINITY;
   }
 
   /** The number of reply bytes. */
@@ -105,16 +116,29 @@ export class Replies {
   deliver(requesters: readonly Requester[]): void {
     let from = 0;
     for (let index = 0; index < requesters.length; index++) {
-      const end = this.#ends[index]!;
       const requester = requesters[index]!;
+      const first = index;
+      while (requesters[index + 1] === SAME_REQUESTER) index++;
+      const end = this.#ends[index]!;
       const replies = this.#buffer.bytes.subarray(from, end);
       if (this.#cut.size !== 0 && this.#cut.has(index)) requester.cutOff?.();
-      const waits = this.#waits.size === 0 ? undefined : this.#waits.get(index);
+      const waits = this.#waits.size === 0 ? undefined : this.#waitsOf(first, index);
       if (waits?.held === undefined) requester.answer(replies, waits?.waitRequest);
       else waits.held.then(requester.answer.bind(requester, replies.slice(), waits.waitRequest));
       from = end;
     }
     if (this.#buffer.isLong) this.clear();
+  }
+
+  /** Combines the waits of a proposal's segments. Only a proposal without segments has a request. */
+  #waitsOf(first: number, last: number): Waits | undefined {
+    if (first === last) return this.#waits.get(first);
+    const held: Promise<unknown>[] = [];
+    for (let index = first; index <= last; index++) {
+      const own = this.#waits.get(index)?.held;
+      if (own !== undefined) held.push(own);
+    }
+    return held.length === 0 ? undefined : { waitRequest: undefined, held: Promise.all(held) };
   }
 
   /** Gives up the memory of long replies once the running code has returned to the event loop. */

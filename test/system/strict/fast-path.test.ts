@@ -1,6 +1,7 @@
 /** Tests the commands that skip the dispatcher in strict databases, on a leader and its followers. */
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { encodeRequest } from "../../unit/store/harness.ts";
 import { expectSilentPipelines } from "../clients/client-reply.ts";
 import { RawClient } from "../differential/raw-client.ts";
@@ -56,6 +57,11 @@ it.each([
   "WATCH n, MULTI, GET n, EXEC, INCR n, MULTI, GET n, EXEC",
   "WATCH z, ZADD z 1 a, DEL z, MULTI, INCR n, EXEC, WATCH z, MULTI, INCR n, EXEC",
   "SELECT 1, WATCH n, SET n 1, SELECT 0, MULTI, INCR n, EXEC",
+  "WATCH n, SELECT 1, INCR n, SELECT 0, INCR n, MULTI, SELECT 1, INCR n, EXEC, GET n",
+  "INCR n, SELECT 1, RPUSH l a, SELECT 0, BLPOP none 0.001, SELECT 1, BLPOP l 0, GET n",
+  "INCR n, SELECT 16, INCR n, SELECT 01, INCR n, SELECT 1 2, INCR n, SELECT 999, INCR n",
+  "INCR n, MULTI, SELECT 1, INCR n, INCR, EXEC, INCR n, MULTI, SELECT 16, INCR n, EXEC, GET n",
+  "MULTI, SELECT 1, GET n, SELECT 0, GET n, EXEC, MULTI, SELECT 1, EXEC, INCR n",
 ])("%s has the replies and effects of a standalone node", async (text) => {
   const contents = lines("GET n, LRANGE l 0 -1, ZCARD z, XINFO GROUPS x");
   const run = async (node: Node, other: Node) => {
@@ -75,10 +81,127 @@ it.each([
   ["HELLO 3, CLIENT TRACKING ON", "INCR n"],
   ["PING", "INCR n, PUBLISH news n"],
   ["PING", "MULTI, INCR n, EXEC, SPUBLISH news n"],
+  ["PING", "SELECT 1, INCR n, PUBLISH news n, SELECT 0, INCR n"],
 ])("after %s, 100 times %s needs few Raft entries", async (setup, text) => {
   const client = await connect(members[0]!);
   await client.send(lines(setup));
   expect(await entriesOf(client, () => client.send(times(100, text)))).toBeLessThan(50);
+});
+
+const TRANSACTION = "MULTI, INCR a, INCR b, EXEC";
+const inline = (requests: readonly string[][]) =>
+  requests.map((words) => `${words.join(" ")}\r\n`).join("");
+
+it.each([
+  "SELECT 1, INCR a, SELECT 0, INCR b",
+  `SELECT 1, ${TRANSACTION}, SELECT 0, ${TRANSACTION}`,
+  "MULTI, SELECT 1, INCR a, SELECT 0, GET a, EXEC",
+  `SELECT 1, ${Array(8).fill("INCR a, GET a, DEL b").join(", ")}, SELECT 0, INCR a`,
+])("50 times %s needs few Raft entries, as arrays and inline", async (text) => {
+  const requests = times(50, text);
+  for (const input of [requests.map(encodeRequest).join(""), inline(requests)]) {
+    const client = await connect(members[0]!);
+    const entries = await entriesOf(client, () => {
+      client.write(input);
+      return client.receive(requests.length);
+    });
+    expect(entries).toBeLessThan(25);
+  }
+});
+
+it("random pipelines with transactions and SELECT have the replies of a standalone node", async () => {
+  const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * items.length)]!;
+  const usual = lines(
+    `INCR n, GET n, INCR l, RPUSH l a, LRANGE l 0 -1, LPOP l, DBSIZE, MOVE n 2, EVAL ${INCREMENT}, SELECT 0, SELECT 1, select 2`,
+  );
+  const rare = lines(
+    "WATCH n, UNWATCH, SELECT 16, SELECT x, INCR, PING, PUBLISH c m, BLPOP l 0.001, MULTI, EXEC, DISCARD, FLUSHDB",
+  );
+  const command = () => pick(Math.random() < 0.04 ? rare : usual);
+  const step = () => {
+    const commands = Array.from({ length: pick([1, 1, 2, 3, 20]) }, command);
+    return Math.random() < 0.5 ? commands : [["MULTI"], ...commands, ["exec"]];
+  };
+  const contents = [0, 1, 2].flatMap((at) => lines(`SELECT ${at}, GET n, LRANGE l 0 -1`));
+  const alone = await connect(standalone);
+  const clients = await Promise.all(members.map(connect));
+  for (let round = 0; round < breadth(12, 300); round++) {
+    const requests = [...lines("RESET, FLUSHALL"), ...Array.from({ length: 25 }, step).flat()];
+    requests.push(["DISCARD"], ...contents);
+    const inlineShare = pick([0, 0, 0.2, 1]);
+    const input = requests
+      .map((words) =>
+        Math.random() < inlineShare && words[0] !== "EVAL" ? inline([words]) : encodeRequest(words),
+      )
+      .join("");
+    const [replies, expected] = await Promise.all(
+      [pick(clients), alone].map((client) => {
+        client.write(input);
+        return client.receive(requests.length);
+      }),
+    );
+    expect(replies, input).toEqual(expected);
+  }
+});
+
+it("a blocked client ends a pipeline's entry only at a write of its key", async () => {
+  const [client, blocked] = [await connect(members[0]!), await connect(members[0]!)];
+  const block = async () => {
+    blocked.begin(lines("SELECT 1, BLPOP q 0"));
+    const info = async () => (await client.send(lines("INFO clients")))[0];
+    await expect.poll(info).toContain("blocked_clients:1");
+  };
+  await block();
+  const unrelated = times(100, "MULTI, RPUSH q a, EXEC");
+  expect(await entriesOf(client, () => client.send(unrelated))).toBeLessThan(50);
+  for (const push of [
+    "MOVE q 1, SELECT 1",
+    "SELECT 1, MULTI, RPUSH q a, EXEC",
+    "MULTI, SELECT 1, EVAL return(redis.call('RPUSH','q','a')) 0, EXEC",
+    "SELECT 1, RPUSH q a, SELECT 0, INCR n, SELECT 1",
+  ]) {
+    const replies = await client.send(
+      lines(`SELECT 0, DEL q, RPUSH q a, ${push}, MULTI, LPOP q, EXEC`),
+    );
+    expect(replies.at(-1), push).toBe("*1\r\n$-1\r\n");
+    expect((await blocked.receive(2))[1]).toBe(encodeRequest(["q", "a"]));
+    await block();
+  }
+});
+
+it("a pipelined SELECT obeys the user's permissions", async () => {
+  const [admin, client] = [await connect(members[0]!), await connect(members[0]!)];
+  await admin.send(lines("ACL SETUSER selector on nopass ~* +@all -select +select|1"));
+  await client.send(lines("AUTH selector any"));
+  const replies = await client.send(lines("INCR n, SELECT 2, INCR n, SELECT 1, INCR n"));
+  expect(replies.map((reply) => reply.split(/\s/)[0]).join(" ")).toBe(":2 -NOPERM :3 +OK :1");
+  await admin.send(lines("ACL DELUSER selector"));
+});
+
+it("a pipeline may alternate between strict and other databases", async () => {
+  const [mixed] = await startNodes(1, { strict: "0,1" });
+  onTestFinished(() => mixed!.close());
+  const client = await RawClient.connect(mixed!.address);
+  onTestFinished(() => client.close());
+  await client.send(times(3, "SELECT 0, INCR k, SELECT 2, INCR k, INCR k, SELECT 1, DECR k"));
+  const replies = await client.send(lines("MULTI, INCR k, SELECT 2, INCR k, EXEC"));
+  expect(replies.at(-1)).toMatch(/^-ERR a transaction cannot use both/);
+  for (const [database, value] of ["3", "-3", "6"].entries()) {
+    await client.send([["SELECT", String(database)]]);
+    expect((await client.send(lines("GET k")))[0]!.split("\r\n")[1]).toBe(value);
+  }
+});
+
+it("MONITOR, CLIENT INFO and the statistics show a pipelined SELECT", async () => {
+  const [client, monitor] = [await connect(members[0]!), await connect(members[0]!)];
+  await client.send(lines("CONFIG RESETSTAT"));
+  await monitor.send(lines("MONITOR"));
+  await client.send(lines("INCR n, SELECT 1, INCR n, MULTI, SELECT 2, INCR n, EXEC, INCR n"));
+  const shown = (await monitor.receive(8)).filter((line) => line.includes("INCR"));
+  expect(shown.map((line) => /\[(\d+)/.exec(line)![1])).toEqual(["0", "1", "2", "2"]);
+  const [own, statistics] = await client.send(lines("CLIENT INFO, INFO commandstats"));
+  expect(own).toContain(" db=2 ");
+  expect(statistics).toContain("cmdstat_select:calls=2,");
 });
 
 it("embedded calls that publish after each write need few Raft entries", async () => {
