@@ -86,6 +86,7 @@ async function strictHistory(seed) {
     seed,
     ...world,
     isWide: true,
+    hasPipelines: true,
     stepsClocks,
     changes: number % 5 === 0,
   });
@@ -166,7 +167,12 @@ function printLog(lines) {
   }
 }
 
-const runShards = shardsRunner({ makeKernel: loadTypes, addScripts, stepsClocks });
+const runShards = shardsRunner({
+  makeKernel: loadTypes,
+  addScripts,
+  stepsClocks,
+  hasPipelines: true,
+});
 async function shardsHistory(seed) {
   const report = await runShards(seed);
   return { ...report, faults: report.situations };

@@ -90,7 +90,7 @@ it("negative control: nondeterministic scripts make members diverge at log versi
 const BROKEN: Record<
   string,
   Change & { readonly seed?: number } & Partial<
-      Record<"changes" | "scripts" | "isWide" | "isOld", boolean>
+      Record<"changes" | "scripts" | "isWide" | "isOld" | "hasPipelines" | "isShort", boolean>
     >
 > = {
   "the time of the log is the wall clock of the leader": {
@@ -148,6 +148,19 @@ const BROKEN: Record<
     from: "randomSeed(BigInt(index));",
     to: "randomSeed(BigInt(Math.floor(Math.random() * 2 ** 50)));",
   },
+  "all segments of a pipeline run in its first database": {
+    isShort: true,
+    hasPipelines: true,
+    file: "strict/log/entry.ts",
+    from: "flags | (database << 8), end - start",
+    to: "flags | (proposal.database << 8), end - start",
+  },
+  "a pipeline that was sent is reported as not run": {
+    hasPipelines: true,
+    file: "strict/clients/framed-runs.ts",
+    from: "proposals.failureFor(client, error, count);",
+    to: 'new TextEncoder().encode("-TRYAGAIN nothing was run\\r\\n".repeat(count));',
+  },
   "batches are applied out of turn": {
     file: "strict/machine/machine.ts",
     from: 'if (batch !== undefined && turn === "now" && !isStale)',
@@ -155,11 +168,12 @@ const BROKEN: Record<
   },
 };
 
-/** One control for each checker: of linearizability, of the members' states, and of their sets. */
+/** One control for each checker: of linearizability, of the members' states, of their sets, and of pipelines. */
 const ONE_PER_CHECKER = [
   "a leader answers reads without a lease",
   "an entry has a different time on each member",
   "each member draws different random numbers",
+  "all segments of a pipeline run in its first database",
 ];
 
 describe("the checkers detect that", () => {
@@ -177,6 +191,8 @@ describe("the checkers detect that", () => {
       const report = await run({
         ...options,
         ...(scripts && { addScripts }),
+        ...(BROKEN[rule]!.hasPipelines && { hasPipelines: true }),
+        ...(BROKEN[rule]!.isShort && { durationMs: SHORT_MS }),
         ...(isOld && { maxLogVersion: 1 }),
       }).catch((error: unknown) => ({
         problems: [String(error)],

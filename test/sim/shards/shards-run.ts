@@ -16,6 +16,7 @@ import type { SimProcess } from "../../../src/sim/process.ts";
 import { Random } from "../../../src/sim/random.ts";
 import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
 import { ClockSteps, withoutExpiringLock } from "../strict/clock-steps.ts";
+import { Pipelines } from "../strict/pipelines.ts";
 import { answerOf, proposalOf } from "../strict/proposals.ts";
 import { hostOf, ignoreRefusal, restartQuietly } from "../strict/quiet-restarts.ts";
 import {
@@ -43,6 +44,8 @@ export type ShardsRunOptions = Pick<
 > & {
   /** The extra latency to the members of the new shard from the step "holding" on, in ms. */
   readonly joiningDelayMs?: number;
+  /** If true, a further client pipelines transactions and SELECT. See Pipelines. */
+  readonly hasPipelines?: boolean;
   /** If true, the clocks of all members step back and forward. See ClockSteps. */
   readonly stepsClocks?: boolean;
 };
@@ -101,6 +104,7 @@ class ShardsRun {
   readonly #requests: Requests;
   readonly #joiningDelayMs: number;
   readonly #steps: ClockSteps | undefined;
+  readonly #pipelines: Pipelines | undefined;
   readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
   readonly #situations = new Map<string, number>();
@@ -139,6 +143,7 @@ class ShardsRun {
         this.#send(words[1]!, { words }, own),
       );
     }
+    if (options.hasPipelines) this.#pipelines = new Pipelines(() => this.#world.group.world.nowMs);
     for (const key of Object.keys(this.#requests)) this.#operations.set(key, []);
   }
 
@@ -149,6 +154,7 @@ class ShardsRun {
     const fill = RESTING_KEYS.map((key) => this.#send(key, { words: ["SET", key, "1"] }));
     await this.#finish(Promise.all(fill), "the first keys were never written");
     const clients = Array.from({ length: CLIENTS }, (_, at) => this.#client(at));
+    if (this.#pipelines !== undefined) clients.push(this.#pipeliningClient(this.#pipelines));
     if (this.#steps !== undefined) {
       clients.push(this.#steps.run());
       // The split can come before, during or after either step.
@@ -167,6 +173,7 @@ class ShardsRun {
     await this.#finish(Promise.all(last), "the last requests were never answered");
     if (await this.#rest("at the end")) {
       this.#problems.push(...problemsAtRest(this.#world, RESTING_KEYS));
+      await this.#finish(this.#checkPipelines(), "the journals of the pipelines were never read");
     }
     if (this.#problems.length === 0 && this.#steps === undefined) {
       await this.#finish(this.#checkTime(), "the quiet cluster did not recover from its restarts");
@@ -183,6 +190,12 @@ class ShardsRun {
     const unanswered = all.filter(({ answered }) => answered === undefined).length;
     const situations = this.#situations;
     return { problems: this.#problems, operations: all.length, unanswered, situations };
+  }
+
+  async #checkPipelines(): Promise<void> {
+    const get = (key: string, database: number) =>
+      this.#send(key, { words: ["GET", key] }, this.#random, database);
+    this.#problems.push(...((await this.#pipelines?.check(get)) ?? []));
   }
 
   async #checkTime(): Promise<void> {
@@ -368,13 +381,27 @@ class ShardsRun {
   async #client(at: number): Promise<void> {
     const random = this.#random.fork(`client ${at}`);
     const keys = [...this.#operations.keys()];
-    const { world } = this.#world.group;
     while (!this.#isOver) {
-      const restMs = this.#isCritical ? random.between(0, 6) : random.between(1, 160);
-      await new Promise<void>((done) => world.schedule(restMs, "client", done));
+      await this.#restClient(random);
       const key = random.pick(keys);
       await this.#operate(key, random.pick(this.#requests[key]!(`v${++this.#values}`)), random);
     }
+  }
+
+  async #pipeliningClient(pipelines: Pipelines): Promise<void> {
+    const random = this.#random.fork("pipelining client");
+    while (!this.#isOver) {
+      await this.#restClient(random);
+      const member = this.#world.at(random.pick(this.#world.group.nodes).name);
+      const process = member?.node.process;
+      if (process?.isPaused === false)
+        await pipelines.send({ ...member!, process }, member!.node.gone, random);
+    }
+  }
+
+  #restClient(random: Random): Promise<void> {
+    const restMs = this.#isCritical ? random.between(0, 6) : random.between(1, 160);
+    return new Promise((done) => this.#world.group.world.schedule(restMs, "client", done));
   }
 
   async #operate(key: string, call: Request, random: Random): Promise<void> {
@@ -393,13 +420,14 @@ class ShardsRun {
     key: string,
     call: Pick<Request, "words" | "isTwice">,
     random = this.#random,
+    database = 0,
   ): Promise<string | undefined> {
     const slot = keySlot(fromLatin1(key));
     let place: string | undefined = random.pick(this.#world.group.nodes).name;
     for (let left = MAX_REDIRECTS; left > 0; left--) {
       const process: ShardProcess | undefined = this.#world.at(place);
       if (process === undefined || process.node.process!.isPaused) break;
-      const given = process.proposals.perform({ ...proposalOf(call), slot });
+      const given = process.proposals.perform({ ...proposalOf(call), slot, database });
       const reply = await Promise.race([given, process.node.gone.then(() => undefined)]);
       const answer: string | undefined = reply && answerOf(call, reply);
       place = MOVED.exec(answer ?? "")?.[1];

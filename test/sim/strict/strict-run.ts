@@ -29,6 +29,7 @@ import { StrictMember } from "../../../src/strict/member.ts";
 import { functionInLog, scriptInLog } from "../../../src/strict/scripts/scripts.ts";
 import { CacheUse, cachedIn, READ_KEY, startCaching } from "./cache-use.ts";
 import { ClockSteps, withoutExpiringLock } from "./clock-steps.ts";
+import { Pipelines } from "./pipelines.ts";
 import { answerOf, proposalOf } from "./proposals.ts";
 import { hostOf, restartQuietly } from "./quiet-restarts.ts";
 import {
@@ -72,6 +73,8 @@ export interface StrictRunOptions {
    * clock jumps and full disks.
    */
   readonly isWide?: boolean;
+  /** If true, further clients pipeline transactions and SELECT. See Pipelines. */
+  readonly hasPipelines?: boolean;
   /** If true, the clocks of all members step back and forward. See ClockSteps. */
   readonly stepsClocks?: boolean;
   /** Returns the logger for a member. */
@@ -94,6 +97,7 @@ interface Running {
 }
 
 const CLIENTS = 6;
+const PIPELINING_CLIENTS = 2;
 /** Number of spare nodes that can join. */
 const SPARES = 6;
 const DURATION_MS = 5000;
@@ -128,6 +132,7 @@ class StrictRun {
   readonly #table = new CommandTable([...commands, functionInLog, scriptInLog], []);
   readonly #cache = new CacheUse();
   readonly #ledger = new ScriptLedger();
+  readonly #pipelines = new Pipelines(() => this.#group.world.nowMs);
   readonly #disks = new Map<string, SimDisk>();
   readonly #disksRandom: Random;
   readonly #steps: ClockSteps | undefined;
@@ -244,6 +249,8 @@ class StrictRun {
     const isWell = () => this.#isWell;
     if (!(await world.until(isWell, HEALING_MS))) throw new Error("the members did not start");
     const clients = Array.from({ length: CLIENTS }, (_, at) => this.#client(at));
+    for (let at = 0; this.#options.hasPipelines && at < PIPELINING_CLIENTS; at++)
+      clients.push(this.#pipeliningClient(at));
     if (this.#steps !== undefined) clients.push(this.#steps.run());
     const faults = this.#makeFaults();
     const changes = this.#coming?.run(() => this.#isOver);
@@ -275,9 +282,10 @@ class StrictRun {
     // wait, the check below reports it.
     await world.until(() => new Set(this.#indexes).size === 1, HEALING_MS);
     this.#check();
+    if (this.#options.hasPipelines) await this.#checkPipelines();
     if (this.#options.isCache && this.#problems.length === 0) await this.#checkCache();
     const all = [...this.#operations.values()];
-    const operations = all.reduce((sum, { length }) => sum + length, 0);
+    const operations = all.reduce((sum, { length }) => sum + length, this.#pipelines.operations);
     for (const { member } of this.#running.values()) this.#states += member.takenStates;
     const counts = this.#coming?.counts ?? new Map<string, number>();
     if (this.#problems.length === 0 && this.#steps === undefined) await this.#checkTime();
@@ -285,6 +293,21 @@ class StrictRun {
       this.#problems.push(`${process} threw: ${error}`);
     }
     return { problems: this.#problems, operations, states: this.#states, changes: counts };
+  }
+
+  async #checkPipelines(): Promise<void> {
+    const { world, members } = this.#group;
+    let problems: readonly string[] | undefined;
+    const get = async (key: string, database: number) => {
+      const read = { ...proposalOf({ words: ["GET", key] }), database };
+      const reply = await this.#perform(members[0]!, read);
+      return reply && answerOf({}, reply);
+    };
+    void this.#pipelines.check(get).then((found) => {
+      problems = found;
+    });
+    await world.until(() => problems !== undefined, HEALING_MS);
+    this.#problems.push(...(problems ?? ["the journals of the pipelines were never read"]));
   }
 
   async #checkCache(): Promise<void> {
@@ -365,6 +388,16 @@ class StrictRun {
       const node = random.pick(this.#group.members);
       await this.#pause(random.between(1, 40));
       if (node.isUp && node.process?.isPaused === false) await this.#operate(node, random);
+    }
+  }
+
+  async #pipeliningClient(at: number): Promise<void> {
+    const random = this.#random.fork(`pipelining client ${at}`);
+    while (!this.#isOver) {
+      const { name, process, gone } = random.pick(this.#group.members);
+      if (process?.isAlive && !process.isPaused)
+        await this.#pipelines.send({ ...this.#running.get(name)!, process }, gone, random);
+      await this.#pause(random.between(1, 40));
     }
   }
 

@@ -20,6 +20,7 @@ const WORLDS = [
   ["with nondeterministic scripts", { addScripts, hasLedger: true, durationMs: SHORT_MS }],
   ["with scripts of log version 1", { addScripts, maxLogVersion: 1, durationMs: SHORT_MS }],
   ["as a cache", { addScripts, isCache: true, durable: true, durationMs: SHORT_MS }],
+  ["with pipelined transactions and SELECT", { hasPipelines: true, durationMs: SHORT_MS }],
   // test/long/strict-histories.test.ts has other seeds of the next four.
   ["with scripts", { addScripts, durationMs: SHORT_MS }],
   ["on disks", { durable: true }],
@@ -28,7 +29,7 @@ const WORLDS = [
   ["on disks that are synced every second", { durable: true, fsync: "everysec" }],
 ] as const;
 
-it.each(WORLDS.slice(0, breadth(3, WORLDS.length)))(
+it.each(WORLDS.slice(0, breadth(4, WORLDS.length)))(
   "strict histories are linearizable and converge: %s",
   async (_, disks) => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
