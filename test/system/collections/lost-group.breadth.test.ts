@@ -103,6 +103,15 @@ it("a group recovers from its only remaining log with the command that its nodes
   expect(await map.update("pear", (count = 0) => count + 1)).toMatchObject({ value: 2 });
 }, 120_000);
 
+it("the member with the only remaining log hands it to the others when it stops", async () => {
+  const members = await Members.start(3);
+  await (await stock.writer(members.own)).set("pear", 1);
+  await members.killAndStart(1, 2);
+  await members.says(1, adviceOf(members));
+  await members.restartOwn();
+  expect([...(await stock.writer(members.own))]).toEqual([["pear", 1]]);
+}, 120_000);
+
 it("a group starts a new log if none remains, and sends a reset to earlier followers", async () => {
   const warnings = warningsFrom();
   const members = await Members.start(3);
@@ -111,7 +120,10 @@ it("a group starts a new log if none remains, and sends a reset to earlier follo
   await members.says(1, adviceOf(members));
   // After the restart, another member may begin the group before this one has warned again.
   await until(() => warnings.length !== 0);
+  // With the others down, this member has nobody to hand its log to.
+  await members.kill(1, 2);
   await members.restartOwn();
+  await Promise.all([members.startAgain(1), members.startAgain(2)]);
   const map = await stock.writer(members.own);
   expect([...map]).toEqual([]);
   await until(async () => (await members.ask(1, "status")).startsWith("leader: dc/"));
