@@ -38,9 +38,10 @@ export class ProbeListener implements ListenerExtension {
   constructor(server: Server, log: Logger) {
     this.#server = server;
     this.#log = log;
-    // The thread accepts connections for as long as it relays one, so none is kept alive.
-    server.prependListener("request", ({ socket }, response) => {
-      if (socket instanceof PortStream) response.setHeader("connection", "close");
+    // The thread answers only new connections, and accepts them for as long as it relays one.
+    server.prependListener("request", ({ socket, url = "" }, response) => {
+      const isProbe = PROBE_PATHS.includes(url.split("?")[0]!);
+      if (isProbe || socket instanceof PortStream) response.setHeader("connection", "close");
     });
   }
 

@@ -1,7 +1,7 @@
 // Checks how `ringlet serve` answers HTTP requests while its main thread is blocked.
 // long-commands.breadth.test.ts runs real commands behind HAProxy.
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { request } from "node:http";
+import { Agent, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,10 +20,13 @@ async function start(flags: readonly string[] = [], role = "server") {
     nodeFlags: ["--require", PRELOAD],
     env: { BLOCK_FOLDER: folder },
   });
-  /** Sends a request on a new connection. Resolves to the status and the body, or to "silent". */
-  const ask = (path: string, { method = "GET", timeout = 20_000 } = {}) =>
+  /** Sends a request, by default on a new connection. Resolves to the status and the body, or to "silent". */
+  const ask = (
+    path: string,
+    { method = "GET", timeout = 20_000, agent = false as Agent | false } = {},
+  ) =>
     new Promise<string>((resolve, reject) => {
-      const asking = request(node.statsUrl + path, { method, timeout, agent: false });
+      const asking = request(node.statsUrl + path, { method, timeout, agent });
       asking.on("error", reject).on("timeout", () => {
         resolve("silent");
         asking.destroy();
@@ -50,8 +53,12 @@ async function start(flags: readonly string[] = [], role = "server") {
 
 it("answers probes during a long command, and all other requests after it", async () => {
   const { node, ask, block } = await start();
+  // Envoy reuses the connection of its checks if it can.
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  onTestFinished(() => agent.destroy());
+  await ask("/healthz?verbose", { agent });
   const release = await block("compute");
-  expect(await ask("/readyz")).toBe("200 ready\n");
+  expect(await ask("/readyz", { agent })).toBe("200 ready\n");
   const later = Promise.all([
     ask("/metrics"),
     ask("/loglevelup", { method: "POST" }),
