@@ -4,6 +4,7 @@
  * for the processor. One slow voter raises only its own delay, because the others have a majority
  * without it.
  */
+import { PauseDetector } from "../../base/pause-detector.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { lagLimitMs, Slowness } from "../../base/slowness.ts";
 import { majority } from "../../raft/configuration.ts";
@@ -30,8 +31,8 @@ const ROUND_MS = 125;
 const RESTING_ROUND_MS = 1000;
 /** A group is idle with at most this many entries per round. Some entries only advance the time. */
 const MAX_IDLE_ENTRIES = 2;
-/** One round counts as at most this long, because this process may have been paused. In ms. */
-const MAX_ROUND_MS = 400;
+/** The part of a gap between two rounds beyond this many ms is a pause of the process. */
+const PAUSE_MS = 400;
 /** A voter that has sent no report for this long is left out, in ms. */
 const STALE_MS = 3000;
 /** The number of measurements of which the median is used. */
@@ -48,6 +49,7 @@ interface Heard {
 export class VoterDelays {
   readonly disk: DiskDelay;
   readonly #parts: VoterDelaysParts;
+  readonly #pauses = new PauseDetector();
   readonly #slowness = new Slowness<string>();
   readonly #heard = new Map<string, Heard>();
   /** The fastest round trip ever to each voter of another datacenter, in ms. */
@@ -115,7 +117,7 @@ export class VoterDelays {
     const isBusy = lastIndex - this.#roundIndex > MAX_IDLE_ENTRIES;
     if (isBusy || !isShort(this.disk.ms)) this.#calmRounds = 0;
     if (now - this.#roundAt < (this.#calmRounds > WINDOW ? RESTING_ROUND_MS : ROUND_MS)) return;
-    const passedMs = Math.min(now - this.#roundAt, MAX_ROUND_MS);
+    this.#pauses.tick(now);
     this.#roundAt = now;
     this.#roundIndex = lastIndex;
     this.#delays.clear();
@@ -134,7 +136,7 @@ export class VoterDelays {
     const delayMs = isOccupied() ? undefined : this.#ownDelay(quorum - 1);
     if (delayMs !== undefined) this.#delays.set(links.self, delayMs);
     const isLeader = (node: string) => leader !== undefined && node === nodeOf(leader);
-    this.#slowness.observe(this.#delays, quorum, passedMs, isLeader);
+    this.#slowness.observe(this.#delays, quorum, this.#pauses.runningMs(PAUSE_MS), isLeader);
     for (const node of others) this.#report(node, now, delayMs);
     const isCalm = (node: string) =>
       isShort(this.#delays.get(node)) && this.#slowness.isSettled(node);

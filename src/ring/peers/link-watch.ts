@@ -4,6 +4,7 @@
  */
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { PauseDetector } from "../../base/pause-detector.ts";
 import type { BadLink } from "../../gossip/member-condition.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import type { Peer, Peers } from "./peers.ts";
@@ -23,8 +24,8 @@ const SLOW_MS = { local: 1000, betweenDatacenters: 3000 } as const;
 const LASTING_MS = 4000;
 /** An open link that has delivered nothing for this long is broken, in ms. */
 const SILENT_MS = 3000;
-/** A tick counts as at most this much time, because this process may have been paused. In ms. */
-const MAX_TICK_MS = 300;
+/** The part of a gap between two ticks beyond this many ms is a pause of the process. */
+const PAUSE_MS = 300;
 /** A pause of this process explains late answers for this long after its end, in ms. */
 const AFTER_PAUSE_MS = 2000;
 
@@ -40,7 +41,6 @@ export class LinkWatch {
   readonly #parts: LinkWatchParts;
   /** The links that have been bad recently, by member index. */
   readonly #findings = new Map<number, Finding>();
-  #tickedAt: number | undefined;
   #pause = { ms: 0, endedAt: Number.NEGATIVE_INFINITY };
 
   constructor(parts: LinkWatchParts) {
@@ -67,16 +67,15 @@ export class LinkWatch {
     return `${reason} (${clauses[0]}${others})`;
   }
 
-  /** Must be called several times per second. `now` is in ms of Runtime.monotonic(). */
-  tick(now: number): void {
-    const passedMs = now - (this.#tickedAt ?? now);
-    this.#tickedAt = now;
-    const pausedMs = Math.max(0, passedMs - MAX_TICK_MS);
+  /** Must be called on each tick. `now` is in ms of Runtime.monotonic(). */
+  tick(now: number, pauses: PauseDetector): void {
+    const passedMs = pauses.runningMs(PAUSE_MS);
+    const pausedMs = pauses.gapMs - passedMs;
     if (pausedMs >= this.#pause.ms || now - this.#pause.endedAt > AFTER_PAUSE_MS) {
       this.#pause = { ms: pausedMs, endedAt: now };
     }
     const { all } = this.#parts.peers;
-    for (const peer of all) this.#judge(peer, all, now, passedMs - pausedMs);
+    for (const peer of all) this.#judge(peer, all, now, passedMs);
     for (const [index, { member }] of this.#findings) {
       if (!all.some((peer) => peer.member === member)) this.#findings.delete(index);
     }
