@@ -1,9 +1,9 @@
 /** The health of the cluster as an instance reports it. A standby asks an owner. */
 import { messageOf } from "../base/errors.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import { type ClusterHealth, summarized } from "../health/status.ts";
 import { parseObject } from "../link/host-frame.ts";
 import { encodeMessage } from "../ring/membership/messages.ts";
-import { type ClusterHealth, summarized } from "../ring/report/health.ts";
 import { unknownTolerance } from "../ring/report/tolerance.ts";
 import { type InstanceLinks, sendMessage } from "./instance-links.ts";
 import type { InstanceState, Owner } from "./parts.ts";

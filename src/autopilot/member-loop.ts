@@ -14,9 +14,7 @@ import type {
   TopologyDocument,
 } from "../ring/membership/document.ts";
 import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
-import { CLOCKS_DIFFER } from "../ring/peers/refused-clocks.ts";
 import { isMajority } from "../ring/quorum/levels.ts";
-import { RequestQuorums } from "../ring/report/request-quorums.ts";
 import { isDiskOutdone } from "../ring/report/tolerance.ts";
 import type { Ring } from "../ring/ring.ts";
 import { hasDiskFailure } from "../server/storage-faults.ts";
@@ -148,7 +146,7 @@ export class MemberLoop {
       leaderTerm: this.#leaderTerm,
       hasMajority: this.#hasMajority,
       lacksQuorum: now - (this.#noQuorumSince ?? now) >= NO_QUORUM_MS || undefined,
-      isDiskOutdone: hasDiskFailure(dispatcher) && isDiskOutdone(ring!, ring!.members()),
+      isDiskOutdone: hasDiskFailure(dispatcher) && isDiskOutdone(ring!),
       pending: this.#pending,
       hasVacancy: this.#hasVacancy,
       standbys: this.#standbys.length,
@@ -305,12 +303,11 @@ export class MemberLoop {
 
   /** True if too few of the owners can vote in the strict databases, or answer reads in the ring. */
   get #lacksQuorum(): boolean {
-    const { dispatcher, node, ring } = this.#served;
+    const { dispatcher, health } = this.#served;
     const group = dispatcher.strict?.group;
     if (group !== undefined && !group.isReady && group.leader === undefined) return true;
-    if (node.settings.get("strictDatabases") === "all") return false;
     if (this.#ring.topology.members.every((member) => this.#ring.isReadable(member))) return false;
-    return new RequestQuorums(ring!.placement, ring!.members()).lacksEveryQuorum();
+    return health!.test().facts!.lacksEveryQuorum(true);
   }
 
   get #isReady(): boolean {
@@ -325,8 +322,8 @@ export class MemberLoop {
   get #pending(): string | undefined {
     const absent = this.#watched.filter(({ condition }) => ["down", "dead"].includes(condition));
     if (!this.#hasMajority) {
-      const { refusal } = this.#ring;
-      if (refusal?.includes(CLOCKS_DIFFER)) return refusal.slice(refusal.indexOf(CLOCKS_DIFFER));
+      const { clockRefusal } = this.#ring.readiness;
+      if (clockRefusal !== undefined) return clockRefusal;
       const survivor = this.#watched.find((one) => !absent.includes(one) && one.member.tokens[0]);
       return noMajority(
         absent.map(({ address }) => address),

@@ -30,16 +30,23 @@ export interface WriteBlockers {
     | undefined;
 }
 
-export interface Cause<Node> {
-  readonly bottleneck: Bottleneck;
-  readonly nodes: readonly Node[];
-}
+export const scriptRemedy = (script: "script" | "function"): string =>
+  `Stop the ${script} with ${script.toUpperCase()} KILL. If that replies UNKILLABLE, wait for its end, or use SHUTDOWN NOSAVE.`;
+
+export const pauseRemedy = (mode: "write" | "all"): string =>
+  mode === "write"
+    ? "End the pause with CLIENT UNPAUSE."
+    : "A pause of all commands also delays CLIENT UNPAUSE: wait for its end, or restart the node.";
+
+/** The end of a pause, as a time in UTC. */
+export const untilText = (endsAt: number): string =>
+  `until ${new Date(endsAt).toISOString().replace(/\.\d+Z$/, "Z")}`;
 
 /**
  * Returns the bottlenecks of a cluster, each with the nodes that report it. A slow disk or process
  * also delays pings, so the network is named only if no node has another bottleneck.
  */
-export function causesAmong<Node extends WriteFindings>(all: readonly Node[]): Cause<Node>[] {
+export function causesAmong<Node extends WriteFindings>(all: readonly Node[]) {
   const causes = BOTTLENECKS.map((bottleneck) => ({
     bottleneck,
     nodes: all.filter(

@@ -1,5 +1,6 @@
 /** Detects a disk that has stopped completing syncs, without any I/O of its own. */
 import type { Logger } from "../base/logger.ts";
+import type { PauseDetector } from "../base/pause-detector.ts";
 import type { DiskMeter } from "../store/disk/disk-meter.ts";
 
 /**
@@ -10,13 +11,12 @@ const HUNG_MS = 8500;
 /** A hung disk has recovered when no sync has taken a second for this long, in ms. */
 const RECOVERY_MS = 2000;
 const SLOW_SYNC_MS = 1000;
-/** A sample counts as at most this much time, because this process may have been paused. In ms. */
-const MAX_STEP_MS = 500;
+/** The part of a gap between two ticks beyond this many ms is a pause of the process. */
+const PAUSE_MS = 500;
 
 export class HungDisk {
   isHung = false;
   readonly #log: Logger;
-  #sampledAt: number | undefined;
   #endedSyncs = 0;
   #stalledMs = 0;
   #slowAt = 0;
@@ -25,12 +25,11 @@ export class HungDisk {
     this.#log = log;
   }
 
-  /** Must be called several times per second. `now` is in ms of Runtime.monotonic(). */
-  sample({ pendingMs, syncs }: Pick<DiskMeter, "pendingMs" | "syncs">, now: number): void {
-    const passedMs = Math.min(now - (this.#sampledAt ?? now), MAX_STEP_MS, pendingMs);
+  /** Must be called on each tick. `now` is in ms of Runtime.monotonic(). */
+  sample({ pendingMs, syncs }: DiskMeter, pauses: PauseDetector, now: number): void {
+    const passedMs = Math.min(pauses.runningMs(PAUSE_MS), pendingMs);
     const endedSyncs = syncs.cells.reduce((sum, count) => sum + count, 0);
     const isStalled = pendingMs > 0 && endedSyncs === this.#endedSyncs;
-    this.#sampledAt = now;
     this.#endedSyncs = endedSyncs;
     this.#stalledMs = isStalled ? this.#stalledMs + passedMs : 0;
     if (pendingMs >= SLOW_SYNC_MS) this.#slowAt = now;

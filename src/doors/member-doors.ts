@@ -2,7 +2,7 @@
 
 import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
-import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
+import type { RingView } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import { RingSearch } from "../ring/search/ring-search.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";
@@ -23,8 +23,6 @@ export const memberDoors = {
     new RingKeyspace({
       ...parts,
       search: (parts.server ?? parts.items) === undefined ? new RingSearch(parts) : undefined,
-      describe: (extras) =>
-        withExtras(describeRing(new RingReport(parts.ring, parts.store)), extras),
     }),
   /** Creates the sender of the ring's keyspace notifications. */
   notifier: (...parts: ConstructorParameters<typeof RingNotifier>): RingNotifier =>

@@ -10,10 +10,10 @@ import {
 } from "../gossip/member-condition.ts";
 import { MAX_RECORD_BYTES } from "../gossip/member-record.ts";
 import type { GroupMember, GroupStatus } from "../group/status/status.ts";
-import type { RingletNode } from "../node-lifecycle/node.ts";
+import { type ClusterHealth, clusterHealth, summarized } from "../health/status.ts";
 import { placeName } from "../ring/placement/member.ts";
-import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
-import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
+import { LAG_SECONDS } from "../ring/report/lag-texts.ts";
+import { describeRing, type RingDescription } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
 import { configurationWarning } from "../server/configuration-warning.ts";
 import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../server/disk-use.ts";
@@ -24,13 +24,8 @@ import { hasMostlyTombstones } from "../store/fullness.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import { HungDisk } from "./hung-disk.ts";
-import type { SummarySource } from "./member-summaries.ts";
 import { addHealthMetrics } from "./metrics/health-metrics.ts";
-
-interface HealthSource extends SummarySource {
-  readonly node: RingletNode;
-  readonly ring: RingView | undefined;
-}
+import type { Served } from "./node-health.ts";
 
 /** The interval at which a member checks whether its condition has changed, in ms. */
 const CHECK_MS = 250;
@@ -40,42 +35,63 @@ const MAX_CONDITION_LENGTH = MAX_RECORD_BYTES / 4;
 const MAX_LAG_ENTRIES = 1000;
 
 /** Starts publishing, and returns the function that computes the health. */
-export function watchHealth(served: HealthSource): () => ClusterHealth {
+export function watchHealth(served: Served): () => ClusterHealth {
   const { node, dispatcher, metrics } = served;
   let published = "";
   let checkAt = 0;
   const disk = new HungDisk(node.log);
   const publish = () => {
-    checkAt = node.runtime.monotonic() + CHECK_MS;
-    const meter = node.persisted?.disk.meter;
-    if (meter !== undefined) disk.sample(meter, node.runtime.monotonic());
     const condition = conditionOf(served, disk);
+    // The end of a finding is published at once.
+    checkAt = node.runtime.monotonic() + (condition.findings?.length ? 0 : CHECK_MS);
     const text = JSON.stringify(condition);
     if (text === published) return;
     published = text;
     node.ring!.members.sayCondition(text.length > MAX_CONDITION_LENGTH ? undefined : condition);
   };
   node.onTick(() => {
-    if (node.runtime.monotonic() >= checkAt) publish();
+    const now = node.runtime.monotonic();
+    const meter = node.persisted?.disk.meter;
+    if (meter !== undefined) disk.sample(meter, node.pauses, now);
+    if (now >= checkAt) publish();
   });
   dispatcher.onStrict(({ group }) => leaveGroupWithoutDirectory(node, group));
+  dispatcher.state.describeRing = () => describeMember(served);
   const health = () => {
+    served.health?.test();
     publish();
-    const { strict, state } = dispatcher;
-    return healthOf(
-      withExtras(describeRing(served.ring!), {
-        group: strict?.group,
-        strict: strict?.describe(dispatcher),
-        shards: strict?.shards?.describe(),
-        servingState: state.name,
-      }),
-    );
+    const ring = describeMember(served);
+    const backup = ring.strict?.backup;
+    return { ...summarized(clusterHealth(ring), ring.tolerance!), ...(backup && { backup }) };
   };
   addHealthMetrics(metrics, health);
   return health;
 }
 
-function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
+/** Adds to the description of the ring what the ring does not know. */
+function describeMember({ ring: view, node, dispatcher }: Served): RingDescription {
+  const { strict, state } = dispatcher;
+  const [ring, shards] = [describeRing(view!), strict?.shards?.describe()];
+  const regions = node.ring!.describeRegions?.();
+  const self = ring.members.find(({ index }) => index === ring.self)?.address;
+  const isSpare = shards?.all.some(({ members }) => members.includes(self!)) === false;
+  const group = isSpare ? undefined : strict?.describe(dispatcher);
+  const pending = group === undefined && !isSpare ? strict?.group : undefined;
+  return {
+    ...ring,
+    ...(node.ring!.isSeparate && { separate: true }),
+    ...(node.ring!.readiness.clockRefusal && { clocksDiffer: true }),
+    // The lag would count the time in which the regions slept.
+    ...(regions && { regions, datacenters: undefined }),
+    strict: group,
+    strictPending: pending && (pending.unavailableReason ?? "the strict databases are starting"),
+    ...(pending?.own.standstill.powerLoss === "majority" && { awaitsAcceptance: true }),
+    shards,
+    ...(state.name !== "normal" && { servingState: state.name }),
+  };
+}
+
+function conditionOf(served: Served, disk: HungDisk): MemberCondition {
   const { settings, ring, groups, backend } = served.node;
   const { strict, access, state } = served.dispatcher;
   const isAllStrict =
@@ -90,6 +106,7 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     ),
   );
   const { isOutOfMemory: isRingFull, lacksUnstored } = ring!.missedWrites;
+  const findings = served.health?.findings ?? [];
   return {
     levels: isAllStrict ? [] : [settings.get("readConsistency"), settings.get("writeConsistency")],
     hasDiskFailure: hasDiskFailure(served.dispatcher),
@@ -97,7 +114,7 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     badLinks: ring!.members.links.badLinks,
     backendOutage: backend?.outage,
     backendRefusal: backend?.refusal,
-    hasWrongClock: ring!.hasWrongClock || undefined,
+    hasWrongClock: ring!.readiness.hasWrongClock || undefined,
     isOutOfMemory: isOutOfMemory(served.dispatcher) || undefined,
     isContainerFull: isContainerFull(served.dispatcher) || undefined,
     isRingFull: isRingFull || undefined,
@@ -109,7 +126,8 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
     isFullOfTombstones: (isRingFull && hasMostlyTombstones(served.node.store)) || undefined,
     ...state.writeFindings?.(),
     isAtMaxClients: served.dispatcher.clientLimit.isReached || undefined,
-    hasSteppedAside: state.verdict?.isAside || undefined,
+    findings: served.health && findings.map(({ code }) => code),
+    hasSteppedAside: findings.some(({ unready }) => unready) || undefined,
     hasSaveFailure: state.rdbFile?.status.hasFailed,
     certificateProblem: certificateProblem(state.certificates?.()),
     isCatchingUp: ring!.isCatchingUp || isRingFull || lacksUnstored,
@@ -122,7 +140,7 @@ function conditionOf(served: HealthSource, disk: HungDisk): MemberCondition {
 }
 
 function comparedSettings(
-  { node, dispatcher }: HealthSource,
+  { node, dispatcher }: Served,
   areImplied: boolean,
 ): Record<string, string> {
   const names = COMPARED_SETTINGS.filter((name) => isImplied(node.settings, name) === areImplied);
@@ -134,7 +152,7 @@ function comparedSettings(
 }
 
 /** Returns no group without strict databases, and on a spare member. */
-function strictCondition(served: HealthSource): GroupCondition[] {
+function strictCondition(served: Served): GroupCondition[] {
   const { strict, clustering } = served.dispatcher;
   const shard = strict?.shards?.map.followed;
   if (strict === undefined || (strict.shards !== undefined && shard === undefined)) return [];
@@ -151,7 +169,7 @@ function strictCondition(served: HealthSource): GroupCondition[] {
 }
 
 function groupCondition(
-  { node }: HealthSource,
+  { node }: Served,
   name: string,
   status: GroupStatus | undefined,
   isReady: boolean,

@@ -11,11 +11,12 @@ import { ANY_NODE, limitsOf } from "../client/request-limits.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import type { Keyspace } from "../engine/keyspace.ts";
+import type { HealthMonitor } from "../health/monitor.ts";
+import type { ClusterHealth } from "../health/status.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 import type { ProxyBackend } from "../node-lifecycle/backend.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
-import type { ClusterHealth } from "../ring/report/health.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { ClientState } from "../server/client-state.ts";
 import type { CommandSet } from "../server/command-set.ts";
@@ -142,6 +143,8 @@ export class ServedNode {
   readonly ring: RingView | undefined;
   /** Computes the health of the cluster. Undefined for a standalone node. */
   readonly clusterHealth: (() => ClusterHealth) | undefined;
+  /** Tests the health rules. Set by watchRules(), which a member in a Durable Object does not call. */
+  health: HealthMonitor | undefined;
   /** Watches the network clients. Undefined for a standalone node. */
   readonly watch: MemberWatch | undefined;
   /** The client port, or 0 if the node is not listening. */
@@ -236,7 +239,7 @@ export class ServedNode {
     this.#door = new RespDoor({ node, dispatcher, limits, memory: this.memory, serve });
     this.#doors = [this.#door];
     const { share } = node;
-    this.watch = member?.watchMember?.(ring!, dispatcher, this.#door.connections, node.pauses);
+    this.watch = member?.watchMember?.(this, this.#door.connections);
     const rest = ring?.rest;
     rest?.watches(() => dispatcher.statistics.commands("total"));
     rest?.requires(() => {

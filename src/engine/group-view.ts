@@ -41,6 +41,7 @@ export interface GroupView {
   readonly status: GroupStatus | undefined;
   readonly unavailableReason: string | undefined;
   readonly isReady: boolean;
+  readonly hasFailed?: boolean;
   /** Statistics of this member's log. Undefined if it has no log yet. */
   readonly log: LogCounters | undefined;
   /** The number of snapshots that this member has copied from other members. */

@@ -20,7 +20,12 @@ export interface MemberCondition extends WriteFindings {
   readonly hasWrongClock?: boolean | undefined;
   /** True if the member has just refused a connection at maxclients. Omitted up to release 0.7.0. */
   readonly isAtMaxClients?: boolean | undefined;
-  /** True while the member has stepped aside (doors/stepping-aside/). Omitted up to release 0.8.0. */
+  /** The codes of the health rules that the status must report. Omitted up to release 0.9.0. */
+  readonly findings?: readonly string[] | undefined;
+  /**
+   * True while clients should avoid the member, because it stays unready. Release 0.9.0 sets it only
+   * for a member that has stepped aside, and reports it as that. Omitted up to release 0.8.0.
+   */
   readonly hasSteppedAside?: boolean | undefined;
   /** True if the last attempt to write the RDB file failed. */
   readonly hasSaveFailure?: boolean | undefined;
@@ -95,11 +100,12 @@ export function isCondition(json: unknown): json is MemberCondition {
     shards,
     groups,
     badLinks = [],
+    findings = [],
     settings,
     impliedSettings,
   } = (json ?? {}) as Record<string, unknown>;
   return (
-    isListOf(levels, (level) => typeof level === "string") &&
+    [levels, findings].every((list) => isListOf(list, (one) => typeof one === "string")) &&
     Number.isInteger(shards) &&
     isListOf(groups, isGroup) &&
     isListOf(badLinks, isBadLink) &&

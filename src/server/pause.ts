@@ -1,11 +1,10 @@
 // Implements CLIENT PAUSE, which delays all commands, or only writes, until a deadline.
 
 import { afterTimeout, followFakeTime } from "../base/application-time.ts";
-import type { WriteBlockers } from "../base/bottlenecks.ts";
+import { pauseRemedy, untilText, type WriteBlockers } from "../base/bottlenecks.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { CommandRow } from "../engine/command-table.ts";
-import { pauseRemedy, untilText } from "../ring/report/write-blockers.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";

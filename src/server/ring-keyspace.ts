@@ -55,7 +55,6 @@ import {
   type VotedRecordParts,
   type VotingRing,
 } from "../ring/replicated-metadata/voted-record.ts";
-import type { MemberExtras, RingDescription } from "../ring/report/view.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
 import type { RingSearch } from "../ring/search/ring-search.ts";
@@ -134,8 +133,6 @@ export interface RingKeyspaceParts extends KeyspaceParts {
   readonly items: RingCommandsParts["items"];
   /** Undefined in proxy mode. */
   readonly search?: RingSearch | undefined;
-  /** Describes the ring for operators. */
-  readonly describe?: (extras: MemberExtras) => RingDescription;
 }
 
 export class RingKeyspace extends LocalKeyspace {
@@ -145,7 +142,6 @@ export class RingKeyspace extends LocalKeyspace {
   readonly holders: WriteHolders;
   /** The clients of this member that are in a blocking command. */
   readonly waiters: Waiters;
-  readonly describe: RingKeyspaceParts["describe"];
   readonly search: RingSearch | undefined;
   /** Undefined in proxy mode, where the backends have their own settings. */
   readonly sharedSettings: SharedSettings | undefined;
@@ -163,7 +159,6 @@ export class RingKeyspace extends LocalKeyspace {
     super(parts);
     const { ring, settings } = parts;
     const hasBackend = parts.server !== undefined || parts.items !== undefined;
-    this.describe = parts.describe;
     this.search = parts.search;
     this.#hasBackend = hasBackend;
     const events = wantedEvents(settings.get("keyspaceEvents"));

@@ -7,6 +7,7 @@ import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
+import type { RingDescription } from "../ring/report/view.ts";
 import type { CertificateStatus } from "./certificate-status.ts";
 import type { ClientState } from "./client-state.ts";
 import type { SettableParameter } from "./config-parameters.ts";
@@ -78,13 +79,17 @@ export interface RunningExport {
   next?: () => LaterReply;
 }
 
-/** Whether a member has stepped aside. See src/doors/stepping-aside/. */
+/** The results of a member's probes. See src/doors/stepping-aside/. */
 export interface ServingVerdict {
-  readonly isAside: boolean;
+  /** True if the member has stepped aside, or may be about to. */
+  readonly isInDoubt: boolean;
   /** Tests whether a member that has just started completes a command. Takes at most a second. */
   testFirstCommand(): Promise<void>;
-  /** Returns why the member has stepped aside, if that concerns `databases`, or by default any. */
-  reason(databases?: "ring" | "strict"): string | undefined;
+  /**
+   * Returns true if a path of `databases`, or by default of any, has made the member step "aside", is
+   * "unproven" since the start, is "stalled" for seconds, or is stalled and may be so here "alone".
+   */
+  shows(result: "aside" | "unproven" | "stalled" | "alone", databases?: "ring" | "strict"): boolean;
 }
 
 export class ServingState {
@@ -100,8 +105,11 @@ export class ServingState {
   highestMaxClients: (() => number) | undefined;
   /** Undefined on a standalone node without a disk or strict databases, and in Durable Objects. */
   writeFindings: (() => WriteFindings) | undefined;
-  /** Set on a cluster member. */
+  /** Both are set on a cluster member. The description is the JSON of /ring. */
   verdict: ServingVerdict | undefined;
+  describeRing: (() => RingDescription) | undefined;
+  /** Returns the codes of the health rules that the status must report, if the node tests them. */
+  findings: (() => readonly string[]) | undefined;
   /** Implements REPLICAOF. Undefined if the node cannot be a replica. */
   replicaOf: ((address: HostPort | undefined) => Promise<void>) | undefined;
   /** Undefined unless the node has Redis's `dir` or `dbfilename`. */

@@ -1,8 +1,7 @@
 // Finds the script or the pause that blocks a node's writes, and logs when a script does so.
 
-import type { WriteBlockers } from "../base/bottlenecks.ts";
+import { scriptRemedy, type WriteBlockers } from "../base/bottlenecks.ts";
 import type { Logger } from "../base/logger.ts";
-import { scriptRemedy } from "../ring/report/write-blockers.ts";
 
 type Script = WriteBlockers["script"];
 

@@ -51,6 +51,7 @@ export function describeStrict(
     self: status.self,
     term: status.term,
     waits: group.unavailableReason ?? "",
+    ...(group.hasFailed && { hasLeft: true }),
     members: status.members.map(({ node, role, matches }) => ({
       place: node,
       address: addresses.get(node) ?? null,

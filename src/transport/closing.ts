@@ -15,7 +15,7 @@ export const CLOSINGS = {
   tooLong: { code: 1009, text: "the message is longer than --web-message-bytes" },
   failed: { code: 1011, text: "the node has failed, and its log says why" },
   full: { code: 1013, text: "too many clients are connected" },
-  cutOff: { code: 1013, text: "this member has no majority; connect to another member" },
+  cutOff: { code: 1013, text: "this member cannot serve commands; connect to another member" },
   database: { code: 1013, text: "this node does not have the selected database" },
   ticket: { code: 3000, text: "the ticket is refused, or has expired" },
   password: { code: 3000, text: "the password has changed" },

@@ -31,6 +31,7 @@ export const LAYERS = [
   "strict",
   "server",
   "proxy",
+  "health",
   "doors",
   "autopilot",
   "regions",

@@ -1,7 +1,7 @@
 // Runs Durable Objects in workerd as members of rings with Node.js members.
 import { afterAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
-import { clusterHealth } from "../../src/ring/report/health.ts";
+import { clusterHealth } from "../../src/health/status.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { freePorts } from "../system/helpers/cluster-harness.ts";

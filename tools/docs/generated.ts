@@ -6,6 +6,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { commandsTable, subcommandsTable } from "./command-tables.ts";
 import { errorTable } from "./error-table.ts";
+import { healthTable } from "./health-tables.ts";
 import { metricTables } from "./metric-tables.ts";
 import { settingsTable } from "./setting-tables.ts";
 
@@ -20,6 +21,7 @@ const MAKERS: Readonly<Record<string, (wanted: string) => string>> = {
   subcommands: subcommandsTable,
   metrics: metricTables,
   errors: errorTable,
+  health: healthTable,
   example,
 };
 

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DescribedShard, DescribedShards } from "../../group/status/described-shards.ts";
-import { clientAddressOf } from "../../ring/report/health.ts";
+import { clientAddressOf } from "../../health/cluster-facts.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { reportOf } from "../connect/ask.ts";
 import { type NodeSession, withSession } from "../connect/node-session.ts";

@@ -1,6 +1,7 @@
 // Formats the health of a cluster for `ringlet status` and the console.
 
-import { type Health, nounOf } from "../../ring/report/health.ts";
+import { nounOf } from "../../health/cluster-facts.ts";
+import type { Health } from "../../health/status.ts";
 import type { Tolerance } from "../../ring/report/tolerance.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import type { Colour, Paint } from "../output/colours.ts";

@@ -5,8 +5,8 @@ import { capitalised } from "../../base/capitalised.ts";
 import { percent } from "../../base/quantity-texts.ts";
 import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
 import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
+import { isSilent } from "../../health/cluster-facts.ts";
 import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
-import { isSilent } from "../../ring/report/health.ts";
 import type {
   AutopilotDescription,
   MemberDescription,

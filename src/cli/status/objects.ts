@@ -1,6 +1,6 @@
 // Formats the output of `ringlet status` for sharded Durable Objects.
 
-import { type Health, standaloneHealth } from "../../ring/report/health.ts";
+import { type Health, standaloneHealth } from "../../health/status.ts";
 import type { ShardedReport } from "../connect/node-report.ts";
 import type { Paint } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";

@@ -1,7 +1,8 @@
 // Formats the output of `ringlet status` for the regions of regionalObject().
 
 import { shellWord } from "../../base/shell-word.ts";
-import { clusterHealth, regionState } from "../../ring/report/health.ts";
+import { regionState } from "../../health/clauses.ts";
+import { clusterHealth } from "../../health/status.ts";
 import type {
   MemberDescription,
   RegionsDescription,

@@ -1,7 +1,7 @@
 // Formats the section of `ringlet status` about strict shards.
 
 import { age } from "../../base/ages.ts";
-import { clientAddressOf } from "../../ring/report/health.ts";
+import { clientAddressOf } from "../../health/cluster-facts.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";

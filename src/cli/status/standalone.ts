@@ -1,8 +1,9 @@
 // Formats the output of `ringlet status` for a standalone node.
 
 import { age } from "../../base/ages.ts";
-import { isObject, standaloneHealth } from "../../ring/report/health.ts";
-import { standaloneBottleneckNote } from "../../ring/report/slow-writes.ts";
+import { isObject, standaloneFacts } from "../../health/cluster-facts.ts";
+import { bottleneckNote } from "../../health/slow-writes.ts";
+import { standaloneHealth } from "../../health/status.ts";
 import { humanBytes } from "../../server/commands/info/section.ts";
 import type { StandaloneReport } from "../connect/node-report.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
@@ -29,7 +30,7 @@ export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): 
       .filter((name) => report.info.has(name))
       .map((name) => `Warning: the node ${field(name)}.`),
     ...bucketLines(report.info),
-    ...[standaloneBottleneckNote(report.info)].filter(Boolean),
+    ...[bottleneckNote(standaloneFacts(report), false)].filter(Boolean),
   ];
   return `${healthText(standaloneHealth(report), paint)}\n${wrap(lines.join("\n"))}\n`;
 }

@@ -2,7 +2,7 @@
 
 import { age } from "../../base/ages.ts";
 import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
-import { clientAddressOf } from "../../ring/report/health.ts";
+import { clientAddressOf } from "../../health/cluster-facts.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";

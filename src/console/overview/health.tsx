@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 import { toleranceTexts } from "../../cli/status/health.ts";
 import { settingsNotes } from "../../cli/status/notes.ts";
 import type { Overview } from "../../doors/admin-http/console/overview.ts";
-import { clusterHealth, type Health, standaloneHealth } from "../../ring/report/health.ts";
+import { clusterHealth, type Health, standaloneHealth } from "../../health/status.ts";
 import { formatTime } from "../format.ts";
 import type { Polled } from "../use-polled.ts";
 import { OtherConsoles } from "./other-consoles.tsx";

@@ -1,6 +1,6 @@
 // How the drawing and the table label a member.
 
-import { isSilent } from "../../ring/report/health.ts";
+import { isSilent } from "../../health/cluster-facts.ts";
 import type { MemberDescription } from "../../ring/report/view.ts";
 
 export interface ShownState {

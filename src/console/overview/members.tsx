@@ -7,7 +7,7 @@ import { absenceOf, spansDatacenters } from "../../cli/status/member-cells.ts";
 import { memberNote, roleOf, shardOf } from "../../cli/status/notes.ts";
 import type { Overview } from "../../doors/admin-http/console/overview.ts";
 import type { NodeSummary } from "../../doors/member-summaries.ts";
-import { hasRingDatabases } from "../../ring/report/health.ts";
+import { hasRingDatabases } from "../../health/cluster-facts.ts";
 import { isLagging } from "../../ring/report/lag-texts.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import { formatBytes, formatCount } from "../format.ts";

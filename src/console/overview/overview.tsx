@@ -2,7 +2,7 @@
 
 import { age } from "../../base/ages.ts";
 import type { Overview } from "../../doors/admin-http/console/overview.ts";
-import { hasRingDatabases } from "../../ring/report/health.ts";
+import { hasRingDatabases } from "../../health/cluster-facts.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Statistics } from "../parts.tsx";
 import { Charts } from "./charts.tsx";

@@ -3,6 +3,7 @@
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { infoSnapshot } from "../../server/commands/info/index.ts";
 import type { Listener } from "../../transport/stream.ts";
+import { watchRules } from "../node-health.ts";
 import type { ServedNode } from "../served-node.ts";
 import { History } from "./console/history.ts";
 import { engineInfo } from "./engine-info.ts";
@@ -27,7 +28,7 @@ export async function listenStats(
   loadCodec: () => ClientCodec,
 ): Promise<Listener> {
   const { node, dispatcher, metrics, ring } = served;
-  const { settings, backend, groups, log, map } = node;
+  const { settings, backend, log, map } = node;
   const history = new History(metrics, node.runtime);
   node.onTick(
     () => history.tick(),
@@ -43,19 +44,13 @@ export async function listenStats(
     growth: dispatcher.ring?.growth,
     links: node.ring?.hub,
     state: dispatcher.state,
-    access: dispatcher.access,
+    health: watchRules(served),
     operators: operatorsOf(dispatcher),
-    get strict() {
-      return dispatcher.strict?.group;
-    },
-    strictView: () => dispatcher.strict?.describe(dispatcher),
-    shardsView: () => dispatcher.strict?.shards?.describe(),
-    askServer: async () => node.proxy?.askTrouble(SERVER_TIMEOUT_MS),
+    checkBackend: () => node.proxy?.askTrouble(SERVER_TIMEOUT_MS),
     timeoutFactor: new TimeoutFactor(settings),
     metrics,
     settings,
     ring,
-    groups,
     backend,
     log,
     map: map.shared,

@@ -4,20 +4,12 @@ import type { Backend } from "../../backend/backend.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import type { GroupView } from "../../engine/group-view.ts";
 import type { ClusterMap } from "../../gossip/cluster-map.ts";
-import type { Groups } from "../../group/groups.ts";
-import type { DescribedGroup } from "../../group/status/described-group.ts";
-import type { DescribedShards } from "../../group/status/described-shards.ts";
+import type { HealthMonitor } from "../../health/monitor.ts";
 import type { LinkHub } from "../../link/hub.ts";
 import type { NodeMap } from "../../node-lifecycle/node-map.ts";
 import type { GrowthSurvey } from "../../ring/growth/growth-survey.ts";
-import {
-  describeRing,
-  type RingDescription,
-  type RingView,
-  withExtras,
-} from "../../ring/report/view.ts";
+import type { RingView } from "../../ring/report/view.ts";
 import type { ServingState } from "../../server/serving-state.ts";
 import type { Operators } from "./operators.ts";
 import { text } from "./responses.ts";
@@ -87,22 +79,12 @@ export interface StatsSource {
   readonly gossip?: Pick<NodeMap, "peers" | "refused"> | undefined;
   /** The links to the other members. Undefined for a standalone node. */
   readonly links?: Pick<LinkHub, "hold" | "release" | "reset"> | undefined;
-  readonly groups?: Pick<Groups, "all"> | undefined;
-  /** The Raft group of the strict databases. Undefined if there are no strict databases. */
-  readonly strict?: Pick<GroupView, "isReady" | "unavailableReason"> | undefined;
-  /** Describes the Raft group of the strict databases for operators, if there is one. */
-  readonly strictView?: (() => DescribedGroup | undefined) | undefined;
-  readonly shardsView?: (() => DescribedShards | undefined) | undefined;
+  readonly health: HealthMonitor;
   /** The backend in proxy mode. Undefined if the node stores the data itself. */
   readonly backend?: Pick<Backend, "isUp" | "address" | "error"> | undefined;
-  /**
-   * Asks the backend that holds all data why it refuses commands. Resolves to undefined if it
-   * accepts commands, or if there is no such backend.
-   */
-  readonly askServer?: (() => Promise<string | undefined>) | undefined;
+  /** Asks the backend that holds all data whether it refuses commands, which updates `health`. */
+  readonly checkBackend?: (() => Promise<unknown> | undefined) | undefined;
   readonly state: ServingState;
-  /** `isPending` is true while the member may have outdated ACL users. */
-  readonly access?: { readonly isPending: boolean };
   readonly operators?: Operators;
   readonly timeoutFactor: TimeoutFactor;
   readonly log: Logger;
@@ -152,15 +134,4 @@ export function withRing(
     source.ring === undefined
       ? text(404, "This node is not a member of a ring: start it with --tokens.\n")
       : answer(source.ring, source, words);
-}
-
-/** Returns the JSON of /ring. */
-export function describeMember(ring: RingView, source: StatsSource): RingDescription {
-  const { strict: group, strictView, state } = source;
-  return withExtras(describeRing(ring), {
-    group,
-    strict: strictView?.(),
-    shards: source.shardsView?.(),
-    servingState: state.name,
-  });
 }

@@ -1,16 +1,8 @@
 /** Implements /readyz, which reports whether the node can serve clients and, if not, why. */
 
-import { RequestQuorums } from "../../ring/report/request-quorums.ts";
-import { isDiskOutdone } from "../../ring/report/tolerance.ts";
-import type { TroubledServer } from "../../ring/report/view.ts";
-import { USERS_PENDING } from "../../server/access.ts";
+import type { NodeRule } from "../../health/rule.ts";
 import type { StatsSource } from "./page.ts";
 import { text } from "./responses.ts";
-
-type ReadinessSource = Pick<
-  StatsSource,
-  "isDraining" | "settings" | "ring" | "backend" | "groups" | "strict" | "state" | "access"
->;
 
 /** Responds with 200, or with 503 and the reason. */
 export async function reportReadiness(source: StatsSource): Promise<Response> {
@@ -25,17 +17,14 @@ export async function reportRingReadiness(source: StatsSource): Promise<Response
   if (source.settings.get("strictDatabases") === "all") {
     return text(503, "no ring databases: all databases are strict, so use /readyz\n");
   }
-  const reason = (await whyNotReady(source, true)) ?? whyRingIsNotReady(source);
-  return responseFor(
-    source,
-    reason ?? whyNoQuorum(source, true) ?? source.state.verdict?.reason("ring"),
-  );
+  const isOfRing = (rule: NodeRule) => source.health.affects(rule, "ring");
+  return responseFor(source, await whyNotReady(source, isOfRing));
 }
 
-function responseFor({ ring }: StatsSource, reason: string | undefined): Response {
+function responseFor({ health }: StatsSource, reason: string | undefined): Response {
   if (reason !== undefined) return text(503, `${reason}\n`);
-  const trouble = ring?.trouble;
-  return text(200, trouble === undefined ? "ready\n" : `ready\n${refusing(trouble)}\n`);
+  const trouble = health.facts?.trouble;
+  return text(200, trouble === undefined ? "ready\n" : `ready\nrefusing: ${trouble.text}\n`);
 }
 
 /**
@@ -43,126 +32,20 @@ function responseFor({ ring }: StatsSource, reason: string | undefined): Respons
  * not wait for members that start later, because they would then never be started.
  */
 export async function reportOrderedReadiness(source: StatsSource): Promise<Response> {
-  const reason = await whyNotReady(source, true);
-  if (source.ring?.awaitsLater !== true) {
+  const { health } = source;
+  const reason = await whyNotReady(source, ({ unready }) => unready === "node");
+  if (reason !== undefined || !health.facts!.readiness?.awaitsLater) {
     // The members of other datacenters may be waiting for this one.
-    return responseFor(source, reason ?? whyNotReadyInCluster(source, false));
+    const isNear = ({ unready }: NodeRule) => unready !== "datacenters";
+    return responseFor(source, health.whyNotReady(isNear));
   }
-  return reason === undefined
-    ? text(
-        200,
-        `ready for the next member: until it is there, ${(await whyNotReady(source)) ?? "some keys have no quorum"}\n`,
-      )
-    : text(503, `${reason}\n`);
+  const until = health.whyNotReady() ?? "some keys have no quorum";
+  return text(200, `ready for the next member: until it is there, ${until}\n`);
 }
 
-/**
- * Returns the reason why the node is not ready, or undefined if it is ready. With `ignoresMembers`,
- * reasons that depend on other members are ignored.
- */
-export async function whyNotReady(
-  source: StatsSource,
-  ignoresMembers = false,
-): Promise<string | undefined> {
-  const says = await source.askServer?.();
-  if (says !== undefined) return `refusing: the backend refuses commands: ${says}`;
+/** Like HealthMonitor.whyNotReady(), after it has checked the backend and the first command. */
+export async function whyNotReady(source: StatsSource, counts?: (rule: NodeRule) => boolean) {
+  await source.checkBackend?.();
   await source.state.verdict?.testFirstCommand();
-  return (
-    whyNotReadyLocally(source) ?? (ignoresMembers ? undefined : whyNotReadyInCluster(source, true))
-  );
-}
-
-/** Like whyNotReady(), without asking the backend. */
-export const whyNotReadyNow = (source: ReadinessSource): string | undefined =>
-  whyNotReadyLocally(source) ?? whyNotReadyInCluster(source, true);
-
-/** Checks the conditions that do not depend on other members. */
-function whyNotReadyLocally({
-  isDraining,
-  ring,
-  backend,
-  state,
-}: ReadinessSource): string | undefined {
-  if (isDraining()) return "draining";
-  if (backend?.isUp === false) {
-    return `no backend: the server at ${backend.address} does not answer (${backend.error.message})`;
-  }
-  if (ring?.refusal?.startsWith(STARTS) === false) return ring.refusal;
-  return state.name === "normal" ? undefined : state.refusal(false);
-}
-
-/** Prefix of the refusal of a node that has not yet reached a majority of its datacenter. */
-const STARTS = "LOADING ";
-
-const whyNotReadyInCluster = (source: ReadinessSource, countsRemote: boolean): string | undefined =>
-  whyRingIsNotReady(source) ??
-  whyNoQuorum(source, countsRemote) ??
-  whyRaftIsNotReady(source) ??
-  source.state.verdict?.reason();
-
-function whyNoQuorum(
-  { ring, settings }: ReadinessSource,
-  countsRemote: boolean,
-): string | undefined {
-  if (ring === undefined || settings.get("strictDatabases") === "all") return undefined;
-  return new RequestQuorums(ring.placement, ring.members()).lacksEveryQuorum(countsRemote)
-    ? "no quorum: in every range, too many replicas are down, fenced or without their backend, so requests at the node's consistency levels fail"
-    : undefined;
-}
-
-function whyRingIsNotReady(source: ReadinessSource): string | undefined {
-  const { ring, settings } = source;
-  if (ring?.refusal !== undefined) return ring.refusal;
-  if (source.access?.isPending) return `users: ${USERS_PENDING}`;
-  // If no backend accepts writes, stay ready: no other member is better, and clients can still read
-  // and free memory.
-  if (ring?.trouble !== undefined && (!ring.trouble.answersReads || ring.trouble.isOutdone)) {
-    return refusing(ring.trouble);
-  }
-  if (ring?.isFenced === true) {
-    return "fenced: the node has lost its latest state; it accepts writes, and serves reads from other replicas until it has copied its ranges";
-  }
-  if (ring?.isGathering === true) {
-    return "gathering: the node has just started, and cannot reach a majority of the replicas of every range yet";
-  }
-  const levels = [settings.get("readConsistency"), settings.get("writeConsistency")];
-  const hasRingDatabases = settings.get("strictDatabases") !== "all";
-  if (ring?.writeRefusal !== undefined && isDiskOutdone(ring, ring.members())) {
-    // A member that has left the strict databases also needs a restart, which that reason says.
-    const reasons = [`disk: ${ring.writeRefusal}`, whyRaftIsNotReady(source)];
-    return reasons.filter(Boolean).join("; ");
-  }
-  if (hasRingDatabases && ring?.isCutOff === true && levels.some((level) => level !== "dc_one")) {
-    return "cut off: the node cannot reach a quorum for any range, so requests at its consistency levels fail";
-  }
-  return undefined;
-}
-
-function whyRaftIsNotReady(source: ReadinessSource): string | undefined {
-  if (source.strict?.isReady === false) {
-    return `strict databases: ${source.strict.unavailableReason ?? "the node is copying their state"}`;
-  }
-  if (source.state.loading !== undefined) return `loading: ${source.state.loading.reason}`;
-  const group = groupWithoutVote(source);
-  return group === undefined
-    ? undefined
-    : `returning: the node has restarted without its log of the group ${group}, and votes again when it has caught up. If another voter restarts before then, the group may lose its majority`;
-}
-
-const refusing = ({ says, isOutdone }: TroubledServer): string =>
-  `refusing: the backend reports: ${says.replace(/\.$/, "")}${
-    isOutdone
-      ? "; other members keep serving, and this backend catches up when it recovers"
-      : "; the backends of all other reachable members refuse commands too"
-  }`;
-
-/**
- * Returns the name of a group in which this node is about to regain its vote. Groups without a
- * majority are skipped, because they cannot restore the vote.
- */
-function groupWithoutVote({ groups }: ReadinessSource): string | undefined {
-  return [...(groups?.all ?? [])].find(([, { status }]) => {
-    if (status?.role !== "returns") return false;
-    return status.votes.present >= status.votes.needed;
-  })?.[0];
+  return source.health.whyNotReady(counts);
 }

@@ -9,7 +9,6 @@ import { MAP_PAGES } from "./map-pages.ts";
 import { metricsResponse } from "./metrics-response.ts";
 import { openMetrics } from "./open-metrics.ts";
 import {
-  describeMember,
   type HttpClient,
   isChange,
   type Page,
@@ -110,7 +109,7 @@ const PAGES: readonly Page[] = [
     methods: READ_METHODS,
     about: "The members of the ring as JSON, with their state and key ownership",
     needsRing: true,
-    answer: withRing((ring, source) => json(describeMember(ring, source))),
+    answer: withRing((_, { state }) => json(state.describeRing!())),
   },
   {
     path: "/growth",

@@ -1,7 +1,10 @@
-// Metrics of the cluster's health, which `ringlet status` also shows.
+// Metrics of the health of the cluster and of this node.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
-import { type ClusterHealth, VERDICTS } from "../../ring/report/health.ts";
+import type { HealthMonitor } from "../../health/monitor.ts";
+import { VERDICTS } from "../../health/rule.ts";
+import { NODE_RULES } from "../../health/rules.ts";
+import type { ClusterHealth } from "../../health/status.ts";
 
 export function addHealthMetrics(metrics: MetricRegistry, health: () => ClusterHealth): void {
   metrics.add({
@@ -29,5 +32,38 @@ export function addHealthMetrics(metrics: MetricRegistry, health: () => ClusterH
         }),
       );
     },
+  });
+}
+
+export function addRuleMetrics(metrics: MetricRegistry, health: HealthMonitor): void {
+  metrics.add({
+    name: "ringlet_health_rule",
+    type: "gauge",
+    help: "Is 1 while a health rule applies to this node. The reason of /readyz begins with the same code.",
+    read: () => {
+      const { applying } = health.test();
+      return NODE_RULES.map((rule) => ({
+        labels: { code: rule.code },
+        value: Number(applying.includes(rule)),
+      }));
+    },
+  });
+}
+
+export function addVerdictMetrics(
+  metrics: MetricRegistry,
+  verdict: { readonly aside: unknown; readonly count: number },
+): void {
+  metrics.add({
+    name: "ringlet_stepped_aside",
+    type: "gauge",
+    help: "Is 1 while this member has stepped aside, because commands that complete at another member do not complete here.",
+    read: () => Number(verdict.aside !== undefined),
+  });
+  metrics.add({
+    name: "ringlet_steps_aside",
+    type: "counter",
+    help: "Times that this member has stepped aside.",
+    read: () => verdict.count,
   });
 }

@@ -1,16 +1,11 @@
 // Metrics of slow writes and their causes, which `ringlet status` also shows.
 
-import {
-  BOTTLENECKS,
-  type Cause,
-  causesAmong,
-  type WriteFindings,
-} from "../../base/bottlenecks.ts";
+import { BOTTLENECKS, causesAmong, type WriteFindings } from "../../base/bottlenecks.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 
 interface WriteSource {
   readonly findings: WriteFindings;
-  causes(): readonly Cause<unknown>[];
+  causes(): ReturnType<typeof causesAmong>;
 }
 
 export function addWriteMetrics(metrics: MetricRegistry, source: WriteSource): void {

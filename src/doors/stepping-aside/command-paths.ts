@@ -56,12 +56,6 @@ export class CommandPaths {
     return this.#wasReady || this.#node.runtime.monotonic() - this.#startedAt >= START_MS;
   }
 
-  /** True if this member refuses the ring's writes before it routes them, and others store them. */
-  get #isDiskOutdone(): boolean {
-    const view = this.#view;
-    return view.writeRefusal !== undefined && isDiskOutdone(view, view.members());
-  }
-
   list(): CommandPath[] {
     const { strict } = this.#host;
     return [...(strict === undefined ? [] : this.#strictPaths(strict)), ...this.#ringPaths()];
@@ -96,21 +90,19 @@ export class CommandPaths {
     const client = { ...NOBODY, database: this.#ringDatabase, readLevel: read, writeLevel: write };
     return this.#keysOfRanges().map((key) =>
       this.#path(`${ring!.topology.self.datacenter} ${read} ${write} ${key}`, "ring", async () => {
-        if (this.#isDiskOutdone) return "failed";
+        const view = this.#view;
+        // Such a member refuses writes before it routes them, and others store them.
+        if (view.writeRefusal !== undefined && isDiskOutdone(view)) return "failed";
         const args = [name, key].map(fromLatin1);
         const result = resultOf(
           await keyspace.commands.probe({ name, args, client, origin: PROBE }),
         );
-        return result === "completed" && !this.#canStore(key) ? "read-only" : result;
+        if (result !== "completed") return result;
+        // A probe stores nothing, so it does not notice a disk that accepts no writes.
+        const { local } = ring!.replicasOf(fromLatin1(key));
+        return view.writeRefusal === undefined && canStoreAt(view, local) ? result : "read-only";
       }),
     );
-  }
-
-  /** A probe stores nothing, so it does not notice a disk that accepts no writes. */
-  #canStore(key: string): boolean {
-    const view = this.#view;
-    const { local } = this.#node.ring!.replicasOf(fromLatin1(key));
-    return view.writeRefusal === undefined && canStoreAt(view, view.members(), local);
   }
 
   get #ringDatabase(): number {

@@ -1,13 +1,11 @@
 /**
- * Runs a member's Verdict, and offers it to readiness, the closing of clients, status and metrics.
+ * Runs a member's Verdict, and offers its results to the health rules as facts.
  * Probes run only while there is a sign of trouble, so an idle cluster stays idle.
  */
-import type { ClientState } from "../../server/client-state.ts";
 import type { ServingVerdict } from "../../server/serving-state.ts";
-import { whyNotReadyNow } from "../admin-http/readiness.ts";
-import { addVerdictMetrics } from "../metrics/verdict-metrics.ts";
+import { addVerdictMetrics } from "../metrics/health-metrics.ts";
+import type { RespConnection } from "../resp/connection.ts";
 import type { ServedNode } from "../served-node.ts";
-import type { SteppingAside } from "../watch/cut-off-clients.ts";
 import { CommandPaths } from "./command-paths.ts";
 import { FirstCommand } from "./first-command.ts";
 import { type CommandPath, PROMPT_MS } from "./probes.ts";
@@ -30,25 +28,18 @@ const DOUBTING_MS = 10_000;
 const OVERDUE_MS = 1000;
 /** A member that is not ready anyway, or is cut off, needs no report to close its clients after this many ms. */
 const UNREADY_STALL_MS = 5000;
-/** A member whose ping takes this many ms is too far away for any command. */
-const UNANSWERED_MS = 4000;
-const STARTING =
-  "starting: no command has completed at this member since it started. It is ready as soon as one completes";
-const STALLED =
-  "stalled: no command has completed at this member for seconds, and it was not ready or could not reach a majority in time. It is ready again when a command completes";
 
 /** Starts the verdict of a cluster member. */
 export function watchVerdict(served: ServedNode): void {
-  const { node, dispatcher, metrics, watch } = served;
+  const { node, dispatcher, watch } = served;
   if (watch === undefined) return;
-  const verdict = new MemberVerdict(served, watch.cutOff.connections);
+  const verdict = new MemberVerdict(served, watch.connections);
   dispatcher.state.verdict = verdict;
-  watch.cutOff.verdict = verdict;
-  addVerdictMetrics(metrics, verdict);
+  watch.cutOff.isOverdue = (connection) => verdict.isOverdue(connection);
   node.onTick(() => verdict.tick());
 }
 
-class MemberVerdict implements ServingVerdict, SteppingAside {
+class MemberVerdict implements ServingVerdict {
   readonly #served: ServedNode;
   readonly #clock: RunningClock;
   readonly #paths: CommandPaths;
@@ -56,13 +47,11 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   readonly #waiting: WaitingClients;
   readonly #reports: Reports;
   readonly #verdict: Verdict;
-  /** The paths whose clients must leave. */
-  #unserved: readonly CommandPath[] = [];
   #troubledAt = Number.NEGATIVE_INFINITY;
   /** The ring's failed commands at the last tick. */
   #ringFailures = 0;
 
-  constructor(served: ServedNode, connections: ConstructorParameters<typeof WaitingClients>[0]) {
+  constructor(served: ServedNode, connections: Iterable<RespConnection>) {
     const { node, dispatcher } = served;
     this.#served = served;
     this.#clock = new RunningClock(node, dispatcher);
@@ -82,49 +71,32 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
       now: this.#clock.now,
       isAlive: (member) => this.#reports.isAlive(member),
     });
+    addVerdictMetrics(served.metrics, this.#verdict);
   }
 
   get isAside(): boolean {
     return this.#verdict.aside !== undefined;
   }
 
-  get closesClients(): boolean {
-    return this.#unserved.length !== 0;
-  }
-
   get isInDoubt(): boolean {
     return this.#verdict.isInDoubt;
-  }
-
-  get count(): number {
-    return this.#verdict.count;
   }
 
   testFirstCommand(): Promise<void> {
     return this.#firstCommand.test();
   }
 
-  reason(databases?: "ring" | "strict"): string | undefined {
-    if (!this.isAside) {
-      if (concerns(this.#firstCommand.unproven, databases)) return STARTING;
-      // A saturated link brings a leader or a majority back for moments, in which nothing completes.
-      const stalled = this.#unserved.filter((path) => !this.#verdict.failsEverywhere(path));
-      return concerns(stalled, databases) ? STALLED : undefined;
-    }
-    if (!concerns(this.#verdict.aside!.paths, databases)) return undefined;
-    return `stepped aside: commands have not completed at this member for seconds, while ${this.#verdict.aside!.witness} completed them. The member returns by itself when its commands complete again`;
+  shows(...[result, databases]: Parameters<ServingVerdict["shows"]>): boolean {
+    const verdict = this.#verdict;
+    const counts = (path: CommandPath) =>
+      path.databases === (databases ?? path.databases) &&
+      (result !== "alone" || !verdict.failsEverywhere(path));
+    if (this.isAside) return result === "aside" && verdict.aside!.paths.some(counts);
+    if (result === "unproven") return this.#firstCommand.unproven.some(counts);
+    return result !== "aside" && verdict.stalledFor(UNREADY_STALL_MS).some(counts);
   }
 
-  affects({ database, reads, levels }: ClientState): boolean {
-    const { strict, ring } = this.#served.dispatcher;
-    if (strict?.covers(database)) return concerns(this.#unserved, "strict") && reads !== "here";
-    const isWeakest = levels?.read === "DC_ONE" && levels.write === "DC_ONE";
-    return (
-      concerns(this.#unserved, "ring") && (!isWeakest || ring!.defaultLevels.write === "DC_ONE")
-    );
-  }
-
-  isOverdue(connection: Parameters<SteppingAside["isOverdue"]>[0]): boolean {
+  isOverdue(connection: RespConnection): boolean {
     const timeoutMs = this.#served.node.settings.get("requestTimeoutMs");
     return this.#waiting.waitedMs(connection) >= timeoutMs + OVERDUE_MS;
   }
@@ -143,39 +115,12 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     this.#clock.tick(isProbing);
     if (!isProbing) {
       if (!this.isAside) verdict.rest();
-      this.#unserved = verdict.aside?.paths ?? [];
       return;
     }
     const wasAside = this.isAside;
     verdict.tick(this.#paths.list());
     this.#reports.send(asks, () => verdict.report(this.#canTakeClients(now)));
-    this.#unserved = verdict.aside?.paths ?? this.#stalledWhileUnready();
     if (this.isAside !== wasAside) this.#log();
-  }
-
-  #stalledWhileUnready(): readonly CommandPath[] {
-    const stalled = this.#verdict.stalledFor(UNREADY_STALL_MS);
-    if (stalled.length === 0) return stalled;
-    // Readiness may flap meanwhile, which must not restart the growing delay between closings.
-    if (this.closesClients || !this.#isReady()) return stalled;
-    return this.#isOutOfReach()
-      ? stalled.filter((path) => !this.#verdict.failsEverywhere(path))
-      : [];
-  }
-
-  /**
-   * Returns true if this member is cut off in effect: its links are open, but so full that neither
-   * the answers of a majority nor a report can pass. DC_ONE needs no majority.
-   */
-  #isOutOfReach(): boolean {
-    const { node, dispatcher } = this.#served;
-    if (dispatcher.ring!.defaultLevels.write === "DC_ONE") return false;
-    const { peers, topology } = node.ring!;
-    const near = peers.filter(({ member }) => member.datacenter === topology.self.datacenter);
-    const answering = near.filter(
-      ({ session }) => session && (session.delayMs ?? 0) < UNANSWERED_MS,
-    );
-    return (answering.length + 1) * 2 < near.length + 1;
   }
 
   /** Returns true if commands wait or fail here, or would if a client sent any. */
@@ -201,11 +146,7 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
   }
 
   #isReady(): boolean {
-    const { node, dispatcher, ring, isDraining } = this.#served;
-    const { state, access, strict } = dispatcher;
-    const { settings, groups, backend } = node;
-    const source = { settings, groups, backend, ring, state, access, strict: strict?.group };
-    return whyNotReadyNow({ ...source, isDraining: () => isDraining }) === undefined;
+    return this.#served.health!.whyNotReady() === undefined;
   }
 
   #log(): void {
@@ -221,6 +162,3 @@ class MemberVerdict implements ServingVerdict, SteppingAside {
     }
   }
 }
-
-const concerns = (paths: readonly CommandPath[], databases?: CommandPath["databases"]): boolean =>
-  paths.some((path) => path.databases === (databases ?? path.databases));

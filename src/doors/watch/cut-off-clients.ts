@@ -1,7 +1,7 @@
 /**
- * Closes the connections that a member cannot serve, because it lacks a majority or has stepped
- * aside. Clients reconnect after a closed connection, and a load balancer or a Sentinel then gives
- * them another member. After an error reply, they stay.
+ * Closes the connections that a member cannot serve, while a health rule says so. Clients
+ * reconnect after a closed connection, and a load balancer or a Sentinel then gives them another
+ * member. After an error reply, they stay.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -9,28 +9,15 @@ import type { ClientState } from "../../server/client-state.ts";
 import type { RespConnection } from "../resp/connection.ts";
 import type { ClientWatch } from "./client-watch.ts";
 
-/** The state of the two kinds of databases at this member. */
-export interface Majorities {
-  /** True if commands may be refused now, or soon. */
-  readonly isInDoubt: boolean;
-  /** True if this member has lacked a majority for some seconds. */
-  readonly isCutOff: boolean;
-  /** Returns true if the client's commands on its selected database cannot be served. */
-  affects(session: ClientState): boolean;
-}
-
-/** The verdict on this member's commands. See ../stepping-aside/. */
-export interface SteppingAside extends Pick<Majorities, "isInDoubt" | "affects"> {
-  readonly closesClients: boolean;
-  /** Returns true if a connection has got no reply, not even an error, long after the timeout. */
-  isOverdue(connection: RespConnection): boolean;
-}
-
 export interface CutOffClientsParts {
   readonly runtime: Pick<Runtime, "monotonic">;
   readonly log: Logger;
   readonly watch: ClientWatch;
-  readonly majorities: Majorities;
+  /** Returns true if commands may be refused now, or soon. */
+  isInDoubt(): boolean;
+  /** Returns true if a health rule closes any clients, or this one. */
+  closesClients(): boolean;
+  affects(connection: RespConnection): boolean;
   readonly connections: Iterable<RespConnection>;
   /** Returns true for a command with which an operator inspects or repairs the cluster. */
   isOperatorCommand(name: string): boolean;
@@ -48,7 +35,8 @@ const MAX_AGE_MS = 60_000;
 const MAX_CLOSED_PER_TICK = 200;
 
 export class CutOffClients {
-  verdict: SteppingAside | undefined;
+  /** Returns true if a connection has got no reply, not even an error, long after the timeout. */
+  isOverdue: ((connection: RespConnection) => boolean) | undefined;
   readonly #parts: CutOffClientsParts;
   /** The start of the outage in ms of Runtime.monotonic(). Undefined while there is none. */
   #since: number | undefined;
@@ -58,15 +46,11 @@ export class CutOffClients {
     this.#parts = parts;
   }
 
-  get connections(): Iterable<RespConnection> {
-    return this.#parts.connections;
-  }
-
   /** Must be called several times a second. */
   tick(): void {
-    const { runtime, watch, majorities, connections } = this.#parts;
-    const isCutOff = majorities.isCutOff || this.verdict?.closesClients === true;
-    const mayRefuse = isCutOff || majorities.isInDoubt || this.verdict?.isInDoubt === true;
+    const { runtime, watch, connections } = this.#parts;
+    const isCutOff = this.#parts.closesClients();
+    const mayRefuse = isCutOff || this.#parts.isInDoubt();
     // The kernel also marks refusals between outages, and those do not count.
     if (mayRefuse !== watch.mayRefuse) for (const one of connections) one.forgetRefusal();
     watch.mayRefuse = mayRefuse;
@@ -79,7 +63,7 @@ export class CutOffClients {
     let closed = 0;
     for (const connection of [...connections]) {
       if (!this.#mayClose(connection)) continue;
-      const isOverdue = this.verdict?.isOverdue(connection) && this.#isAffected(connection);
+      const isOverdue = this.isOverdue?.(connection) && this.#parts.affects(connection);
       if (isOverdue ? this.#isOperator(connection) : !this.#mustLeave(connection)) continue;
       connection.explain("cutOff");
       // An orderly close would wait for the reply, or for the disk.
@@ -103,16 +87,12 @@ export class CutOffClients {
     return this.isDue(origin.acceptedAt) && !this.#parts.isOfTool(session);
   }
 
-  #isAffected({ session }: RespConnection): boolean {
-    return this.#parts.majorities.affects(session) || this.verdict?.affects(session) === true;
-  }
-
   #mustLeave(connection: RespConnection): boolean {
     const { session } = connection;
     if (connection.isFinishing || connection.closing) return false;
     if (connection.waiting || connection.awaitsReply)
-      return session.isBlockedOnKeys && this.#isAffected(connection);
-    if (session.subscriber?.isActive === true && this.#isAffected(connection)) return true;
+      return session.isBlockedOnKeys && this.#parts.affects(connection);
+    if (session.subscriber?.isActive === true && this.#parts.affects(connection)) return true;
     if (connection.isRefused && this.#isOperator(connection)) connection.forgetRefusal();
     return connection.isRefused;
   }

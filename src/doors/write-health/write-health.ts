@@ -6,8 +6,8 @@
 import { type Bottleneck, causesAmong, type WriteFindings } from "../../base/bottlenecks.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { PauseDetector } from "../../base/pause-detector.ts";
+import { remediesFor } from "../../health/slow-writes.ts";
 import { TICK_MS } from "../../node-lifecycle/tick-timer.ts";
-import { remediesFor } from "../../ring/report/slow-writes.ts";
 import { busyScriptOf, logBusyScript, scriptIn } from "../../server/write-blockers.ts";
 import { SYNC_MS } from "../../store/disk/persisted-table.ts";
 import { addWriteMetrics } from "../metrics/write-metrics.ts";

@@ -14,6 +14,7 @@ import {
   type GroupView,
   lacksVoters,
   needsRecovery,
+  powerLossOf,
   unavailableReasonOf,
   uncopiedReasonOf,
 } from "../status/unavailable-reason.ts";
@@ -86,6 +87,10 @@ export class Standstill {
   /** See needsRecovery(). */
   get needsRecovery(): boolean {
     return this.#failure === undefined && needsRecovery(this.#view);
+  }
+
+  get powerLoss(): ReturnType<typeof powerLossOf> {
+    return powerLossOf(this.#view);
   }
 
   get #view(): GroupView {

@@ -16,6 +16,8 @@ export interface DescribedGroup {
   readonly term: number;
   /** The reason why the group cannot commit. Empty if the group is available. */
   readonly waits: string;
+  /** Present if this member has left the group after an error, which `waits` describes. */
+  readonly hasLeft?: true;
   readonly members: readonly DescribedGroupMember[];
   readonly voters: number;
   readonly votersPresent: number;

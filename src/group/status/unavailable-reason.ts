@@ -43,30 +43,42 @@ export interface GroupView {
 }
 
 /** The flag with which members use the logs that they have set aside. */
-export const ACCEPT_LOSS = "--accept-data-loss yes";
+const ACCEPT_LOSS = "--accept-data-loss yes";
 /** The start of the reason if only that flag can give the group a leader. */
 export const AWAITS_ACCEPTANCE = `the strict databases wait for ${ACCEPT_LOSS}`;
 const ACCEPT_ADVICE = `start all members once with ${ACCEPT_LOSS} to continue with the newest log`;
 
+/**
+ * Returns who may have set a log aside after a power failure, if ACCEPT_LOSS can give the group a
+ * leader: a majority of the members, this member, or the voters that have restarted.
+ */
+export function powerLossOf(view: GroupView): "majority" | "self" | "restarted" | undefined {
+  const { status, hasSetAsideLog, present, absent } = view;
+  if (hasSetAsideLog === undefined || status?.leader !== undefined) return undefined;
+  if (status === undefined && 2 * setAsideAt(view).length > present.length + absent.length)
+    return "majority";
+  if (hasSetAsideLog) return "self";
+  const hasReturned = hasLostMajority(view) && votesOf(view, status!).returned.length > 0;
+  return hasReturned ? "restarted" : undefined;
+}
+
+const setAsideAt = ({ hasSetAsideLog, present, absent, abstaining }: GroupView): string[] => [
+  ...(hasSetAsideLog ? [present[0]!] : []),
+  ...absent.filter((one) => abstaining?.includes(one)),
+];
+
 /** Returns the reason why the group is unavailable, or undefined if it is available. */
 export function unavailableReasonOf(view: GroupView): string | undefined {
-  const { status, hasSetAsideLog, present, absent, labelOf } = view;
-  if (hasSetAsideLog === undefined || status?.leader !== undefined) return leaderlessReason(view);
-  const abstaining = absent.filter((node) => view.abstaining?.includes(node));
-  const unlinked = absent.filter((node) => !abstaining.includes(node));
-  const affected = [...(hasSetAsideLog ? [present[0]!] : []), ...abstaining].sort();
-  if (status === undefined && 2 * affected.length > present.length + absent.length) {
-    return `${AWAITS_ACCEPTANCE}: ${listOf(affected.map(labelOf))} lost power without --fsync always, so acknowledged writes may be missing. To accept that, ${ACCEPT_ADVICE}`;
+  const [loss, affected] = [powerLossOf(view), setAsideAt(view).sort()];
+  if (loss === "majority") {
+    return `${AWAITS_ACCEPTANCE}: ${listOf(affected.map(view.labelOf))} lost power without --fsync always, so acknowledged writes may be missing. To accept that, ${ACCEPT_ADVICE}`;
   }
-  const reason = leaderlessReason({ ...view, absent: status === undefined ? unlinked : absent });
-  if (reason === undefined) return undefined;
-  if (hasSetAsideLog) {
-    return `${reason}. This member lost power without --fsync always, so its log may be incomplete. If that happened to a majority of the members, ${ACCEPT_ADVICE}`;
-  }
-  const hasReturned = hasLostMajority(view) && votesOf(view, status!).returned.length > 0;
-  return hasReturned
-    ? `${reason}. If the restarted members lost power without --fsync always, they still have their logs: instead, ${ACCEPT_ADVICE}`
-    : reason;
+  const isUnlinked = (node: string) => view.status !== undefined || !affected.includes(node);
+  const reason = leaderlessReason({ ...view, absent: view.absent.filter(isUnlinked) });
+  if (reason === undefined || loss === undefined) return reason;
+  return loss === "self"
+    ? `${reason}. This member lost power without --fsync always, so its log may be incomplete. If that happened to a majority of the members, ${ACCEPT_ADVICE}`
+    : `${reason}. If the restarted members lost power without --fsync always, they still have their logs: instead, ${ACCEPT_ADVICE}`;
 }
 
 /** Explains a leader that cannot commit, because too few voters have copied its data. */
@@ -198,8 +210,7 @@ function recoveryAdvice(view: GroupView): string {
     : `${sentences((names) => `Start or reconnect ${names}`)}. Only if the data there is permanently lost, run ${recover} at ${labelOf(newest)}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}. If whole machines are permanently lost, \`ringlet recover --lost <hosts>\` removes them and recovers all groups`;
 }
 
-/** The start of every text of failureOf(). */
-export const HAS_LEFT = "this node has left";
+const HAS_LEFT = "this node has left";
 
 /** Explains why a member has left its group after an error, and what to do. */
 export function failureOf(name: string, error: unknown, mayRejoin = false): string {

@@ -4,7 +4,6 @@
  */
 import type { Runtime } from "../../base/runtime.ts";
 
-/** The text by which reports recognize this cause in a node's refusal. */
 export const CLOCKS_DIFFER = "a running member cannot connect because the clocks differ";
 
 /** How long a refusal is reported, in ms. A running member dials again before that. */

@@ -2,6 +2,9 @@
 
 import { type DatacenterLag, LARGE_LAG_SECONDS } from "../peers/lag-report.ts";
 
+/** A follower that has lagged for at least this long is reported as catching up. */
+export const LAG_SECONDS = 5;
+
 export const lagText = ({ lagSeconds }: DatacenterLag): string =>
   `${lagSeconds.toFixed(lagSeconds < 10 ? 2 : 0)} s`;
 

@@ -45,6 +45,7 @@ export interface Fault {
    * that is "returning" from a restart or has "failed" does not. Only "absent" hides its data.
    */
   readonly kind: "slow" | "behind" | "returning" | "failed" | "absent";
+  readonly isOfMemory?: true;
 }
 
 export const responds = (fault: Fault | undefined): boolean =>
@@ -52,7 +53,7 @@ export const responds = (fault: Fault | undefined): boolean =>
 
 const failed = (text: string): Fault => ({ kind: "failed", text });
 const absent = (text: string): Fault => ({ kind: "absent", text });
-export const OUT_OF_MEMORY = failed("is out of memory");
+const OUT_OF_MEMORY: Fault = { ...failed("is out of memory"), isOfMemory: true };
 const BEHIND: Fault = { kind: "behind", text: "is catching up" };
 const RETURNING: Fault = { kind: "returning", text: "cannot vote yet" };
 const FENCED: Fault = { kind: "returning", text: "is fenced until it has copied its data" };
@@ -146,7 +147,7 @@ function faultOf(view: SeenMember): Fault | undefined {
   if (view.condition?.hasHungDisk) return failed("has a disk that does not respond");
   if (view.refuses !== undefined) return failed("has a backend that refuses commands");
   // Such a member serves no clients, but may still store and vote.
-  if (view.condition?.hasSteppedAside) return { kind: "slow", text: "has stepped aside" };
+  if (view.condition?.hasSteppedAside) return { kind: "slow", text: "is not ready" };
   return view.isSlow ? { kind: "slow", text: "is slow" } : undefined;
 }
 

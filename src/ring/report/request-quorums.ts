@@ -65,7 +65,7 @@ export class RequestQuorums {
    * Returns true if no range has enough replicas that answer reads. Other datacenters count only with
    * `countsRemote`, and only for the read level, so that an outage elsewhere does not stop reads here.
    */
-  lacksEveryQuorum(countsRemote = true): boolean {
+  lacksEveryQuorum(countsRemote: boolean): boolean {
     return this.#placement.sets.every((set) => {
       const own = { ...set, remote: [] };
       return (

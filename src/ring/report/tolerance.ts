@@ -40,6 +40,8 @@ export interface ToleranceReport extends Tolerances {
   readonly faults: readonly (Fault & { readonly member: string })[];
 }
 
+type StoringRing = QuorumSource & { members(): readonly SeenMember[] };
+
 /** The tolerance of one quorum. */
 interface Margin {
   readonly members: number;
@@ -75,8 +77,8 @@ export function tolerancesOf(ring: QuorumSource, views: readonly SeenMember[]): 
  * Returns true if this member's disk has failed, and members on other machines form a quorum that can
  * store every key. Only then should clients go elsewhere: with --members, the whole machine follows.
  */
-export function isDiskOutdone(ring: QuorumSource, views: readonly SeenMember[]): boolean {
-  const members = withMachines(ring, views);
+export function isDiskOutdone(ring: StoringRing): boolean {
+  const members = withMachines(ring, ring.members());
   const { index, datacenter } = ring.placement.topology.self;
   const self = members.find(({ member }) => member.index === index)!;
   if (self.condition?.hasDiskFailure !== true) return false;
@@ -88,12 +90,8 @@ export function isDiskOutdone(ring: QuorumSource, views: readonly SeenMember[]):
 }
 
 /** Returns false if a disk has failed, and the replicas on other machines are too few for a quorum. */
-export function canStoreAt(
-  ring: QuorumSource,
-  views: readonly SeenMember[],
-  replicas: readonly Member[],
-): boolean {
-  const members = withMachines(ring, views);
+export function canStoreAt(ring: StoringRing, replicas: readonly Member[]): boolean {
+  const members = withMachines(ring, ring.members());
   const failed = members.filter((view) => isReachable(view) && view.condition?.hasDiskFailure);
   if (failed.length === 0) return true;
   const isOfReplicas = ({ datacenter, participants }: Quorum) =>

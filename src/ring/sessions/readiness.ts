@@ -55,24 +55,32 @@ export class Readiness {
 
   /** The error that explains why this node may not coordinate. Undefined if it may. */
   get refusal(): string | undefined {
-    const { reason } = this.#parts.clock;
-    if (reason !== undefined) return `ERR ${NOT_ALLOWED}: ${reason}`;
-    if (this.#parts.hasOldDirectory()) {
-      return `LOADING ${NOT_ALLOWED}: its data directory has gone back in time, and it waits for the other members`;
-    }
-    if (this.#parts.hasLeft()) return `LOADING ${NOT_ALLOWED}: it has left the cluster`;
-    if (this.isDatacenterClosing || this.#parts.ring.sets.some(({ local }) => local.length === 0)) {
-      return `LOADING ${NOT_ALLOWED}: its datacenter joins or leaves the cluster, and no member of it answers reads`;
-    }
+    const reason = this.refusalReason;
+    return reason && `${this.hasWrongClock ? "ERR" : "LOADING"} ${NOT_ALLOWED}: ${reason}`;
+  }
+
+  /** The same without the beginning that is meant for Redis clients. */
+  get refusalReason(): string | undefined {
+    const { clock, ring, hasOldDirectory, hasLeft, foundingWaitsFor } = this.#parts;
+    if (clock.reason !== undefined) return clock.reason;
+    if (hasOldDirectory())
+      return "its data directory has gone back in time, and it waits for the other members";
+    if (hasLeft()) return "it has left the cluster";
+    if (this.isDatacenterClosing || ring.sets.some(({ local }) => local.length === 0))
+      return "its datacenter joins or leaves the cluster, and no member of it answers reads";
     if (this.#hasMajority) return undefined;
-    const founding = this.#parts.foundingWaitsFor();
-    if (founding !== undefined) return `LOADING ${NOT_ALLOWED}: ${founding}`;
+    const founding = foundingWaitsFor();
+    if (founding !== undefined) return founding;
     const { up, all } = this.#countDatacenter();
-    if (isMajority(up, all)) {
-      return `LOADING ${NOT_ALLOWED}: the node is comparing its clock with those of the other members`;
-    }
-    const clocks = this.#parts.refusedClocks?.reason;
-    return `LOADING ${NOT_ALLOWED}: the node has reached ${up} of the ${all} nodes of its datacenter and needs more than half before it coordinates${clocks === undefined ? "" : `; ${clocks}`}`;
+    if (isMajority(up, all))
+      return "the node is comparing its clock with those of the other members";
+    const clocks = this.clockRefusal;
+    return `the node has reached ${up} of the ${all} nodes of its datacenter and needs more than half before it coordinates${clocks === undefined ? "" : `; ${clocks}`}`;
+  }
+
+  /** Set while this node has never reached a majority, and refuses a member for its clock. */
+  get clockRefusal(): string | undefined {
+    return this.#hasMajority ? undefined : this.#parts.refusedClocks?.reason;
   }
 
   /**
@@ -99,11 +107,6 @@ export class Readiness {
    */
   get isGathering(): boolean {
     return this.#isGathering;
-  }
-
-  /** True if this node cannot reach a quorum of replicas for any range. */
-  get isCutOff(): boolean {
-    return !this.#parts.ring.sets.some((set) => this.#reachesQuorum(set));
   }
 
   /**

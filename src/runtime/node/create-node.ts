@@ -433,6 +433,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     if (member || strict || node.persisted || (given.statsListen !== undefined && !backend)) {
       (await import("../../doors/write-health/write-health.ts")).watchWrites(served);
     }
+    if (strict || given.isCommand) (await import("../../doors/node-health.ts")).watchRules(served);
     if (member) (await import("../../doors/stepping-aside/member-verdict.ts")).watchVerdict(served);
     const first = strict;
     await node.start();
@@ -522,6 +523,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         leaving.catch(() => {});
       });
     }
+    const { health } = served;
     const isPlain = clientTls === undefined || ports[0]?.tls === false;
     const scheme = isMemcached ? "memcached" : isPlain ? "redis" : "rediss";
     return withClientAddress<Omit<Node, "address" | "url">>(
@@ -535,11 +537,13 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         transaction: client.transaction.bind(client),
         changes: client.changes.bind(client),
         subscribe: client.subscribe.bind(client),
-        ready: readyMethod({ node, strict: first?.group, state: dispatcher.state, closed }),
+        ready: readyMethod({ node, strict: first?.group, state: dispatcher.state, closed, health }),
         health: async () => {
           if (closing !== undefined) throw new RingletError("CLOSED", "the node is closed");
           if (served.clusterHealth !== undefined) return served.clusterHealth();
-          return (await import("../../doors/standalone-health.ts")).healthOfStandalone(dispatcher);
+          const { watchRules, healthOfStandalone } = await import("../../doors/node-health.ts");
+          watchRules(served);
+          return healthOfStandalone(dispatcher);
         },
         members: () => served.ring?.members() ?? [],
         onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),

@@ -28,6 +28,7 @@ export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts
 export type { GossipPeerView } from "../../gossip/gossip-peers.ts";
 export type { RefusedEntry } from "../../gossip/gossip-refusals.ts";
 export type { MapEntry } from "../../gossip/map-entry.ts";
+export type { ClusterHealth } from "../../health/status.ts";
 export type {
   AgreedCapabilities,
   AgreedCapability,
@@ -52,7 +53,6 @@ export type { MemberEvent } from "../../ring/peers/peers.ts";
 export type { ClusterOptions, Distribution } from "../../ring/placement/cluster-options.ts";
 export type { Member } from "../../ring/placement/member.ts";
 export type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
-export type { ClusterHealth } from "../../ring/report/health.ts";
 export type { Tolerance } from "../../ring/report/tolerance.ts";
 export type { MemberState, MemberView } from "../../ring/report/view.ts";
 export type { CreateEdgeNodeOptions } from "../web/create-node.ts";

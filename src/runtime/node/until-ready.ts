@@ -13,6 +13,7 @@ import {
   readNumber,
   readOptions,
 } from "../../client/call-options.ts";
+import type { HealthMonitor } from "../../health/monitor.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
 import type { Ring } from "../../ring/ring.ts";
@@ -33,15 +34,9 @@ export interface ReadyParts {
   readonly node: RingletNode;
   readonly strict: StrictMember | undefined;
   readonly state: Pick<ServingState, "loading">;
+  readonly health: HealthMonitor | undefined;
   /** Resolves when the node has closed. */
   readonly closed: Promise<unknown>;
-}
-
-/** Why a node is not ready yet. */
-interface Delay {
-  /** A node warns once for each kind. */
-  readonly kind: "unreachable" | "refused" | "ring" | "copying" | "strict" | "bucket";
-  readonly reason: string;
 }
 
 /** The interval between checks of why the node is not ready, in ms. */
@@ -59,7 +54,7 @@ const MAX_LISTED = 5;
 /** Returns the ready() method of a node. */
 export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => Promise<void> {
   const { node, strict, state, closed } = parts;
-  const warned = new Set<Delay["kind"]>();
+  const warned = new Set<string>();
   /** The functions that reject the pending calls. */
   const pending = new Set<(error: unknown) => void>();
   let isClosed = false;
@@ -100,7 +95,7 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
     const check = (isLate: boolean) => {
       if (isClosed) return closedError();
       const now = node.runtime.monotonic();
-      if (strict?.own.needsRecovery !== true) hadMajorityAt = now;
+      if (strict?.own.standstill.needsRecovery !== true) hadMajorityAt = now;
       if (now - hadMajorityAt >= CONFIRM_MS) return lostMajority(parts);
       const failure = permanentFailure(parts);
       if (failure !== undefined) return failure;
@@ -155,35 +150,13 @@ function permanentFailure({ node, strict, state }: ReadyParts): RingletError | u
   return failure === undefined ? state.loading?.error : new RingletError("STRICT_FAILED", failure);
 }
 
-function delayOf(parts: ReadyParts): Delay {
-  const { strict } = parts;
-  const { ring } = parts.node;
-  const delay = ring && ringDelayOf(ring);
-  if (delay !== undefined) return delay;
-  if (strict?.isReady !== false) {
-    const { loading } = parts.state;
-    return { kind: loading ? "bucket" : "ring", reason: loading?.reason ?? "the node is starting" };
-  }
-  const reason = strict.unavailableReason;
-  return reason === undefined
-    ? { kind: "copying", reason: "the node is copying the strict databases from the other members" }
-    : { kind: "strict", reason: [reason, ring && unreachableIn(ring)].filter(Boolean).join(". ") };
-}
-
-function ringDelayOf(ring: Ring): Delay | undefined {
-  const unreachable = unreachableIn(ring);
-  if (unreachable !== undefined && !ring.isFounding && (ring.isStarting || ring.isGathering)) {
-    const kind = /refused (this node|the peer)/i.test(unreachable) ? "refused" : "unreachable";
-    const reason = `the node needs more than half of the members of its datacenter. ${unreachable}`;
-    return { kind, reason };
-  }
-  // Remove the error prefix that is meant for Redis clients.
-  if (ring.refusal !== undefined) {
-    return { kind: "ring", reason: ring.refusal.replace(/^.*?this request: /, "") };
-  }
-  if (!ring.isFenced) return undefined;
-  const reason = "the node is copying its data from the other replicas";
-  return { kind: "copying", reason: [reason, unreachable].filter(Boolean).join(". ") };
+/** Returns why the node is not ready yet. A node warns once for each kind of reason. */
+function delayOf({ node, health }: ReadyParts): { kind: string; reason: string } {
+  const reason = health?.whyNotReady() ?? "the node is starting";
+  const unreachable = node.ring && !node.ring.isFounding ? unreachableIn(node.ring) : undefined;
+  const isRefused = /refused (this node|the peer)/i.test(unreachable ?? "");
+  const kind = isRefused ? "refused" : (health?.applying[0]?.code ?? "");
+  return { kind, reason: [reason, unreachable].filter(Boolean).join(". ") };
 }
 
 /** Describes the members without a link and what to do. Returns undefined if there are none. */

@@ -53,9 +53,10 @@ export interface ServingMember {
   readonly isSelf: boolean;
   /** True if clients should use the member: it is reachable from this node and is not leaving. */
   readonly isUp: boolean;
-  /** True if the member is up, has finished starting, answers, and has not stepped aside. */
+  /** True if the member is up, has finished starting, answers, and is not `isUnready`. */
   readonly isReady: boolean;
-  readonly isAside?: boolean;
+  /** True if the member has published that a health rule keeps it from being ready. */
+  readonly isUnready?: boolean;
   /** The time of the member's last state change, in ms since the epoch. */
   readonly since: number;
 }
@@ -256,7 +257,7 @@ function memberOf(
   // A member with a loopback address for peers runs on this machine.
   const isHere = (isSelf && isAnywhere(host)) || (isLoopback(host) && !isLoopback(local));
   const isUp = (isSelf || state !== "down") && life !== "leaving" && life !== "left";
-  const isAside = condition?.hasSteppedAside === true;
+  const isUnready = condition?.hasSteppedAside === true;
   const isSilent = finding?.health === "suspect" || finding?.health === "dead";
   return [
     {
@@ -274,8 +275,8 @@ function memberOf(
       isSelf,
       since,
       isUp,
-      isReady: isUp && life !== "joining" && state !== "fenced" && !isSilent && !isAside,
-      isAside,
+      isReady: isUp && life !== "joining" && state !== "fenced" && !isSilent && !isUnready,
+      isUnready,
     },
   ];
 }

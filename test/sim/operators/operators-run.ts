@@ -7,7 +7,7 @@
  * combinations. After the first round, a second, random action follows.
  */
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
-import type { ClusterHealth } from "../../../src/ring/report/health.ts";
+import type { ClusterHealth } from "../../../src/health/status.ts";
 import type { CommandSet } from "../../../src/server/command-set.ts";
 import { Forwarding } from "../../../src/server/shards/forwarding.ts";
 import { checkErrors } from "../../../src/sim/checkers/errors.ts";

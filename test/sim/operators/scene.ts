@@ -1,5 +1,5 @@
 /** The cluster of a run with an operator, and the means to observe it. */
-import type { ClusterHealth } from "../../../src/ring/report/health.ts";
+import type { ClusterHealth } from "../../../src/health/status.ts";
 import type { Problem } from "../../../src/sim/checkers/problem.ts";
 import type { SimCluster, SimNode } from "../../../src/sim/cluster.ts";
 import type { Random } from "../../../src/sim/random.ts";

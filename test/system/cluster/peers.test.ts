@@ -77,7 +77,7 @@ it("forms no cluster from lists that differ, and forms one once they are correct
     `waiting for ${cluster.addresses[2]}`,
   );
   // A StatefulSet that starts its pods in order must go on to the missing node.
-  expect(majority[1]!.served.node.ring!.awaitsLater).toBe(true);
+  expect(majority[1]!.served.node.ring!.readiness.awaitsLater).toBe(true);
   const status = await runInProcess(["status", "--node", majority[0]!.url]);
   expect(status.stdout).toMatch(/^Unavailable: the cluster has not formed yet/);
   await stop(majority);

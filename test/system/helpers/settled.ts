@@ -1,6 +1,6 @@
 // Decides when a cluster has reached the best verdict that its layout allows.
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
-import { clusterHealth } from "../../../src/ring/report/health.ts";
+import { clusterHealth } from "../../../src/health/status.ts";
 import type { RingDescription } from "../../../src/ring/report/view.ts";
 
 /**

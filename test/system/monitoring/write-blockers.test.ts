@@ -38,7 +38,7 @@ it.for(["", "all"])("names a script and a pause on a standalone node, strict: %j
   await expect.poll(() => node.stderr).toContain("The long script has ended");
 
   await operator.call("CLIENT", "PAUSE", "600000", "WRITE");
-  expect(await statsOf(node)).toMatch(/CLIENT PAUSE blocks all writes .* for another 9 min/);
+  expect(await statsOf(node)).toMatch(/CLIENT PAUSE blocks all writes .* until 20\d\d-/);
 });
 
 it("reports the fsync policy of each database, and keeps it when it is written back", async () => {

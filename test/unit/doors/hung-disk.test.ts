@@ -1,17 +1,20 @@
 // Tests when a disk counts as hung.
 import { expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
+import { PauseDetector } from "../../../src/base/pause-detector.ts";
 import { HungDisk } from "../../../src/doors/hung-disk.ts";
 import { DiskMeter } from "../../../src/store/disk/disk-meter.ts";
 
 function watchedDisk() {
   let now = 0;
   const meter = new DiskMeter({ monotonic: () => now });
+  const pauses = new PauseDetector();
   const disk = new HungDisk(SILENT);
   const isHungAfter = (ms: number, stepMs = 250) => {
     for (const end = now + ms; now < end; ) {
       now += stepMs;
-      disk.sample(meter, now);
+      pauses.tick(now);
+      disk.sample(meter, pauses, now);
     }
     return disk.isHung;
   };

@@ -1,9 +1,9 @@
 // Slow writes and their causes, as status, the metrics and the log report them, in virtual time.
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Sample } from "../../../src/base/metrics.ts";
-import { healthOfStandalone } from "../../../src/doors/standalone-health.ts";
+import { healthOfStandalone } from "../../../src/doors/node-health.ts";
 import { WriteHealth, watchWrites } from "../../../src/doors/write-health/write-health.ts";
-import { bottleneckNote } from "../../../src/ring/report/slow-writes.ts";
+import { bottleneckNote } from "../../../src/health/slow-writes.ts";
 import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
@@ -272,7 +272,10 @@ it("forgets the writes that have waited for members when these return", async ()
 it.each([
   ["strict", /^Degraded: CLIENT PAUSE blocks all writes at \S+:8102 until \d{4}-.*Z\.$/],
   ["everysec", /^Degraded: CLIENT PAUSE blocks all writes at \S+:8102 until \d{4}-.*Z\.$/],
-  ["standalone", /^Degraded: CLIENT PAUSE blocks all writes at .* for another 9 min\.$/],
+  [
+    "standalone",
+    /^Degraded: CLIENT PAUSE blocks all writes at the standalone node until \d{4}-.*Z\.$/,
+  ],
 ] as const)("reports a long pause on every member, but no short one: %s", async (mode, summary) => {
   const { ring, first } = await start(mode);
   const operator = await ring.connect(first);

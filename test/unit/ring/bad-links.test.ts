@@ -1,6 +1,6 @@
 // Tests that every member counts the broken and slow links of all members, and only lasting ones.
 import { expect, it } from "vitest";
-import { bottleneckNote } from "../../../src/ring/report/slow-writes.ts";
+import { bottleneckNote } from "../../../src/health/slow-writes.ts";
 import { tolerancesOf } from "../../../src/ring/report/tolerance.ts";
 import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";

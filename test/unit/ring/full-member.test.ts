@@ -1,8 +1,6 @@
 // The health of simulated rings in which members cannot store, compared with the keys that they have.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
-import type { StatsSource } from "../../../src/doors/admin-http/page.ts";
-import { whyNotReady } from "../../../src/doors/admin-http/readiness.ts";
 import { Voter } from "../../../src/ring/membership/ballots.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
@@ -14,16 +12,7 @@ const keysAt = ({ served }: SimNode) => served!.node.store.databases[0]!.size;
 const limit = ({ served }: SimNode, bytes: number) =>
   served!.node.settings.set("maxMemoryBytes", bytes);
 
-function reasonAt({ served }: SimNode) {
-  const { ring, node, dispatcher } = served!;
-  const source = {
-    ring,
-    settings: node.settings,
-    state: dispatcher.state,
-    isDraining: () => false,
-  };
-  return whyNotReady(source as StatsSource);
-}
+const reasonAt = async ({ served }: SimNode) => served!.health!.whyNotReady();
 
 /** Periodic repair is off, so that only the catch-up can bring the refused writes. */
 async function start(shape = THREE, settings = {}) {

@@ -15,15 +15,8 @@ type Three = [SimNode, SimNode, SimNode];
 const KEYS = [..."abcdefgh"];
 
 async function probe({ served }: SimNode, report = reportReadiness): Promise<number> {
-  const { ring, node, dispatcher } = served!;
-  const { state, strict } = dispatcher;
-  const source = {
-    ring,
-    settings: node.settings,
-    state,
-    strict: strict?.group,
-    isDraining: () => false,
-  };
+  const { health, node, dispatcher } = served!;
+  const source = { health, settings: node.settings, state: dispatcher.state };
   return (await report(source as StatsSource)).status;
 }
 

@@ -29,9 +29,6 @@ export class RingViewUnderTest implements RingView {
   refusal: string | undefined;
   writeRefusal: string | undefined = undefined;
   isFenced = false;
-  isGathering = false;
-  awaitsLater = false;
-  isCutOff = false;
   isJoining = false;
   /** The failure detector's result for the member that is down. */
   silence: Partial<Finding> = { health: "dead", phi: 12 };

@@ -5,7 +5,7 @@ import type { RingDescription } from "../../../ring/report/view.ts";
 import { infoSnapshot } from "../../../server/commands/info/index.ts";
 import { askSummaries, type NodeSummary, summaryOf } from "../../member-summaries.ts";
 import type { ServedNode } from "../../served-node.ts";
-import { describeMember, type StatsSource } from "../page.ts";
+import type { StatsSource } from "../page.ts";
 import { whyNotReady } from "../readiness.ts";
 
 /** The JSON of /console/overview. It may change in any release. */
@@ -46,6 +46,7 @@ const INFO_FIELDS: ReadonlySet<string> = new Set([
     "bucket_problem",
     "kernel_memory_full",
     "certificate_problem",
+    "health_rules",
   ],
 ]);
 
@@ -63,7 +64,7 @@ export async function overviewOf(served: ServedNode, source: StatsSource): Promi
     now: runtime.now(),
     info: Object.fromEntries(fields.map(([name, value]) => [name, String(value)])),
     notReady,
-    ring: source.ring && describeMember(source.ring, source),
+    ring: source.state.describeRing?.(),
     summaries,
     repairs: repairCountsOf(source),
     growth,

@@ -14,7 +14,7 @@ import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { readHead } from "../../../bucket/head.ts";
 import type { BucketStatus } from "../../../bucket/status.ts";
 import type { DescribedBackup } from "../../../group/status/described-group.ts";
-import { withFinding } from "../../../ring/report/health.ts";
+import { withFinding } from "../../../health/status.ts";
 import { withoutWriter } from "../../../strict/backup-reports.ts";
 import type { NodeOptions } from "../node-options.ts";
 import type { BucketHooks } from "./bucket-hooks.ts";

@@ -20,6 +20,7 @@ export const ringlet: Section = {
       pageCapacityOf(keyspaces.of(index).store === store ? store : undefined, settings),
     );
     const warning = memoryWarning(host);
+    const findings = host.state.findings?.() ?? [];
     const held = store.kernel.heldBytes();
     const { slowWrites = "no", bottlenecks = ["none"] } = host.state.writeFindings?.() ?? {};
     return [
@@ -33,6 +34,7 @@ export const ringlet: Section = {
       ...(isContainerFull(host) ? [["container_memory_full", 1] as const] : []),
       ...(warning === undefined ? [] : [["memory_warning", warning] as const]),
       ...diskLines(host),
+      ...(findings.length === 0 ? [] : [["health_rules", findings.join()] as const]),
       ["kernel_held_bytes", held],
       ["kernel_live_bytes", store.counter("liveBytes")],
       ["arena_segments", store.counter("segments")],

@@ -1,7 +1,6 @@
 // RINGLET DESCRIBE: returns the JSON of the /ring endpoint, so that `ringlet status` and `ringlet
 // ring` need only the client port.
 
-import { CommandError } from "../../../store/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET, ringOf } from "./family.ts";
 
@@ -14,15 +13,7 @@ export const describe: SessionCommand = subcommand(
     summary: "Returns the cluster's members and their state as JSON, like the /ring endpoint.",
   },
   (call) => {
-    const { host, reply } = call;
-    const { describe } = ringOf(call);
-    if (describe === undefined) throw new CommandError("ERR this node does not describe its ring");
-    const description = describe({
-      group: host.strict?.group,
-      strict: host.strict?.describe(host),
-      shards: host.strict?.shards?.describe(),
-      servingState: host.state.name,
-    });
-    reply.bulk(new TextEncoder().encode(JSON.stringify(description)));
+    ringOf(call);
+    call.reply.bulk(new TextEncoder().encode(JSON.stringify(call.host.state.describeRing!())));
   },
 );

@@ -8,7 +8,9 @@ import { Settings } from "../../../../src/base/settings/settings.ts";
 import { statsHandler } from "../../../../src/doors/admin-http/stats.ts";
 import { TimeoutFactor } from "../../../../src/doors/admin-http/timeout-factor.ts";
 import { ClusterMap } from "../../../../src/gossip/cluster-map.ts";
+import { factsOf } from "../../../../src/health/facts.ts";
 import { ServingState } from "../../../../src/server/serving-state.ts";
+import { monitorWith } from "../../health/monitor-under-test.ts";
 import { RingViewUnderTest } from "../../ring/ring-view.ts";
 
 /** A log that only has a level. */
@@ -30,6 +32,9 @@ function door({ log = SILENT as Logger, backend = false } = {}) {
   const changes: string[] = [];
   const handler = statsHandler({
     isDraining: () => false,
+    health: monitorWith(() =>
+      factsOf({ node: { settings }, dispatcher: { state, access: {} } } as never),
+    ),
     metrics: new MetricRegistry(),
     info: () => ({}),
     settings,

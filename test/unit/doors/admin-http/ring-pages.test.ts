@@ -6,15 +6,18 @@ import { Settings } from "../../../../src/base/settings/settings.ts";
 import { statsHandler } from "../../../../src/doors/admin-http/stats.ts";
 import { TimeoutFactor } from "../../../../src/doors/admin-http/timeout-factor.ts";
 import { ClusterMap } from "../../../../src/gossip/cluster-map.ts";
-import type { RingView } from "../../../../src/ring/report/view.ts";
+import { describeRing, type RingView } from "../../../../src/ring/report/view.ts";
 import { ServingState } from "../../../../src/server/serving-state.ts";
+import { monitorWith } from "../../health/monitor-under-test.ts";
 import { RingViewUnderTest, SINCE } from "../../ring/ring-view.ts";
 
-function door(ring: RingView | undefined, { draining = false, token = "" } = {}) {
+function door(ring: RingView | undefined, { facts = {}, token = "" } = {}) {
   const settings = new Settings({ statsToken: token });
   const state = new ServingState();
+  state.describeRing = () => describeRing(ring!);
   const handler = statsHandler({
-    isDraining: () => draining,
+    isDraining: () => false,
+    health: monitorWith(() => facts),
     metrics: new MetricRegistry(),
     info: () => ({}),
     settings,
@@ -35,109 +38,54 @@ function door(ring: RingView | undefined, { draining = false, token = "" } = {})
   return { ask, settings, state };
 }
 
+const answerWith = async (facts: object, path = "/readyz") => {
+  const { status, body } = await door(undefined, { facts }).ask(path);
+  return `${status} ${body}`;
+};
+
 describe("/readyz", () => {
-  it("is 200 on a standalone node, and on a member that accepts requests", async () => {
-    for (const ring of [undefined, new RingViewUnderTest()]) {
-      expect(await door(ring).ask("/readyz")).toMatchObject({ status: 200, body: "ready\n" });
-    }
+  it("is 200 while no rule applies", async () => {
+    expect(await answerWith({})).toBe("200 ready\n");
   });
 
-  it("is 503 with the reason while the node is draining, loading, fenced or connecting to its peers", async () => {
-    const ring = new RingViewUnderTest();
-    ring.isGathering = true;
-    const gathering = await door(ring).ask("/readyz");
-    expect([gathering.status, gathering.body]).toEqual([
-      503,
-      expect.stringMatching(/^gathering: /),
-    ]);
-    expect(await door(ring, { draining: true }).ask("/readyz")).toMatchObject({
-      status: 503,
-      body: "draining\n",
-    });
-    ring.isFenced = true;
-    const fenced = await door(ring).ask("/readyz");
-    expect([fenced.status, fenced.body]).toEqual([503, expect.stringMatching(/^fenced: /)]);
-    ring.refusal = "LOADING the node has reached 1 of the 3 nodes";
-    expect(await door(ring).ask("/readyz")).toMatchObject({
-      status: 503,
-      body: "LOADING the node has reached 1 of the 3 nodes\n",
-    });
-    expect((await door(ring).ask("/healthz")).status).toBe(200);
+  it("is 503 with the first reason while the node is draining, joining, fenced or gathering", async () => {
+    const gathering = { readiness: { isGathering: true } };
+    expect(await answerWith(gathering)).toMatch(/^503 gathering: /);
+    expect(await answerWith({ ...gathering, isDraining: true })).toBe("503 draining\n");
+    expect(await answerWith({ ...gathering, isFenced: true })).toMatch(/^503 fenced: /);
+    const joining = { isFenced: true, readiness: { refusalReason: "it has reached 1 of 3" } };
+    expect(await answerWith(joining)).toBe("503 joining: it has reached 1 of 3\n");
+    expect(await answerWith(joining, "/healthz")).toBe("200 ok\n");
+  });
+
+  it.each([
+    ["other backends are healthier", { answersReads: true, isOutdone: true }, "503 "],
+    ["the backend also refuses reads", { answersReads: false, isOutdone: false }, "503 "],
+    ["no other backend is healthier", { answersReads: true, isOutdone: false }, "200 ready\n"],
+  ])("reports a backend that refuses commands when %s", async (_, how, start) => {
+    const trouble = { ...how, text: "MISCONF" };
+    expect(await answerWith({ trouble })).toBe(`${start}refusing: MISCONF\n`);
+  });
+
+  it("ignores the strict databases at /readyz/ring", async () => {
+    const facts = { strictDelay: "no leader" };
+    expect(await answerWith(facts)).toBe("503 strict databases: no leader\n");
+    expect(await answerWith(facts, "/readyz/ring")).toBe("200 ready\n");
   });
 });
 
 describe("/readyz/ordered", () => {
   it("is 200 if the node waits only for members that start later, and 503 for other reasons", async () => {
-    const ring = new RingViewUnderTest();
-    ring.refusal = "LOADING the node has reached 1 of the 3 nodes";
-    const { ask, state } = door(ring);
-    expect((await ask("/readyz/ordered")).status).toBe(503);
-    ring.awaitsLater = true;
-    expect(await ask("/readyz/ordered")).toMatchObject({
-      status: 200,
-      body: `ready for the next member: until it is there, ${ring.refusal}\n`,
-    });
-    expect((await ask("/readyz")).status).toBe(503);
-    state.set("standby");
-    expect((await ask("/readyz/ordered")).status).toBe(503);
-    state.set("normal");
-    ring.refusal = "ERR the clock has jumped";
-    expect((await ask("/readyz/ordered")).status).toBe(503);
-  });
-});
-
-describe("/readyz of a member whose backend refuses commands", () => {
-  const says = "MISCONF the disk is full.";
-  it.each([
-    [
-      "other backends are healthier",
-      { answersReads: true, isOutdone: true },
-      503,
-      /^refusing: .* MISCONF .*; other members keep serving/,
-    ],
-    [
-      "the backend also refuses reads",
-      { answersReads: false, isOutdone: false },
-      503,
-      /^refusing: /,
-    ],
-    [
-      "no other backend is healthier",
-      { answersReads: true, isOutdone: false },
-      200,
-      /^ready\nrefusing: .* MISCONF /,
-    ],
-  ] as const)("when %s (%o) is %d", async (_, how, status, body) => {
-    const ring = Object.assign(new RingViewUnderTest(), { trouble: { says, ...how } });
-    const answer = await door(ring).ask("/readyz");
-    expect([answer.status, answer.body]).toEqual([status, expect.stringMatching(body)]);
-  });
-});
-
-describe("/readyz of a node that reaches no quorum of any range", () => {
-  it.each([
-    ["dc_one", "dc_one", 200],
-    ["dc_quorum", "dc_one", 503],
-    ["dc_one", "dc_quorum", 503],
-    ["dc_safe_quorum", "dc_each_safe_quorum", 503],
-  ] as const)("with reads at %s and writes at %s is %d", async (read, write, status) => {
-    const ring = new RingViewUnderTest();
-    ring.isCutOff = true;
-    const { ask, settings } = door(ring);
-    settings.set("readConsistency", read);
-    settings.set("writeConsistency", write);
-    const answer = await ask("/readyz");
-    expect(answer.status).toBe(status);
-    expect(answer.body).toMatch(status === 200 ? /^ready$/m : /^cut off: /);
-  });
-
-  it("is 200 if all databases are strict", async () => {
-    const ring = new RingViewUnderTest();
-    ring.isCutOff = true;
-    const { ask, settings } = door(ring);
-    settings.set("writeConsistency", "dc_quorum");
-    settings.impose("strictDatabases", "all");
-    expect((await ask("/readyz")).status).toBe(200);
+    const ask = (facts: object) => answerWith(facts, "/readyz/ordered");
+    const refusalReason = "it has reached 1 of 3";
+    expect(await ask({ readiness: { refusalReason } })).toMatch(/^503 /);
+    const readiness = { refusalReason, awaitsLater: true };
+    expect(await ask({ readiness })).toBe(
+      `200 ready for the next member: until it is there, joining: ${refusalReason}\n`,
+    );
+    expect(await answerWith({ readiness })).toMatch(/^503 /);
+    expect(await ask({ readiness, operatorRefusal: "standby" })).toMatch(/^503 restricted/);
+    expect(await ask({ readiness: { ...readiness, hasWrongClock: true } })).toMatch(/^503 wrong/);
   });
 });
 

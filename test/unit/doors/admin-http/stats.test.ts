@@ -4,15 +4,16 @@ import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { type MetricFamily, MetricRegistry } from "../../../../src/base/metrics.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
-import type { StatsSource } from "../../../../src/doors/admin-http/page.ts";
 import { statsHandler } from "../../../../src/doors/admin-http/stats.ts";
 import { TimeoutFactor } from "../../../../src/doors/admin-http/timeout-factor.ts";
 import { ClusterMap } from "../../../../src/gossip/cluster-map.ts";
 import type { Group } from "../../../../src/group/group.ts";
 import type { GroupRole, GroupStatus } from "../../../../src/group/status/status.ts";
+import { factsOf } from "../../../../src/health/facts.ts";
 import { ServingState } from "../../../../src/server/serving-state.ts";
 import { Histogram } from "../../../reference/histogram.ts";
 import { parseOpenMetrics } from "../../../reference/open-metrics.ts";
+import { monitorWith } from "../../health/monitor-under-test.ts";
 
 const CLIENTS: MetricFamily = {
   name: "ringlet_clients",
@@ -25,7 +26,7 @@ interface DoorOptions {
   readonly families?: readonly MetricFamily[];
   readonly draining?: boolean;
   readonly info?: () => unknown;
-  readonly groups?: StatsSource["groups"];
+  readonly groups?: object;
 }
 
 function door({
@@ -37,15 +38,22 @@ function door({
   const metrics = new MetricRegistry();
   for (const family of families) metrics.add(family);
   const settings = new Settings();
+  const state = new ServingState();
   const handler = statsHandler({
     isDraining: () => draining,
     metrics,
     info,
     settings,
     ring: undefined,
-    state: new ServingState(),
+    state,
     log: SILENT,
-    groups,
+    health: monitorWith(() =>
+      factsOf({
+        node: { settings, groups },
+        dispatcher: { state, access: {} },
+        isDraining: draining,
+      } as never),
+    ),
     map: new ClusterMap({ self: "n", maxEntries: () => 10 }),
     timeoutFactor: new TimeoutFactor(settings),
   });

@@ -1,6 +1,6 @@
 // A cluster in virtual time whose members have verdicts, and a record of what a load balancer sees.
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
-import { reportReadiness, whyNotReadyNow } from "../../../../src/doors/admin-http/readiness.ts";
+import { reportReadiness } from "../../../../src/doors/admin-http/readiness.ts";
 import { watchVerdict } from "../../../../src/doors/stepping-aside/member-verdict.ts";
 import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
@@ -10,18 +10,10 @@ import { leadersFirst, type Mode, RawClient, startCluster } from "../watch/watch
 const STEP_MS = 250;
 
 export const isAside = ({ served }: SimNode): boolean =>
-  served?.dispatcher.state.verdict?.isAside === true;
+  served?.dispatcher.state.verdict?.shows("aside") === true;
 
-function readinessSourceOf({ served }: SimNode) {
-  const { node, dispatcher, ring } = served!;
-  const { state, access, strict } = dispatcher;
-  const { settings, groups } = node;
-  const source = { settings, groups, ring, state, access, strict: strict?.group };
-  return { ...source, isDraining: () => false };
-}
-
-export const whyNotReady = (node: SimNode): string | undefined =>
-  whyNotReadyNow(readinessSourceOf(node));
+export const whyNotReady = ({ served }: SimNode): string | undefined =>
+  served!.health!.whyNotReady();
 
 /** Fills the disk of a member, so that deleting its own files frees no space either. */
 export function fillDisk({ disk }: SimNode): void {
@@ -95,7 +87,8 @@ export class Scene {
   /** Returns the body of /readyz, and waits for it in virtual time. */
   async readyz(node: SimNode): Promise<string> {
     let response: Response | undefined;
-    void reportReadiness(readinessSourceOf(node) as never).then((answer) => {
+    const { health, dispatcher } = node.served!;
+    void reportReadiness({ health, state: dispatcher.state } as never).then((answer) => {
       response = answer;
     });
     while (response === undefined) await this.ring.settle(50);

@@ -90,7 +90,7 @@ it("gives every command of a failed batch its own error", async () => {
   const { nodes, ask, until } = await startRing();
   nodes[0].crash("process");
   nodes[2].crash("process");
-  await until(() => nodes[1].served!.node.ring!.isCutOff);
+  await until(() => nodes[1].served!.health!.test().facts!.lacksEveryQuorum(false));
   const refused = { error: "ERR Dynomite: Failed to achieve Quorum (2 of 3 needed, 1 answered)" };
   const replies = await ask(nodes[1], ["INCR", "n"], ["SADD", "s", "a"], ["SCARD", "s"], ["PING"]);
   expect(replies).toEqual([refused, refused, refused, "PONG"]);

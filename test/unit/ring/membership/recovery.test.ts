@@ -190,6 +190,7 @@ it("stops an old majority that returns with later topology versions", async () =
   heal();
   await ring.until(() => old.isOut && keeperOf(ring, 2).isOut);
   expect(await ring.ask(1, "SET", "key", "1")).toContain("it has left the cluster");
+  expect(ring.node(1).served!.health!.whyNotReady()).toMatch(/^removed: /);
   await expectServing(ring, 0);
 });
 

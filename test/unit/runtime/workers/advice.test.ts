@@ -28,7 +28,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
     "--cluster-name --datacenter --hash --hash-tag --members --peers --replicas",
   "ring/placement/peer-list.ts":
     "--distribution --dyn-seeds --join --members --peers --rack --slices --tokens",
-  "ring/report/health.ts": "--maxmemory",
+  "health/clauses.ts": "--maxmemory",
   "ring/old-directories/decision.ts": "--accept-data-loss",
   "server/certificate-status.ts": "--",
   "server/commands/ringlet/group.ts": "--data",

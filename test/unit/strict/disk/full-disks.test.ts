@@ -1,7 +1,7 @@
 /** Tests whole nodes whose disks fill up, in virtual time. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
-import { healthOfStandalone } from "../../../../src/doors/standalone-health.ts";
+import { healthOfStandalone } from "../../../../src/doors/node-health.ts";
 import { diskWarning } from "../../../../src/server/disk-use.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { groupOf, SLOW_RAFT, strictRing } from "../../ring/membership/strict-ring.ts";

@@ -1,6 +1,6 @@
 // The health of an instance whose bucket no owner knows.
 import { expect, it } from "vitest";
-import { VERDICTS } from "../../../../../src/ring/report/health.ts";
+import { VERDICTS } from "../../../../../src/health/rule.ts";
 import { InstanceBackup } from "../../../../../src/runtime/node/bucket/instance-backup.ts";
 
 const link = { url: "s3://bucket/a", bucket: { runtime: { monotonic: () => 0 } } };
