@@ -55,8 +55,16 @@ export const DEV_FLAGS = [
     name: "port",
     value: "number",
     description:
-      "Client port of the first node. The other nodes use the following ports. Peer ports are 10 higher, and HTTP ports start at 22222. A port that is in use is replaced by a free port.",
+      "Client port of the first node. The other nodes use the following ports. Peer ports are 10 higher. A port that is in use is replaced by a free port.",
     default: "8102",
+    flagOnly: true,
+  },
+  {
+    name: "stats-port",
+    value: "number",
+    description:
+      "HTTP port of the first node, for the console and the HTTP endpoints. The other nodes use the following ports.",
+    default: "22222",
     flagOnly: true,
   },
   { ...LOG_LEVEL, default: "warn" },

@@ -84,6 +84,8 @@ export interface DevOptions {
   readonly datacenters?: number;
   /** The client port of the first node. */
   readonly port: number;
+  /** The HTTP port of the first node. */
+  readonly statsPort: number;
   readonly logLevel: LogLevel;
   readonly demo: (typeof DEMOS)[number];
   /** Whether all databases are strict. */
@@ -221,7 +223,9 @@ function readAsk(given: GivenFlags): AskOptions {
 }
 
 function readDev(given: GivenFlags): DevOptions {
-  const [nodes, sites, port, logLevel, wanted] = DEV_FLAGS.map((flag) => given.lastOrDefault(flag));
+  const [nodes, sites, port, statsPort, logLevel, wanted] = DEV_FLAGS.map((flag) =>
+    given.lastOrDefault(flag),
+  );
   const demo = readChoice(wanted!, DEMOS);
   const datacenters = readNumber(sites!, 1, MAX_DEV_DATACENTERS);
   const mode = given.last(DEV_FLAGS.at(-1)!);
@@ -237,6 +241,7 @@ function readDev(given: GivenFlags): DevOptions {
     nodes: readNumber(nodes!, demo === "none" ? 1 : LEAST_DEMO_NODES, mostNodes),
     ...(datacenters > 1 && { datacenters }),
     port: readNumber(port!, 1, 65_535),
+    statsPort: readNumber(statsPort!, 1, 65_535),
     logLevel: readChoice(logLevel!, LOG_LEVELS),
     demo,
     isStrict,

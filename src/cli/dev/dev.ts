@@ -46,7 +46,9 @@ export async function dev(options: DevOptions): Promise<number> {
   // Ignore SIGHUP. It makes a node reload its files, and each node handles that itself.
   process.on("SIGHUP", () => {});
   const { datacenters = 1, isStrict } = options;
-  const free = await findFreePorts(wantedPorts(options.nodes * datacenters, options.port));
+  const free = await findFreePorts(
+    wantedPorts(options.nodes * datacenters, options.port, options.statsPort),
+  );
   for (const message of free.messages) print(message);
   const link = new DatacenterLink();
   const ports = await Promise.all(

@@ -11,8 +11,6 @@ export const DEV_HOST = "127.0.0.1";
 export const DEV_CLUSTER = "dev";
 /** Distance between a node's client port and its peer port. */
 export const PEER_PORT_OFFSET = 10;
-/** HTTP port of the first node. It is the default of `ringlet ring` and `ringlet status`. */
-export const FIRST_STATS_PORT = 22_222;
 
 export interface NodePorts {
   readonly clients: number;
@@ -33,13 +31,13 @@ export interface PlannedNode {
 }
 
 /** Returns the preferred ports of each node. */
-export function wantedPorts(nodes: number, firstPort: number): NodePorts[] {
+export function wantedPorts(nodes: number, firstPort: number, firstStatsPort: number): NodePorts[] {
   // With more than ten nodes, the default offset would make peer ports overlap client ports.
   const offset = Math.max(PEER_PORT_OFFSET, nodes);
   return Array.from({ length: nodes }, (_, i) => ({
     clients: firstPort + i,
     peers: firstPort + offset + i,
-    stats: FIRST_STATS_PORT + i,
+    stats: firstStatsPort + i,
   }));
 }
 

@@ -140,7 +140,13 @@ describe("ringlet dev", () => {
   afterAll(() => killShared());
 
   it("runs three replicas without a terminal, and stops them when it exits", async () => {
-    const dev = await startDev(["--port", String(FIRST_PORT)], "ignore");
+    const dev = await startDev(
+      ["--port", `${FIRST_PORT}`, "--stats-port", `${FIRST_PORT + 20}`],
+      "ignore",
+    );
+    expect(dev.rows.map(({ stats }) => Number(new URL(stats).port) - FIRST_PORT)).toEqual([
+      20, 21, 22,
+    ]);
     expect(dev.rows.map(({ rack }) => rack)).toEqual(["rack1", "rack2", "rack3"]);
     expect(dev.output()).toContain("3 nodes are running, one per rack. Each holds a full copy");
     const [first, , last] = dev.rows as [Row, Row, Row];

@@ -11,7 +11,7 @@ import { buildTopology } from "../../../src/ring/placement/topology.ts";
 
 describe("the ringlet dev plan", () => {
   it.each([1, 2, 3, 28])("for %i nodes is one cluster with one rack per node", (count) => {
-    const plans = planNodes(wantedPorts(count, 8102), "warn");
+    const plans = planNodes(wantedPorts(count, 8102, 22_222), "warn");
     const topologies = plans.map(({ args }) => {
       const invocation = readInvocation(args, {});
       if (invocation.command !== "serve") throw new Error("no node");
@@ -23,7 +23,7 @@ describe("the ringlet dev plan", () => {
   });
 
   it("for three nodes uses the documented ports, and quorum reads and writes", () => {
-    const plans = planNodes(wantedPorts(3, 8102), "warn");
+    const plans = planNodes(wantedPorts(3, 8102, 22_222), "warn");
     expect(plans.map(({ ports }) => ports)).toEqual([
       { clients: 8102, peers: 8112, stats: 22_222 },
       { clients: 8103, peers: 8113, stats: 22_223 },
@@ -40,14 +40,14 @@ describe("the ringlet dev plan", () => {
   it("enables strict databases with --strict, which cannot be combined with --demo", () => {
     expect(readInvocation(["dev", "--strict"], {})).toMatchObject({ options: { isStrict: true } });
     expect(() => readInvocation(["dev", "--strict", "--demo", "repair"], {})).toThrow("--strict");
-    for (const { args } of planNodes(wantedPorts(3, 8102), "warn", { isStrict: true })) {
+    for (const { args } of planNodes(wantedPorts(3, 8102, 22_222), "warn", { isStrict: true })) {
       const settings = { strictDatabases: "all" };
       expect(readInvocation(args, {})).toMatchObject({ options: { settings } });
     }
   });
 
   it("assigns distinct ports to the maximum of 28 nodes", () => {
-    const ports = wantedPorts(28, 8102).flatMap(({ clients, peers, stats }) => [
+    const ports = wantedPorts(28, 8102, 22_222).flatMap(({ clients, peers, stats }) => [
       clients,
       peers,
       stats,

@@ -143,7 +143,14 @@ describe("ringlet dev, ring and status", () => {
   it("have their defaults", () => {
     expect(readInvocation(["dev"], {})).toEqual({
       command: "dev",
-      options: { nodes: 3, port: 8102, logLevel: "warn", demo: "none", isStrict: true },
+      options: {
+        nodes: 3,
+        port: 8102,
+        statsPort: 22_222,
+        logLevel: "warn",
+        demo: "none",
+        isStrict: true,
+      },
     });
     const stats = { host: "127.0.0.1", port: 22_222 };
     expect(readInvocation(["ring"], {})).toEqual({
@@ -168,10 +175,25 @@ describe("ringlet dev, ring and status", () => {
   });
 
   it("read their flags", () => {
-    const args = ["dev", "--nodes", "5", "--port=9000", "--log-level", "debug"];
+    const args = [
+      "dev",
+      "--nodes",
+      "5",
+      "--port=9000",
+      "--stats-port=9100",
+      "--log-level",
+      "debug",
+    ];
     expect(readInvocation(args, { RINGLET_PORT: "1", RINGLET_NODES: "2" })).toEqual({
       command: "dev",
-      options: { nodes: 5, port: 9000, logLevel: "debug", demo: "none", isStrict: true },
+      options: {
+        nodes: 5,
+        port: 9000,
+        statsPort: 9100,
+        logLevel: "debug",
+        demo: "none",
+        isStrict: true,
+      },
     });
     const stats = { host: "::1", port: 5 };
     expect(readInvocation(["ring", "--stats", "[::1]:5"], {})).toMatchObject({
