@@ -145,6 +145,8 @@ describe("the slow log", () => {
     ["CONFIG SET hz 9 RequirePass secret", "CONFIG SET hz 9 RequirePass (redacted)"],
     ["CONFIG SET stats-token secret", "CONFIG SET stats-token (redacted)"],
     ["CONFIG SET masterauth secret", "CONFIG SET masterauth (redacted)"],
+    ["ACL DRYRUN ada AUTH secret", "ACL DRYRUN ada AUTH (redacted)"],
+    ["COMMAND GETKEYS AUTH secret", "COMMAND GETKEYS AUTH (redacted)"],
     ["RINGLET ONCE 1 AUTH secret", "RINGLET ONCE 1 AUTH (redacted)"],
   ])("redacts %s, as MONITOR does", async (command, shown) => {
     const { node, client, logged } = start({ slowlogMicroseconds: 0 });
