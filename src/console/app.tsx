@@ -6,6 +6,7 @@ import { DATA_VIEWS, DataViews } from "./data/data-views.tsx";
 import { HealthBanner } from "./overview/health.tsx";
 import { OverviewView } from "./overview/overview.tsx";
 import { usePolled } from "./use-polled.ts";
+import { Retained } from "./use-retained.ts";
 
 const VIEWS = [{ id: "overview", title: "Overview" }, ...DATA_VIEWS];
 const POLL_INTERVAL_MS = 1000;
@@ -14,6 +15,7 @@ export function App() {
   const polled = usePolled<Overview>("console/overview", POLL_INTERVAL_MS);
   const { value: overview, failure } = polled;
   const view = useSelectedView();
+  const [retained] = useState(() => new Map<string, unknown>());
   const self = overview?.ring?.members.find(({ index }) => index === overview.ring?.self);
   return (
     <>
@@ -40,7 +42,9 @@ export function App() {
         {overview && view === "overview" && (
           <OverviewView overview={overview} isStale={failure !== undefined} />
         )}
-        {overview && <DataViews view={view} isEnabled={overview.hasData} />}
+        <Retained.Provider value={retained}>
+          {overview && <DataViews view={view} isEnabled={overview.hasData} />}
+        </Retained.Provider>
       </main>
     </>
   );

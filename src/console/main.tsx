@@ -2,5 +2,8 @@
 
 import { render } from "preact";
 import { App } from "./app.tsx";
+import { retainFocus } from "./retain-focus.ts";
 
-render(<App />, document.getElementById("console")!);
+const root = document.getElementById("console")!;
+render(<App />, root);
+retainFocus(root);

@@ -50,8 +50,13 @@ async function run(page: Page, line: string, output: unknown): Promise<void> {
   ).toEqual([line, output]);
 }
 
-const fitsWidth = (page: Page) =>
-  expect.poll(() => page.evaluate("document.documentElement.scrollWidth <= innerWidth")).toBe(true);
+const holds = (page: Page, condition: string) =>
+  expect.poll(() => page.evaluate(condition), { message: condition }).toBe(true);
+
+const fitsWidth = (page: Page) => holds(page, "document.documentElement.scrollWidth <= innerWidth");
+
+const hasFocus = (page: Page, selector: string) =>
+  holds(page, `document.activeElement.matches(${JSON.stringify(selector)})`);
 
 it("the console includes its licences, and shows no data by default", async (context) => {
   const { statsUrl } = await startNode({ flags: ["--stats-listen", "127.0.0.1:0"] });
@@ -85,7 +90,10 @@ it("the console includes its licences, and shows no data by default", async (con
 it("the console asks for the password, shows every type, and shows hostile names as text", async (context) => {
   const credentials = "pass wörd";
   const { statsUrl } = await startNode({
-    flags: ["--stats-listen", "127.0.0.1:0", "--console-data", "yes", "--requirepass", credentials],
+    flags: [
+      ...["--stats-listen", "127.0.0.1:0", "--console-data", "yes"],
+      ...["--requirepass", credentials, "--databases", "32"],
+    ],
   });
   const markup = '<img src=x onerror="document.title=1"></span><script>throw 1</script>';
   const numbers = Array.from({ length: 150 }, (_, i) => String(i));
@@ -108,7 +116,7 @@ it("the console asks for the password, shows every type, and shows hostile names
       ['{\n  "n": 9007199254740993\n}'],
     ],
     [["SADD", "set\xe2\x80\xae", "a"], '"set\\xe2\\x80\\xae"', ["a"]],
-    [["XADD", "stream", "1-1", "a", "b"], "stream", ["1-1", "a: b"]],
+    [["XADD", "stream", "1-1", "a", "b"], "stream", ["1-1", "a", "b"]],
     [["FT.SUGADD", "suggestions", "hello", "1"], "suggestions", ["hello"]],
     [["ZADD", "zset", "1.5", "a"], "zset", ["0", "a", "1.5"]],
     [["RPUSH", "zz-list", ...numbers], "zz-list", numbers.slice(0, 100).flatMap((n) => [n, n])],
@@ -123,17 +131,33 @@ it("the console asks for the password, shows every type, and shows hostile names
 
   const page = await open(context, statsUrl, "#keys");
   await enter(page, "#credentials", "wrong");
-  await texts(page, ".problem").toEqual([expect.stringMatching(/^WRONGPASS /)]);
+  await texts(page, ".problem").toEqual([expect.stringMatching(/^The password is wrong\./)]);
   await enter(page, "#credentials", credentials);
   await texts(page, ".keys .data").toEqual(keys.map(([, name]) => name));
+  await hasFocus(page, "#pattern");
   await page.press(".keys li:first-child button", "Shift");
   for (const [, name, value] of keys) {
     await page.press(":focus", "Enter");
     await texts(page, ".value .data").toEqual([name, ...value]);
     await page.press(":focus", "ArrowDown");
   }
-  await page.click(".value .more button");
+  await page.press(".value .more button", "Enter");
   await texts(page, ".value td:last-child").toEqual(numbers);
+  await hasFocus(page, ".value .contents");
+
+  // Search reads the open key and the databases again, also if the key is not among the results.
+  await postCommands(statsUrl, [["SET", "zz-list", "replaced"]], { credentials });
+  await postCommands(statsUrl, [["SET", "first", "key"]], { credentials, database: 20 });
+  await enter(page, "#pattern", "json");
+  await texts(page, ".value .data").toEqual(["zz-list", "replaced"]);
+  await texts(page, "#database :last-child").toEqual(["20"]);
+  await page.click("a[href='#overview']");
+  await texts(page, ".value").toEqual([]);
+  await postCommands(statsUrl, [["DEL", "zz-list"]], { credentials });
+  await page.evaluate("history.back()");
+  await texts(page, ".keys .data").toEqual(["json"]);
+  await holds(page, "document.getElementById('pattern').value === 'json'");
+  await texts(page, ".value > *").toEqual(["zz-list", "The key has expired or has been deleted."]);
   await page.setViewportSize({ width: 360, height: 700 });
   await fitsWidth(page);
   await enter(page, "#pattern", '"bin\\xff\\x00"');
@@ -164,11 +188,15 @@ it("the console asks for the password, shows every type, and shows hostile names
   await run(page, 'GET "bin\\xff\\x00"', "QUEUED");
   await run(page, "EXEC", '1) (integer) 1\n2) "\\x80\\n"');
   await run(page, "SUBSCRIBE news", expect.stringContaining("SUBSCRIBE was not run"));
+  await enter(page, "#command", `CONFIG SET masterauth "${credentials}"`);
+  await texts(page, ".terminal:has([aria-busy=false]) .transcript > :last-child").toEqual([
+    "db0> CONFIG SET masterauth (redacted)OK",
+  ]);
   await page.press("#command", "ArrowUp");
   await expect.poll(() => page.evaluate("document.activeElement.value")).toBe("SUBSCRIBE news");
 
   // Redis's reply, so that the entry does not depend on the speed of the machine.
-  const entry = `*1\r\n*6\r\n:7\r\n:1700000000\r\n:25000\r\n*2\r\n$4\r\nKEYS\r\n$4\r\n<b> \r\n$11\r\n127.0.0.1:5\r\n$3\r\n<i>\r\n`;
+  const entry = `*2\r\n*6\r\n:8\r\n:1700000000\r\n:12000\r\n*1\r\n$6\r\nDBSIZE\r\n$3\r\n?:0\r\n$10\r\nstrict-log\r\n*6\r\n:7\r\n:1700000000\r\n:25000\r\n*2\r\n$4\r\nKEYS\r\n$4\r\n<b> \r\n$11\r\n127.0.0.1:5\r\n$3\r\n<i>\r\n`;
   await page.click("a[href='#slowlog']");
   await texts(page, "[aria-label='Slow log'] :is(.placeholder, thead)").toHaveLength(1);
   await page
@@ -178,10 +206,14 @@ it("the console asks for the password, shows every type, and shows hostile names
     );
   await page.click("[aria-label='Slow log'] button");
   await texts(page, "main td:not(:first-child)").toEqual([
-    "25 ms",
-    'KEYS "<b> "',
-    "127.0.0.1:5<i>",
+    ...["12 ms", "DBSIZE", "Raft log"],
+    ...["25 ms", 'KEYS "<b> "', "127.0.0.1:5<i>"],
   ]);
+  await texts(page, "[aria-label='Slow log'] > :last-child").toEqual([
+    expect.stringMatching(/^“Raft log” marks/),
+  ]);
+  await holds(page, "document.querySelector('td.data').offsetWidth > 280");
+  await fitsWidth(page);
 });
 
 it("the console follows a cluster with ring and strict databases while its members die", async (context) => {
@@ -251,6 +283,17 @@ it("the console follows a cluster with ring and strict databases while its membe
   ]);
   await page.setViewportSize({ width: 360, height: 700 });
   await fitsWidth(page);
+  await holds(
+    page,
+    "[...document.querySelectorAll('.member > *')].every((cell) => cell.scrollWidth <= cell.clientWidth)",
+  );
+  // The banner of a degraded cluster is long, and the input must be visible below it.
+  await page.click("a[href='#commands']");
+  await holds(
+    page,
+    "document.getElementById('command')?.getBoundingClientRect().bottom + scrollY < innerHeight",
+  );
+  await page.click("a[href='#overview']");
 
   await second!.kill();
   await texts(page, ".health").toEqual([

@@ -37,6 +37,9 @@ const texts = (page: Page, selector: string) =>
     ),
   );
 
+const storedHistory = (page: Page) =>
+  page.evaluate("localStorage.getItem('ringlet-playground-history')");
+
 const LAST_ENTRY = ".transcript > :last-child > :is(strong, pre)";
 
 async function run(page: Page, line: string, output: unknown): Promise<void> {
@@ -71,10 +74,18 @@ it("the playground runs its examples, updates another tab, and exports, resets a
   const markup = '<img src=x onerror="throw 1">';
   await run(page, `SET '${markup}' '${markup}'`, "OK");
   await texts(other, ".keys li:first-child .data").toEqual([markup]);
+  await expect.poll(() => storedHistory(other)).toContain(markup);
   await page.click(`.keys :text-is(${JSON.stringify(markup)})`);
   await texts(page, ".value .data").toEqual([markup, markup]);
-  await other.close();
+  await run(other, "ECHO other", '"other"');
+  for (const line of ["AUHT hunter2", "CONFIG SET masterauth hunter2"]) {
+    await page.fill("#command", line);
+    await page.press("#command", "Enter");
+  }
+  await texts(page, LAST_ENTRY).toEqual(["CONFIG SET masterauth (redacted)", "OK"]);
+  await expect.poll(() => storedHistory(page)).toMatch(/\nSET '<img.*\nECHO other$/);
   await page.reload();
+  await page.press("#command", "ArrowUp");
   await page.press("#command", "ArrowUp");
   await expect.poll(() => page.evaluate("document.activeElement.value")).toContain(markup);
   await page.fill("#command", "json.arrap");
@@ -93,9 +104,14 @@ it("the playground runs its examples, updates another tab, and exports, resets a
   await texts(page, ".notice").toEqual([expect.stringMatching(/^Exported playground.rdb/)]);
   const bytes = await page.evaluate("file.arrayBuffer().then((all) => [...new Uint8Array(all)])");
   await page.click("#reset");
-  await page.click("#confirm");
+  await page.press("#confirm", "Enter");
   await texts(page, ".notice").toEqual([expect.stringMatching(/^Deleted all keys/)]);
   await texts(page, "[aria-label=Keys] .more").toEqual(["0 keys"]);
+  expect(await page.evaluate("document.activeElement.id")).toBe("reset");
+  await texts(other, ".transcript strong").toEqual([]);
+  await run(other, "PING", "PONG");
+  expect(await storedHistory(other)).toBe("PING");
+  await other.close();
   await run(page, "FT._LIST", "(empty array)");
 
   const path = join(testDirectory(), "dump.rdb");

@@ -3,29 +3,12 @@
 import { appendFileSync, chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { splitCommand } from "../../client/text/bytes.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
-import { withoutSecrets } from "../../server/secrets.ts";
 
 export const MAX_HISTORY_LINES = 1000;
 /** Longer lines are remembered only until the shell exits. */
 const MAX_STORED_LENGTH = 4096;
 const PRIVATE = 0o600;
-
-/** Matches what withoutSecrets() does not: Sentinel's commands, and wrapped or mistyped ones. */
-const SECRET =
-  /^(?:\d+ )?(?:auth\b|(?:hello|migrate|acl|command|ringlet) .*\b(?:auth2?|setuser)\b|(?:config|sentinel) (?!get ).*(?:pass|auth|secret))|:\/\/[^\s/]*@/i;
-
-/** Returns true if a line may contain a password, even if its quotes are wrong. */
-export function mayHoldSecret(line: string): boolean {
-  let words: string[];
-  try {
-    words = splitCommand(line);
-  } catch {
-    words = line.replace(/["']/g, "").trim().split(/\s+/);
-  }
-  return SECRET.test(words.join(" ")) || withoutSecrets(words).some((one, at) => one !== words[at]);
-}
 
 export class HistoryFile {
   /** Undefined if there is no file, or after it has failed. */

@@ -3,12 +3,13 @@
 
 import { clearLine, clearScreenDown, createInterface, cursorTo, moveCursor } from "node:readline";
 import { splitCommand } from "../../client/text/bytes.ts";
+import { mayHoldSecret } from "../../client/text/secrets.ts";
 import { helpFor } from "../../client/text/syntaxes.ts";
 import { paintOf } from "../output/colours.ts";
 import { CannotAskError } from "../refusals.ts";
 import { keyword } from "./client-state.ts";
 import { complete, hintFor, SYNTAXES, startsWithCommand } from "./hints.ts";
-import { HistoryFile, MAX_HISTORY_LINES, mayHoldSecret } from "./history.ts";
+import { HistoryFile, MAX_HISTORY_LINES } from "./history.ts";
 import type { Output } from "./output.ts";
 import type { Session } from "./session.ts";
 

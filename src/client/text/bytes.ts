@@ -2,13 +2,29 @@
 // and `ringlet cli` hold bytes in strings with one character per byte.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import { HIDDEN } from "../../base/shown-text.ts";
+import { escapeHidden, HIDDEN } from "../../base/shown-text.ts";
 
 export type Bytes = string;
 
 export const bytesOf = (text: string): Bytes => latin1(new TextEncoder().encode(text));
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** The hidden characters that ordinary text needs, because they change how their neighbours look. */
+const JOINERS = [
+  // Joined emoji.
+  /(?<=\p{Extended_Pictographic}[\ufe0f\p{Emoji_Modifier}]?)\u200d(?=\p{Extended_Pictographic})/u,
+  // The tags in the flags of England, Scotland and Wales.
+  /(?<=\u{1f3f4}[\u{e0061}-\u{e007a}]{0,5})[\u{e0061}-\u{e007a}]{0,5}\u{e007f}/u,
+  // Words in Persian and in Indic scripts.
+  /(?<=[\p{Script=Arabic}\p{Mn}])[\u200c\u200d](?=(?!\p{Script=Latin})\p{L})/u,
+];
+
+/** The characters that the user could not see, or that would disturb the text around them. */
+const INVISIBLE = new RegExp(
+  `(?=${HIDDEN.source})(?!${JOINERS.map(({ source }) => source).join("|")})[^]`,
+  "u",
+);
 
 const ESCAPES: ReadonlyMap<string, string> = new Map([
   ["n", "\n"],
@@ -31,7 +47,7 @@ export function decoded(bytes: Bytes): string | undefined {
 export function quoted(bytes: Bytes): string {
   const text = decoded(bytes);
   if (text === undefined) return quotedAsAscii(bytes);
-  return `"${text.replace(new RegExp(`["\\\\]|${HIDDEN.source}`, "gu"), escapedCharacter)}"`;
+  return `"${text.replace(new RegExp(`["\\\\]|${INVISIBLE.source}`, "gu"), escapedCharacter)}"`;
 }
 
 /** Like quoted(), but escapes all bytes outside ASCII, as redis-cli does. */
@@ -71,7 +87,7 @@ function escapedByte(byte: string): string {
 /** Returns bytes as one line of text. They are quoted if the plain text would be ambiguous. */
 export function shown(bytes: Bytes): string {
   const text = decoded(bytes);
-  return text === undefined || /^$|^["\s]|\s$/.test(text) || HIDDEN.test(text)
+  return text === undefined || /^$|^["\s]|\s$/.test(text) || INVISIBLE.test(text)
     ? quoted(bytes)
     : text;
 }
@@ -79,7 +95,13 @@ export function shown(bytes: Bytes): string {
 /** Like shown(), but retains line breaks and tabs. */
 export function shownAsLines(bytes: Bytes): string {
   const text = decoded(bytes);
-  return !text || HIDDEN.test(text.replace(/\r?\n|\t/g, "")) ? quoted(bytes) : text;
+  return !text || INVISIBLE.test(text.replace(/\r?\n|\t/g, " ")) ? quoted(bytes) : text;
+}
+
+/** Returns indented JSON with its line breaks. Invisible characters become escapes of JSON. */
+export function shownAsJson(bytes: Bytes): string {
+  const invisible = new RegExp(`(?!\\n)${INVISIBLE.source}`, "gu");
+  return decoded(bytes)?.replace(invisible, escapeHidden) ?? withoutControls(bytes);
 }
 
 /** Returns an argument as a user would type it. */

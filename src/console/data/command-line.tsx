@@ -25,7 +25,7 @@ export function CommandLine({ connection, session, onSelect }: Props) {
     <Terminal
       intro="Commands run on the real data. Quote arguments as in redis-cli, and press ↑ for earlier commands."
       entries={session.entries}
-      history={session.entries.map(({ line }) => line)}
+      history={session.history}
       prompt={session.promptFor(connection)}
       isRunning={isRunning}
       onRun={run}

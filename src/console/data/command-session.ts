@@ -4,6 +4,7 @@
 import { type Bytes, splitCommand } from "../../client/text/bytes.ts";
 import { formatReply } from "../../client/text/format-reply.ts";
 import { isError, type Reply } from "../../client/text/replies.ts";
+import { mayHoldSecret, redactedLine, redactedReply } from "../../client/text/secrets.ts";
 import type { Connection } from "./connection.ts";
 
 export interface Entry {
@@ -17,9 +18,6 @@ export interface Entry {
 
 export const MAX_ENTRIES = 200;
 
-/** Hides the password of AUTH. */
-export const redacted = (line: string): string => line.replace(/^(\s*auth)\s.*/is, "$1 (redacted)");
-
 /** The reasons why some commands cannot work here, by command name. */
 const REFUSALS: ReadonlyMap<string, string> = new Map([
   ["watch", "WATCH would end with this request. Use ringlet cli."],
@@ -29,6 +27,8 @@ const REFUSALS: ReadonlyMap<string, string> = new Map([
 export class CommandSession {
   /** The commands and their replies, oldest first. */
   readonly entries: Entry[] = [];
+  /** The lines that the user can recall, oldest first. Lines with passwords are left out. */
+  readonly history: string[] = [];
   /** The commands since MULTI. Undefined outside a transaction. */
   #queued: Bytes[][] | undefined;
   #nextId = 0;
@@ -46,13 +46,15 @@ export class CommandSession {
     const entry: Entry = {
       id: this.#nextId++,
       prompt: this.promptFor(connection),
-      line: redacted(line),
+      line: redactedLine(line),
     };
     if (this.entries.push(entry) > MAX_ENTRIES) this.entries.shift();
+    if (!mayHoldSecret(line) && this.history.push(line) > MAX_ENTRIES) this.history.shift();
     try {
       const args = splitCommand(line);
+      const commands = [...(this.#queued ?? []), args];
       const reply = await this.#execute(args, connection);
-      entry.output = formatReply(reply);
+      entry.output = formatReply(redactedReply(reply, commands));
       entry.isError = isError(reply);
       if (!entry.isError && args[0]!.toLowerCase() === "select") onSelect(Number(args[1]));
     } catch (error) {

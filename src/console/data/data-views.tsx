@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { Card, Problem } from "../parts.tsx";
 import { CommandLine } from "./command-line.tsx";
 import { CommandSession } from "./command-session.ts";
-import { HttpConnection } from "./http-connection.ts";
+import { HttpConnection, loginProblem } from "./http-connection.ts";
 import { KeyBrowser } from "./key-browser.tsx";
 import { SlowLog } from "./slow-log.tsx";
 
@@ -55,7 +55,7 @@ function Login({ onAccepted }: { onAccepted: (credentials: string) => void }) {
     event.preventDefault();
     new HttpConnection({ database: 0, credentials, onUnauthorized: () => {} }).read(["PING"]).then(
       () => onAccepted(credentials),
-      ({ message }: Error) => setProblem(message),
+      ({ message }: Error) => setProblem(loginProblem(message)),
     );
   };
   return (

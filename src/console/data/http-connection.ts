@@ -42,6 +42,14 @@ export class HttpConnection extends Connection {
   }
 }
 
+/** Rewords the node's refusal of a login for a form that has one field, and no user name. */
+export function loginProblem(error: string): string {
+  if (error.startsWith("WRONGPASS invalid username-password pair")) {
+    return "The password is wrong. To log in as an ACL user, enter name:password.";
+  }
+  return error.replace(/^WRONGPASS /, "The ticket was refused: ");
+}
+
 /** Returns the error in a response, which comes from the node or from a proxy before it. */
 function reasonOf(body: string, status: number): string {
   try {

@@ -2,20 +2,20 @@
 
 import { useCallback, useState } from "preact/hooks";
 import { count } from "../../cli/status/member-cells.ts";
+import type { Bytes } from "../../client/text/bytes.ts";
 import { Problem } from "../parts.tsx";
+import { useRetained } from "../use-retained.ts";
 import type { Connection } from "./connection.ts";
-import { type FoundKey, findKeys, type KeySearch } from "./key-search.ts";
+import { findDatabases, findKeys, type KeySearch } from "./key-search.ts";
 import { cellOf, KEY_TYPES, labelOf } from "./key-types.ts";
 import { KeyValue } from "./key-value.tsx";
-import { type Page, usePages } from "./use-pages.ts";
+import { usePages } from "./use-pages.ts";
 
 const FIRST_DATABASES = Array.from({ length: 16 }, (_, index) => index);
 
-/** Lists the databases that have keys. The list is empty if the user may not run INFO. */
-async function findDatabases(connection: Connection): Promise<Page<number>> {
-  const [info] = await connection.send([["INFO", "keyspace"]]);
-  const lines = typeof info === "string" ? [...info.matchAll(/^db(\d+):/gm)] : [];
-  return { items: lines.map(([, index]) => Number(index)) };
+interface Selection {
+  readonly database: number;
+  readonly name: Bytes;
 }
 
 interface Props {
@@ -26,25 +26,33 @@ interface Props {
 }
 
 export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
-  const [text, setText] = useState("");
-  const [search, setSearch] = useState<KeySearch>({ text, type: "" });
-  const [selected, setSelected] = useState<FoundKey>();
+  const { database } = connection;
+  const [text, setText] = useRetained("pattern", "");
+  const [search, setSearch] = useRetained<KeySearch>("search", { text, type: "" });
+  const [selection, setSelection] = useRetained<Selection | undefined>("selection", undefined);
+  const selected = selection?.database === database ? selection.name : undefined;
+  const [searches, setSearches] = useState(0);
+  const [clicks, setClicks] = useState(0);
   const keys = usePages(
     useCallback(() => findKeys(connection, search), [connection, search]),
     revision,
   );
-  const used = usePages(useCallback(() => findDatabases(connection), [connection]));
-  const databases = [...new Set([...FIRST_DATABASES, ...used.items, connection.database])];
-  // The selected key may have been replaced by a key of another type.
-  const listed = keys.items.find(({ name }) => name === selected?.name);
-  if (listed !== undefined && listed.type !== selected?.type) setSelected(listed);
+  const used = usePages(
+    useCallback(() => findDatabases(connection), [connection]),
+    revision + searches,
+  );
+  const databases = [...new Set([...FIRST_DATABASES, ...used.items, database])];
+  const startSearch = (type: string) => {
+    setSearch({ text, type });
+    setSearches(searches + 1);
+  };
   const submit = (event: Event) => {
     event.preventDefault();
-    setSearch({ ...search, text });
+    startSearch(search.type);
   };
-  const selectDatabase = (database: number) => {
-    setSelected(undefined);
-    onSelect(database);
+  const select = (name: Bytes) => {
+    setSelection({ database, name });
+    setClicks(clicks + 1);
   };
   return (
     <div class="browser">
@@ -59,6 +67,7 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
               autocomplete="off"
               autocapitalize="off"
               spellcheck={false}
+              data-takes-focus
               value={text}
               onInput={(event) => setText(event.currentTarget.value)}
             />
@@ -68,7 +77,7 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
             <select
               id="type"
               value={search.type}
-              onChange={(event) => setSearch({ text, type: event.currentTarget.value })}
+              onChange={(event) => startSearch(event.currentTarget.value)}
             >
               <option value="">all</option>
               {[...KEY_TYPES].map(([name, { label }]) => (
@@ -82,8 +91,8 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
             Database
             <select
               id="database"
-              value={connection.database}
-              onChange={(event) => selectDatabase(Number(event.currentTarget.value))}
+              value={database}
+              onChange={(event) => onSelect(Number(event.currentTarget.value))}
             >
               {databases
                 .sort((one, other) => one - other)
@@ -101,8 +110,8 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
               <button
                 type="button"
                 tabIndex={i === 0 ? 0 : -1}
-                aria-current={key.name === selected?.name}
-                onClick={() => setSelected({ ...key })}
+                aria-current={key.name === selected}
+                onClick={() => select(key.name)}
               >
                 <span class="data">{cellOf(key.name)}</span>
                 <span class="type">{labelOf(key.type)}</span>
@@ -111,10 +120,12 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
           ))}
         </ul>
         <p class="more muted">
-          {keys.isLoading
-            ? "Searching…"
-            : keys.problem === undefined &&
-              `${count(keys.items.length, "key")}${keys.loadMore ? " so far" : ""}`}
+          <span role="status" tabIndex={-1} data-takes-focus>
+            {keys.isLoading
+              ? "Searching…"
+              : keys.problem === undefined &&
+                `${count(keys.items.length, "key")}${keys.loadMore ? " so far" : ""}`}
+          </span>
           {keys.loadMore && (
             <button type="button" onClick={keys.loadMore}>
               Scan more
@@ -122,12 +133,12 @@ export function KeyBrowser({ connection, onSelect, revision = 0 }: Props) {
           )}
         </p>
       </section>
-      {selected ? (
+      {selected !== undefined ? (
         <KeyValue
-          key={selected.name}
+          key={`${database} ${selected}`}
           connection={connection}
-          selected={selected}
-          revision={revision}
+          name={selected}
+          revision={revision + searches + clicks}
         />
       ) : (
         <p class="card placeholder muted">Select a key to see its value.</p>

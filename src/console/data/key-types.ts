@@ -1,8 +1,14 @@
 // Reads the value of each type of key, in pages of limited size.
 
-import { type Bytes, firstBytes, shown, shownAsLines } from "../../client/text/bytes.ts";
+import {
+  type Bytes,
+  firstBytes,
+  shown,
+  shownAsJson,
+  shownAsLines,
+} from "../../client/text/bytes.ts";
 import type { Command, Connection } from "./connection.ts";
-import type { Page } from "./use-pages.ts";
+import type { LoadPage, Page } from "./use-pages.ts";
 
 /** The cells of one element, as text. */
 export type Row = readonly string[];
@@ -56,7 +62,12 @@ export const KEY_TYPES: ReadonlyMap<string, KeyType> = new Map<string, KeyType>(
   ],
   [
     "stream",
-    { label: "stream", size: ["XLEN", "Entries"], head: ["ID", "Fields"], read: readStream },
+    {
+      label: "stream",
+      size: ["XLEN", "Entries"],
+      head: ["ID", "Field", "Value"],
+      read: readStream,
+    },
   ],
   ["ReJSON-RL", { label: "JSON", read: readJson }],
   [
@@ -107,7 +118,7 @@ async function readJson(connection: Connection, key: Bytes): Promise<Page<Row>> 
   const pageOf = async (rest: Bytes): Promise<Page<Row>> => {
     const part = firstBytes(rest, PAGE_BYTES);
     const next = () => pageOf(rest.slice(part.length));
-    return { items: [[shownAsLines(part)]], next: part === rest ? undefined : next };
+    return { items: [[shownAsJson(part)]], next: part === rest ? undefined : next };
   };
   return pageOf(json ?? "");
 }
@@ -135,13 +146,13 @@ function ranging(name: string, width: number, ...options: Command): KeyType["rea
 async function readStream(connection: Connection, key: Bytes, start = "-"): Promise<Page<Row>> {
   const command = ["XRANGE", key, start, "+", "COUNT", PAGE_ELEMENTS + 1];
   const [entries] = await connection.read<[[id: Bytes, fields: Bytes[]][]]>(command);
-  const rows = entries.map(([id, fields]) => [
-    id,
-    rowsOf(fields, 2)
-      .map((pair) => pair.join(": "))
-      .join("\n"),
-  ]);
-  return pageBefore(rows, () => readStream(connection, key, entries[PAGE_ELEMENTS]![0]));
+  const { items, next } = pageBefore(entries, () =>
+    readStream(connection, key, entries[PAGE_ELEMENTS]![0]),
+  );
+  const rows = items.flatMap(([id, fields]) =>
+    rowsOf(fields, 2).map((field, i) => [i === 0 ? id : "", ...field]),
+  );
+  return { items: rows, next };
 }
 
 async function readSuggestions(connection: Connection, key: Bytes, start = 0): Promise<Page<Row>> {
@@ -160,10 +171,10 @@ async function readFilter(connection: Connection, key: Bytes): Promise<Page<Row>
   return { items: rowsOf(cells, 2), next: undefined };
 }
 
-/** Makes a page of rows that include the first row of the next page, if there is one. */
-function pageBefore(rows: readonly Row[], next: Page<Row>["next"]): Page<Row> {
+/** Makes a page of items that include the first item of the next page, if there is one. */
+function pageBefore<Item>(items: readonly Item[], next: LoadPage<Row>) {
   return {
-    items: rows.slice(0, PAGE_ELEMENTS),
-    next: rows.length > PAGE_ELEMENTS ? next : undefined,
+    items: items.slice(0, PAGE_ELEMENTS),
+    next: items.length > PAGE_ELEMENTS ? next : undefined,
   };
 }

@@ -2,66 +2,54 @@
 
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { age } from "../../base/ages.ts";
+import type { Bytes } from "../../client/text/bytes.ts";
 import { formatCount } from "../format.ts";
 import { Problem, Statistics, Table } from "../parts.tsx";
 import type { Connection } from "./connection.ts";
-import type { FoundKey } from "./key-search.ts";
-import { cellOf, KEY_TYPES, labelOf } from "./key-types.ts";
+import { cellOf, KEY_TYPES, labelOf, type Row } from "./key-types.ts";
+import { type KeyPart, readKey } from "./read-key.ts";
 import { usePages } from "./use-pages.ts";
 
 interface Props {
   readonly connection: Connection;
-  readonly selected: FoundKey;
+  readonly name: Bytes;
   readonly revision: number;
 }
 
-/** Reads the key again whenever `selected` is a new object, or `revision` changes. */
-export function KeyValue({ connection, selected, revision }: Props) {
-  const head = KEY_TYPES.get(selected.type)?.head;
-  const rows = usePages(
-    useCallback(() => readValue(connection, selected), [connection, selected]),
-    revision,
+/** Reads the key again whenever `revision` changes, and when the key expires. */
+export function KeyValue({ connection, name, revision }: Props) {
+  const [expiries, setExpiries] = useState(0);
+  const { items, problem, loadMore } = usePages(
+    useCallback(() => readKey(connection, name), [connection, name]),
+    revision + expiries,
   );
-  const facts = usePages(
-    useCallback(() => readMetadata(connection, selected), [connection, selected]),
-    revision,
-  );
+  const [first] = items;
   const section = useRef<HTMLElement>(null);
   // On a narrow screen, the value is below the list of keys.
   useEffect(() => section.current!.firstElementChild!.scrollIntoView({ block: "nearest" }), []);
-  const { size, expiresAt } = facts.items[0] ?? {};
   const [, setTicks] = useState(0);
+  const expiresAt = first?.expiresAt;
   useEffect(() => {
     if (typeof expiresAt !== "number") return undefined;
-    const countdown = setInterval(() => setTicks((ticks) => ticks + 1), 1000);
+    const countdown = setInterval(() => {
+      (expiresAt > Date.now() ? setTicks : setExpiries)((count) => count + 1);
+    }, 1000);
     return () => clearInterval(countdown);
   }, [expiresAt]);
-  const expiry = expiresAt !== undefined && { Expires: expiryOf(expiresAt) };
-  const problem = facts.problem ?? rows.problem;
   return (
     <section class="card value" aria-label="Value" ref={section}>
-      <h2 class="data">{cellOf(selected.name)}</h2>
-      <Statistics values={{ Type: labelOf(selected.type), ...size, ...expiry }} />
+      <h2 class="data">{cellOf(name)}</h2>
+      {first && <Statistics values={metadataOf(first)} />}
       <Problem text={problem} />
-      {problem === undefined &&
-        (head ? (
-          <Table head={head}>
-            {rows.items.map((row, i) => (
-              <tr key={i}>
-                {row.map((cell, j) => (
-                  <td key={j} class="data">
-                    {cell}
-                  </td>
-                ))}
-              </tr>
-            ))}
-          </Table>
-        ) : (
-          <pre class="data">{rows.items.join("")}</pre>
-        ))}
-      {rows.loadMore && (
+      {first && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+        <div class="contents" tabIndex={0} data-takes-focus>
+          <Contents type={first.type} rows={items.flatMap(({ rows }) => rows)} />
+        </div>
+      )}
+      {loadMore && (
         <p class="more">
-          <button type="button" onClick={rows.loadMore}>
+          <button type="button" onClick={loadMore}>
             Load more
           </button>
         </p>
@@ -70,25 +58,31 @@ export function KeyValue({ connection, selected, revision }: Props) {
   );
 }
 
-async function readValue(connection: Connection, { name, type }: FoundKey) {
-  const known = KEY_TYPES.get(type);
-  if (known === undefined)
-    throw new Error("The console cannot show this type. Use the command line.");
-  return known.read(connection, name);
+function Contents({ type, rows }: { type: string; rows: readonly Row[] }) {
+  const head = KEY_TYPES.get(type)!.head;
+  if (head === undefined) return <pre class="data">{rows.join("")}</pre>;
+  return (
+    <Table head={head}>
+      {rows.map((row, i) => (
+        <tr key={i}>
+          {row.map((cell, j) => (
+            <td key={j} class="data">
+              {cell}
+            </td>
+          ))}
+        </tr>
+      ))}
+    </Table>
+  );
 }
 
-async function readMetadata(connection: Connection, { name, type }: FoundKey) {
-  const size = KEY_TYPES.get(type)?.size;
-  const [ttl, length] = await connection.read<bigint[]>(
-    ["PTTL", name],
-    ...(size ? [[size[0], name]] : []),
-  );
-  if (ttl === -2n) throw new Error("The key has expired or has been deleted.");
-  const metadata = {
-    size: size && { [size[1]]: formatCount(Number(length)) },
-    expiresAt: ttl === -1n ? null : Date.now() + Number(ttl),
+function metadataOf({ type, size, expiresAt }: KeyPart): Record<string, string> {
+  const sizeLabel = KEY_TYPES.get(type)!.size?.[1];
+  return {
+    Type: labelOf(type),
+    ...(sizeLabel && { [sizeLabel]: formatCount(size!) }),
+    Expires: expiryOf(expiresAt),
   };
-  return { items: [metadata] };
 }
 
 function expiryOf(expiresAt: number | null): string {

@@ -18,6 +18,10 @@ type Entry = [
 
 const MAX_ENTRIES = 128;
 
+/** Recognizes the client that SLOWLOG GET names for the commands of a strict database's log. */
+const isFromRaftLog = (address: Bytes, name: Bytes): boolean =>
+  address === "?:0" && name === "strict-log";
+
 export function SlowLog({ connection }: { connection: Connection }) {
   const loader = (): LoadPage<Entry> => async () => {
     const [items] = await connection.read<[Entry[]]>(["SLOWLOG", "GET", MAX_ENTRIES]);
@@ -29,7 +33,7 @@ export function SlowLog({ connection }: { connection: Connection }) {
     <Card title="Slow log">
       <p class="more muted">
         The latest commands on this node that took longer than slowlog-log-slower-than.
-        <button type="button" onClick={() => setLoad(loader)}>
+        <button type="button" data-takes-focus onClick={() => setLoad(loader)}>
           Refresh
         </button>
       </p>
@@ -40,17 +44,30 @@ export function SlowLog({ connection }: { connection: Connection }) {
       {items.length > 0 && (
         <Table head={["Time", "Duration", "Command", "Client"]}>
           {items.map(([id, unixSeconds, microseconds, args, address, name]) => (
-            <tr key={String(id)}>
+            <tr key={String(id)} class="slow">
               <td>{new Date(Number(unixSeconds) * 1000).toLocaleString()}</td>
               <td>{formatSeconds(Number(microseconds) / 1e6)}</td>
               <td class="data">{args.map(shownAsArgument).join(" ")}</td>
               <td>
-                {address && shown(address)}
-                {name && <small>{shown(name)}</small>}
+                {isFromRaftLog(address, name) ? (
+                  "Raft log"
+                ) : (
+                  <>
+                    {address && shown(address)}
+                    {name && <small>{shown(name)}</small>}
+                  </>
+                )}
               </td>
             </tr>
           ))}
         </Table>
+      )}
+      {items.some(([, , , , address, name]) => isFromRaftLog(address, name)) && (
+        <p class="muted">
+          “Raft log” marks a command of a strict database whose client is not known here, usually
+          because the client is on another member. DBSIZE and SCAN 0 can also come from Ringlet
+          itself, which runs them to make sure that a member's data is current.
+        </p>
       )}
     </Card>
   );

@@ -1,7 +1,8 @@
 // A transcript and an input with a history, as in redis-cli.
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
+import { useRetained } from "../use-retained.ts";
 import type { Entry } from "./command-session.ts";
 
 interface Props {
@@ -24,7 +25,7 @@ interface Props {
 
 export function Terminal(props: Props) {
   const { entries, history, isRunning } = props;
-  const [line, setLine] = useState("");
+  const [line, setLine] = useRetained("command", "");
   /** How many lines back the arrow keys have moved. */
   const back = useRef(0);
   const input = useRef<HTMLInputElement>(null);
@@ -79,6 +80,7 @@ export function Terminal(props: Props) {
           autocomplete="off"
           autocapitalize="off"
           spellcheck={false}
+          data-takes-focus
           ref={input}
           value={line}
           onInput={(event) => setLine(event.currentTarget.value)}

@@ -20,6 +20,8 @@ export interface ChartKind {
 }
 
 const HEIGHT = 150;
+/** A time label is centred on its tick, which can be at the right end of the axis. */
+const HALF_TIME_LABEL_PX = 28;
 const LINE_COLOURS = ["--accent", "--second"];
 /** The time axis starts with this span, and grows with the samples. */
 const MIN_SPAN_MS = 60_000;
@@ -66,7 +68,7 @@ function optionsOf(kind: ChartKind, element: HTMLElement): uPlot.Options {
     width: element.clientWidth,
     height: HEIGHT,
     ms: 1,
-    padding: [8, 8, 0, 0],
+    padding: [8, HALF_TIME_LABEL_PX, 0, 0],
     legend: { markers: { stroke: (_, line) => `var(${LINE_COLOURS[line - 1]})` } },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {

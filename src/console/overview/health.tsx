@@ -37,7 +37,7 @@ export function HealthBanner(polled: Polled<Overview>) {
       {polled.failure === undefined &&
         polled.value?.ring &&
         [...toleranceTexts(polled.value.ring), ...settingsNotes(polled.value.ring)].map((text) => (
-          <p class="muted" key={text}>
+          <p class="muted detail" key={text}>
             {text}
           </p>
         ))}

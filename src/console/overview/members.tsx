@@ -41,7 +41,7 @@ export function Members({ ring, summaries, now }: Props) {
                   <span class={`number ${tone}`}>{numberOf(member)}</span> {clientAddress}
                   <small>{placeText(member, ring)}</small>
                 </th>
-                <td data-label="Peer address">
+                <td data-label="Peer address" class="addresses">
                   {address}
                   {consoleUrl && (
                     <small>

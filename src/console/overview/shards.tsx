@@ -21,10 +21,10 @@ export function Shards({ ring, now }: { ring: RingDescription; now: number }) {
           <tr class="member" key={slots}>
             <th scope="row">Shard {number}</th>
             <td data-label="Slots">{slots}</td>
-            <td data-label="Leader">
+            <td data-label="Leader" class="addresses">
               {leader ? nameOf(leader) : <span class="state bad">no leader</span>}
             </td>
-            <td data-label="Other members">
+            <td data-label="Other members" class="addresses">
               {members
                 .filter((member) => member !== leader)
                 .map(nameOf)

@@ -59,11 +59,19 @@ export function DataActions({ db, onNotice, onReset }: Props) {
     await db.execute(["FUNCTION", "FLUSH"]);
     return "Deleted all keys, search indexes and functions.";
   };
+  // Disabled buttons would lose the keyboard focus.
+  const ignoreIfBusy = (event: Event) => isBusy && event.stopPropagation();
   return (
-    <fieldset class="actions" disabled={isBusy} aria-label="Data" aria-busy={isBusy}>
+    <fieldset class="actions" aria-label="Data" aria-busy={isBusy} onClickCapture={ignoreIfBusy}>
       <input id="file" type="file" hidden ref={chooser} onChange={importChosen} />
       {isConfirming ? (
-        <button id="confirm" type="button" class="error" onClick={() => perform(reset)}>
+        <button
+          key="confirm"
+          id="confirm"
+          type="button"
+          class="error"
+          onClick={() => perform(reset)}
+        >
           Delete all data
         </button>
       ) : (
@@ -76,7 +84,13 @@ export function DataActions({ db, onNotice, onReset }: Props) {
           </button>
         </>
       )}
-      <button key="reset" id="reset" type="button" onClick={() => setConfirming(!isConfirming)}>
+      <button
+        key="reset"
+        id="reset"
+        type="button"
+        data-takes-focus
+        onClick={() => setConfirming(!isConfirming)}
+      >
         {isConfirming ? "Cancel" : "Reset"}
       </button>
     </fieldset>

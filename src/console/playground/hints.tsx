@@ -5,6 +5,9 @@ import { SYNTAXES } from "./syntaxes.ts";
 
 const MAX_SHOWN_NAMES = 10;
 
+export const isKnownCommand = (line: string): boolean =>
+  /^\s*(help|clear)\b/i.test(line) || syntaxOf(SYNTAXES, normalized(line)) !== undefined;
+
 /** Extends the line as far as all matching names agree. */
 export function complete(line: string): string {
   const typed = normalized(line);

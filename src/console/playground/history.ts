@@ -1,41 +1,59 @@
-// The lines that the user has typed. They are stored in localStorage, if the browser allows it.
+// The lines that the user has typed. They are stored in localStorage, if the browser allows it. As in
+// a shell, a tab recalls its own lines and those that were stored when it was opened.
+
+import { mayHoldSecret } from "../../client/text/secrets.ts";
 
 const KEY = "ringlet-playground-history";
 const MAX_LINES = 100;
 /** Longer lines are remembered only until the page is closed, because localStorage is small. */
 const MAX_STORED_LENGTH = 2000;
-/** The commands that can contain a password. As in redis-cli, they are not stored. */
-const SENSITIVE = /^\s*(auth|hello|migrate|acl\s+setuser|config\s+set\s.*pass\w*)\s/i;
+
+export type HistoryStorage = Pick<Storage, "getItem" | "setItem" | "removeItem">;
 
 export class History {
   /** Oldest first. */
   lines: readonly string[] = [];
+  readonly #storage: () => HistoryStorage;
 
-  constructor() {
-    try {
-      this.lines = localStorage.getItem(KEY)?.split("\n").filter(Boolean) ?? [];
-    } catch {
-      // The history then starts empty.
+  /** `storage` may throw, as localStorage does if the browser blocks it. */
+  constructor(storage: () => HistoryStorage) {
+    this.#storage = storage;
+    this.#change((stored) => (this.lines = stored.filter((line) => !mayHoldSecret(line))));
+  }
+
+  /** Adds a line. An unknown command is not stored, because it may be a mistyped AUTH. */
+  add(line: string, isKnownCommand: boolean): void {
+    if (mayHoldSecret(line)) return;
+    this.lines = withLine(this.lines, line);
+    if (isKnownCommand && line.length <= MAX_STORED_LENGTH) {
+      this.#change((stored) => withLine(stored, line));
     }
   }
 
-  add(line: string): void {
-    if (line !== this.lines.at(-1)) this.#set([...this.lines, line].slice(-MAX_LINES));
-  }
-
   clear(): void {
-    this.#set([]);
+    this.lines = [];
+    this.#change(() => []);
   }
 
-  #set(lines: readonly string[]): void {
-    this.lines = lines;
-    const stored = lines.filter(
-      (line) => line.length <= MAX_STORED_LENGTH && !SENSITIVE.test(line),
-    );
+  /** Follows a storage event. Returns true if another tab has cleared the history. */
+  follow({ key, newValue }: Pick<StorageEvent, "key" | "newValue">): boolean {
+    const isCleared = key === KEY && newValue === null;
+    if (isCleared) this.lines = [];
+    return isCleared;
+  }
+
+  /** Reads the stored lines again before each change, because other tabs change them too. */
+  #change(change: (stored: readonly string[]) => readonly string[]): void {
     try {
-      localStorage.setItem(KEY, stored.join("\n"));
+      const storage = this.#storage();
+      const lines = change(storage.getItem(KEY)?.split("\n").filter(Boolean) ?? []);
+      if (lines.length === 0) storage.removeItem(KEY);
+      else storage.setItem(KEY, lines.join("\n"));
     } catch {
       // The history then lasts until the page is closed.
     }
   }
 }
+
+const withLine = (lines: readonly string[], line: string): readonly string[] =>
+  line === lines.at(-1) ? lines : [...lines, line].slice(-MAX_LINES);

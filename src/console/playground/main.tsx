@@ -3,12 +3,14 @@
 import { render } from "preact";
 import { openLocal } from "../../runtime/web/local/exports.ts";
 import { Problem } from "../parts.tsx";
+import { retainFocus } from "../retain-focus.ts";
 import { Playground } from "./playground.tsx";
 
 const root = document.getElementById("playground")!;
 const page = await open().catch(({ message }: Error) => <Problem text={message} />);
 root.replaceChildren();
 render(page, root);
+retainFocus(root);
 
 /** Opens the persistent database, or one in memory if the browser cannot store it. */
 async function open() {

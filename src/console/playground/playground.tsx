@@ -7,7 +7,7 @@ import { Terminal } from "../data/terminal.tsx";
 import { CodePane } from "./code-pane.tsx";
 import { DataActions, type Notice } from "./data-actions.tsx";
 import { EXAMPLES } from "./examples.ts";
-import { complete, hintFor } from "./hints.tsx";
+import { complete, hintFor, isKnownCommand } from "./hints.tsx";
 import { History } from "./history.ts";
 import { Session } from "./session.ts";
 import { type Accept, StreamConnection } from "./stream-connection.ts";
@@ -23,7 +23,7 @@ export function Playground({ db, storageError }: Props) {
   const [, setRenders] = useState(0);
   const accept = useMemo((): Accept => (stream) => db.served.acceptEmbedded(stream), [db]);
   const [session] = useState(() => new Session(accept, () => setRenders((count) => count + 1)));
-  const [history] = useState(() => new History());
+  const [history] = useState(() => new History(() => localStorage));
   const [notice, setNotice] = useState<Notice>();
   const { database, running } = session;
   const connection = useMemo(() => new StreamConnection(accept, database), [accept, database]);
@@ -36,12 +36,18 @@ export function Playground({ db, storageError }: Props) {
     addEventListener("keydown", interrupt);
     return () => removeEventListener("keydown", interrupt);
   }, [session]);
+  useEffect(() => {
+    // After a Reset in another tab, the transcript and the program describe deleted data.
+    const follow = (event: StorageEvent) => history.follow(event) && session.reset();
+    addEventListener("storage", follow);
+    return () => removeEventListener("storage", follow);
+  }, [history, session]);
   const run = (line: string) => {
-    history.add(line);
+    history.add(line, isKnownCommand(line));
     void session.run(line);
   };
   const runExample = (line: string) => {
-    history.add(line);
+    history.add(line, true);
     void session.runExample(line);
   };
   const forget = () => {
@@ -104,7 +110,6 @@ export function Playground({ db, storageError }: Props) {
             <CodePane program={session.program.text} />
           </div>
           <KeyBrowser
-            key={database}
             connection={connection}
             revision={revision}
             onSelect={(index) => run(`SELECT ${index}`)}

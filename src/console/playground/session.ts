@@ -5,8 +5,9 @@ import { BLOCKING_COMMANDS, MAYBE_BLOCKING_COMMANDS } from "../../base/generated
 import { type Bytes, splitCommand } from "../../client/text/bytes.ts";
 import { formatReply } from "../../client/text/format-reply.ts";
 import { isError, type Reply } from "../../client/text/replies.ts";
+import { redactedLine, redactedReply } from "../../client/text/secrets.ts";
 import { helpFor } from "../../client/text/syntaxes.ts";
-import { type Entry, MAX_ENTRIES, redacted } from "../data/command-session.ts";
+import { type Entry, MAX_ENTRIES } from "../data/command-session.ts";
 import { Program } from "./program.ts";
 import { type Accept, StreamConnection } from "./stream-connection.ts";
 import { SYNTAXES } from "./syntaxes.ts";
@@ -38,7 +39,8 @@ export class Session {
   readonly #accept: Accept;
   readonly #onChange: () => void;
   readonly #connection: StreamConnection;
-  #isInTransaction = false;
+  /** The commands since MULTI. Undefined outside a transaction. */
+  #queued: Bytes[][] | undefined;
   #queue = Promise.resolve();
   #nextId = 0;
 
@@ -51,6 +53,10 @@ export class Session {
 
   get database(): number {
     return this.#connection.database;
+  }
+
+  get #isInTransaction(): boolean {
+    return this.#queued !== undefined;
   }
 
   get prompt(): string {
@@ -68,10 +74,12 @@ export class Session {
     this.#queue = this.#queue.then(async () => {
       const isRunning = [...this.jobs].some(({ entry }) => entry.line === line);
       if (isRunning && line.startsWith("SUBSCRIBE ")) {
+        this.program.addReused(splitCommand(line), this.database);
         return this.#show(this.#add(this.prompt, line), "Already listening.");
       }
       const entry = await this.#runNow(line);
       if (entry.isError && entry.output?.includes("Index already exists")) {
+        this.program.addReused(splitCommand(line), this.database);
         this.#show(entry, "The index exists already, so the example uses it.");
       }
     });
@@ -97,7 +105,7 @@ export class Session {
   }
 
   async #runNow(line: string): Promise<Entry> {
-    const entry = this.#add(this.prompt, redacted(line));
+    const entry = this.#add(this.prompt, redactedLine(line));
     try {
       const args = splitCommand(line);
       const start = args.slice(0, 2).join(" ").toLowerCase();
@@ -128,13 +136,14 @@ export class Session {
     const connection = this.#connection;
     this.running = { entry, stop: () => connection.close("Stopped. The command may have run.") };
     const [reply] = await connection.send([args]);
-    this.#showReply(entry, reply!);
+    this.#showReply(entry, redactedReply(reply!, [...(this.#queued ?? []), args]));
     // EXEC also ends the transaction if it fails.
-    if (name === "exec") this.#isInTransaction = false;
+    if (name === "exec") this.#queued = undefined;
     if (isError(reply)) return;
     this.program.add(args, this.database, this.#isInTransaction);
-    if (name === "multi") this.#isInTransaction = true;
-    if (name === "discard" || name === "reset") this.#isInTransaction = false;
+    this.#queued?.push(args);
+    if (name === "multi") this.#queued = [];
+    if (name === "discard" || name === "reset") this.#queued = undefined;
     if (name === "select") connection.database = Number(args[1]);
     if (name === "reset") connection.database = 0;
     if (name === "quit") connection.close();
@@ -172,7 +181,7 @@ export class Session {
 
   #connectionClosed(): void {
     if (!this.#isInTransaction) return;
-    this.#isInTransaction = false;
+    this.#queued = undefined;
     this.#show(this.#add("←", "MULTI"), "The transaction has ended with its connection.", true);
   }
 

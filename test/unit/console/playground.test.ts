@@ -2,27 +2,21 @@
 import { expect, it, onTestFinished } from "vitest";
 import { ReplyParser } from "../../../src/client/text/replies.ts";
 import { EXAMPLES } from "../../../src/console/playground/examples.ts";
-import { Session } from "../../../src/console/playground/session.ts";
-import type { openLocal as OpenLocal } from "../../../src/runtime/web/local/exports.ts";
+import type { Session } from "../../../src/console/playground/session.ts";
+import { openLocal, openSession } from "./local-database.ts";
 
-// Only the built file contains the kernel.
-const built: string = "../../../dist/lib/local.js";
-const { openLocal }: { openLocal: typeof OpenLocal } = await import(built);
-
-async function openSession() {
-  const db = await openLocal();
-  onTestFinished(() => db.close());
-  const session = new Session(
-    (stream) => db.served.acceptEmbedded(stream),
-    () => {},
+/** Runs the JavaScript of a session. Resolves to its database, and to the values that it prints. */
+async function runProgram(session: Session) {
+  const logged: unknown[] = [];
+  const body = session.program.text.replace(/^import .*/, "");
+  const program = new Function(
+    "openLocal",
+    "console",
+    `return (async () => {${body}\nreturn db})()`,
   );
-  /** Runs lines in order, and resolves to the last output. */
-  const run = async (...lines: string[]) => {
-    for (const line of lines) await session.run(line);
-    return session.entries.at(-1)?.output;
-  };
-  const outputs = () => session.entries.map(({ output }) => output);
-  return { db, session, run, outputs };
+  const copy = await program(openLocal, { log: (value: unknown) => logged.push(value) });
+  onTestFinished(() => copy.close());
+  return { copy, logged };
 }
 
 it("replies are parsed wherever the bytes are split", () => {
@@ -96,15 +90,7 @@ it("the JavaScript for a session stores the same data, and receives its messages
   const { db, session, run } = await openSession();
   await run(...Object.values(EXAMPLES).flat(), "INCR greeting", "MULTI", "SET discarded 1");
   await run("DISCARD", "CLIENT SETNAME page", "SELECT 2", 'RPUSH odd 007 "\\xff" "é\\n\\"]);"');
-  const logged: unknown[] = [];
-  const body = session.program.text.replace(/^import .*/, "");
-  const program = new Function(
-    "openLocal",
-    "console",
-    `return (async () => {${body}\nreturn db})()`,
-  );
-  const copy = await program(openLocal, { log: (value: unknown) => logged.push(value) });
-  onTestFinished(() => copy.close());
+  const { copy, logged } = await runProgram(session);
   for (const [database, ...command] of [
     [0, "DBSIZE"],
     [0, "HGET", "stock", "apples"],
@@ -118,4 +104,26 @@ it("the JavaScript for a session stores the same data, and receives its messages
   await expect
     .poll(() => new Set(logged))
     .toEqual(new Set([["jobs", "send the invoice"], "Redis runs in this tab"]));
+});
+
+it("the JavaScript creates the index and the subscription that an example has reused, once", async () => {
+  const { session, run } = await openSession();
+  const lines = [...EXAMPLES.Search!, ...EXAMPLES["Pub/Sub"]!];
+  await run(...lines, "CLEAR");
+  for (const line of [...lines, ...lines]) await session.runExample(line);
+  const { copy, logged } = await runProgram(session);
+  expect(await copy.execute(["FT._LIST"])).toEqual(["books"]);
+  await expect.poll(() => logged).toEqual(Array(2).fill("Redis runs in this tab"));
+});
+
+it("the JavaScript for a long session retains its first commands, and runs without a password", async () => {
+  const { session, run } = await openSession();
+  await run("FT.CREATE books SCHEMA title TEXT", "CONFIG SET masterauth secret");
+  await run("MULTI", "CONFIG SET masterauth secret", "INCR n", "EXEC");
+  for (let i = 0; i < 1100; i++) session.program.add(["watch", "n"], 0, false);
+  expect(session.program.text.match(/WATCH/g)).toHaveLength(997);
+  expect(session.program.text).toMatch(/Type CLEAR to start a new program.$/);
+  const { copy } = await runProgram(session);
+  expect(await copy.execute(["GET", "n"])).toBe("1");
+  expect(await copy.execute(["FT._LIST"])).toEqual(["books"]);
 });
