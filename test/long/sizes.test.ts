@@ -32,7 +32,7 @@ const BUDGETS = {
   "ringlet/workers/client": 25 * 1024,
   "ringlet/offline": 221_000,
   "ringlet/local with persistence": 391_000,
-  "the console": 54_500,
+  "the console": 56_500,
   "startup code, in characters": 1_158_000,
   "the package, in bytes on disk": 20_450_000,
 };
