@@ -559,6 +559,11 @@ export class ServedNode {
     return this.clientCount;
   }
 
+  /** See RdbFile.saveAtStop(). Returns undefined if this node does not write an RDB file. */
+  saveAtStop(isForced?: boolean): Promise<boolean> | undefined {
+    return this.dispatcher.state.rdbFile?.saveAtStop?.(isForced);
+  }
+
   /**
    * The last step before a member closes its Raft groups, with or without drain(). It gives up their
    * leadership, passes on the logs that are only in memory, and reports those that are lost. Returns

@@ -78,8 +78,7 @@ export async function serve(options: ServeOptions): Promise<number> {
   if (hasLeft) log.warn(`The node has left the cluster: ${HOW_TO_JOIN}.`);
   log.info(DRAINING, { reason, clients: node.served.clientCount });
   await drain(node, log);
-  const { rdbFile } = node.served.dispatcher.state;
-  const hasSaveFailed = (await rdbFile?.saveAtStop?.(options.savesAtStop)) === false;
+  const hasSaveFailed = (await node.served.saveAtStop(options.savesAtStop)) === false;
   if (hasLeft) await keeper?.letGo();
   await node.close().catch((error) => {
     if (error?.code !== "BUCKET_UNSAVED") throw error;

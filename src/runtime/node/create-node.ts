@@ -383,7 +383,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       .despiteTraps([
         () => replicas?.close(),
         () => client?.close(),
-        () => isOrderly && served.dispatcher.state.rdbFile?.saveAtStop?.(),
+        () => isOrderly && served.saveAtStop(),
         // A write that is acknowledged during the last upload would be missing from the backup.
         () => bucket?.close && served.closeDoors(),
         () => bucket?.close?.(),

@@ -171,6 +171,15 @@ describe.concurrent("a home", () => {
     expect(await waiting.ended).toMatchObject({ code: 0, stdout: "" });
   });
 
+  it("stops cleanly on SIGTERM after a new deployment has taken its bucket", async (context) => {
+    const site = new Site(context);
+    const old = site.serve([]);
+    await old.client();
+    await site.node({ bucketTakeover: true });
+    old.process.kill("SIGTERM");
+    context.expect(await old.ended).toMatchObject({ code: 0 });
+  });
+
   it("reports a stop without the last writes", async (context) => {
     const { expect } = context;
     const site = new Site(context);

@@ -73,6 +73,8 @@ export class HomeClient extends FollowingClient {
       get dispatcher() {
         return client.serving().served.dispatcher;
       },
+      // A home that has handed over its bucket has no data to save.
+      saveAtStop: (isForced?: boolean) => keeper.node?.served.saveAtStop(isForced),
       acceptEmbedded(stream: ByteStream) {
         // ioredis gives up after an exception, and misses a close in the turn of the connect.
         if (keeper.isServing || client.isDraining) client.serving().served.acceptEmbedded(stream);
