@@ -15,6 +15,7 @@ import type { ClientRegistry } from "./clients.ts";
 import type { Clustering } from "./clustering/clustering.ts";
 import { isOpenCommand } from "./clustering/open-sentinel.ts";
 import type { DatabaseFence } from "./conversion/fence.ts";
+import { lastingBytes } from "./lasting-memory.ts";
 import { isHidden } from "./own-connections.ts";
 import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { ServingState } from "./serving-state.ts";
@@ -50,9 +51,7 @@ export function requireAdmission(
     if (session.permissions !== undefined) requirePermission(node, session, row, args);
   }
   requireBudget(node, session, row, args);
-  if (fullName === "monitor" || fullName === "ringlet|changes" || fullName === "ringlet|sync") {
-    session.remember(fullName, row, args);
-  }
+  if (isRemembered(fullName)) session.remember(fullName, row, args);
   if (
     session.isSubscribed &&
     !node.isInTransaction &&
@@ -117,6 +116,9 @@ function requirePermission(
   }
 }
 
+const isRemembered = (name: string) =>
+  name === "monitor" || name === "ringlet|changes" || name === "ringlet|sync";
+
 /** The commands that leave their arguments on the connection, and whether their calls add up. */
 const LEAVES_STATE: ReadonlyMap<string, boolean> = new Map([
   ["subscribe", true],
@@ -145,7 +147,8 @@ function requireBudget(
   if (addsUp === undefined && !row.facts.flags.includes("blocking")) return;
   const bytes = args.totalBytes + args.length * ARGUMENT_BYTES;
   if (bytes + (addsUp ? session.stateBytes : 0) <= SMALL_STATE_BYTES) return;
-  if (clients.budget?.admitsState(bytes) !== false) return;
+  const isLasting = addsUp === undefined || isRemembered(row.fullName);
+  if (clients.budget?.admitsState(isLasting ? lastingBytes(row, args) : bytes) !== false) return;
   if (row.fullName === "client|tracking" && args.word(2) === "off") return;
   if (row.fullName === "watch") {
     // The transaction may follow in the same pipeline, and must not run unguarded.

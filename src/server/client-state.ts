@@ -14,6 +14,7 @@ import { type Arguments, ListedArguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import type { ReadableKeys } from "../store/search/index-reader.ts";
+import { lastingBytes } from "./lasting-memory.ts";
 import type { ReplyMeasurement } from "./latency/reply-measurement.ts";
 import type { Subscriber } from "./messages/subscriber.ts";
 import type { PageFeed } from "./offline/page-feed.ts";
@@ -87,8 +88,9 @@ export class ClientState implements Client {
   #disabled: DisabledCommands | undefined;
   #fastRules: FastRules | undefined;
   #lasting: Map<LastingCommand, { row: CommandRow; args: ListedArguments }> | undefined;
-  /** The size of the largest command that `#lasting` has held until the connection closes. */
+  /** The memory of the largest command that `#lasting` has held until the connection closes. */
   #lastingBytes = 0;
+  #blockedBytes = 0;
   #noTouch = false;
   #isRedirected = false;
   #bytesBeforeLogin: number | undefined;
@@ -234,7 +236,7 @@ export class ClientState implements Client {
     const names = this.name.length + this.library.length + this.libraryVersion.length;
     const watched = (this.watchedInProxy ?? this.#watched)?.memoryBytes ?? 0;
     const followed = (this.subscriber?.bytes ?? 0) + (this.tracker?.prefixBytes ?? 0);
-    return names + watched + followed + this.#lastingBytes;
+    return names + watched + followed + this.#lastingBytes + this.#blockedBytes;
   }
 
   /** The watched keys for INFO. Unlike `watched`, this allocates nothing for the connection. */
@@ -464,14 +466,18 @@ export class ClientState implements Client {
 
   /** Remembers a command that outlasts its call, so that it can be checked against new rules. */
   remember(kind: LastingCommand, row: CommandRow, args: Arguments): void {
-    if (kind !== "blocking") this.#lastingBytes = Math.max(this.#lastingBytes, args.totalBytes);
+    if (kind === "blocking") this.#blockedBytes = lastingBytes(row, args);
+    else this.#lastingBytes = Math.max(this.#lastingBytes, lastingBytes(row, args));
     this.#lasting ??= new Map();
     this.#lasting.set(kind, { row, args: new ListedArguments(args.copy()) });
   }
 
   /** Remembers a blocking command until its reply is ready. */
   noteBlocked(row: CommandRow, args: Arguments, reply: Promise<unknown>): void {
-    const forget = () => this.#lasting!.delete("blocking");
+    const forget = () => {
+      this.#lasting!.delete("blocking");
+      this.#blockedBytes = 0;
+    };
     this.remember("blocking", row, args);
     reply.then(forget, forget);
   }

@@ -35,6 +35,7 @@ export const SERVER_ORDER: FolderOrder = {
     "tracking",
     "offline",
     "latency/reply-measurement.ts",
+    "lasting-memory.ts",
     "client-state.ts",
     "clients.ts",
     // The state of the node, and the services that work on its connections.

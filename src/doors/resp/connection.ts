@@ -171,7 +171,8 @@ export class RespConnection
   }
 
   override get stateBytes(): number {
-    return this.session.stateBytes + (this.isRunning ? 0 : this.#runningBytes);
+    const { stateBytes, isBlockedOnKeys } = this.session;
+    return stateBytes + (this.isRunning || isBlockedOnKeys ? 0 : this.#runningBytes);
   }
 
   #countState(): void {

@@ -10,8 +10,8 @@ import type { Invalidations } from "./invalidations.ts";
 /** The table may take this share of --in-flight-budget, which bounds long keys and many clients. */
 const BUDGET_SHARE = 1 / 2;
 /** The estimated memory of a key apart from its name, and of each client that has cached it. */
-const KEY_BYTES = 220;
-const ITEM_BYTES = 60;
+const KEY_BYTES = 300;
+const ITEM_BYTES = 80;
 /**
  * A full table shrinks to this share of its limits. Keys are removed in batches, because finding
  * the oldest key of a Map skips all entries that were deleted before it.

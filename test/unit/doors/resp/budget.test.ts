@@ -384,3 +384,26 @@ it("a message that the write to a subscriber causes is delivered intact", async 
   await node.publish("x", "first");
   expect(client.take()).toBe(message("x", "first") + message("x", "second"));
 });
+
+it.each([
+  ["a blocking command", (keys: string[]) => ["BLPOP", ...keys, 0]],
+  [
+    "a change stream",
+    (keys: string[]) => ["RINGLET", "CHANGES", ...keys.flatMap((key) => ["KEY", key])],
+  ],
+])("the short keys of %s count with the objects that index them", async (_, commandOf) => {
+  const node = new BudgetNode();
+  const clients = times(10, () => node.connect());
+  const replies = clients.map((client, index) => {
+    client.raw("HELLO", 3);
+    client.send(commandOf(times(500, (key) => `${index}:${key}`)));
+    return client.take();
+  });
+  // A key takes about 600 bytes in a change stream, and 900 in a blocking command.
+  const admitted = replies.filter((reply) => !reply.startsWith("-OOM")).length;
+  expect(admitted).toBeOneOf([3, 4, 5, 6]);
+  expect(node.number("mem_clients_state")).toBeLessThanOrEqual(2 * MIB);
+  node.other.run("CLIENT", "KILL", "SKIPME", "yes", "TYPE", "normal");
+  await settle();
+  expect(node.number("mem_clients_state")).toBe(0);
+});
