@@ -256,6 +256,11 @@ export abstract class ClientConnection<ClientState extends BasicSession>
   /** Counts input that is waiting for the backend. A negative value releases it. */
   holdInput(bytes: number): void {
     this.backendInputBytes += bytes;
+    this.countHeldInput();
+  }
+
+  /** Must be called when input that has not reached this connection has grown or shrunk. */
+  countHeldInput(): void {
     this.#door.memory.countInput(this);
   }
 

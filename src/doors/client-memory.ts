@@ -64,6 +64,11 @@ interface Entry {
 const ASSURED_SHARE = 1 / 16;
 /** State is assured of more, because it can only be refused. */
 const STATE_SHARE = 1 / 2;
+/**
+ * Above the budget, each client may still have this part of an equal share of the budget as input.
+ * All of that comes on top of the budget.
+ */
+const LIGHT = { share: 1 / 4, minBytes: 64 * 1024, maxBytes: 1024 * 1024 } as const;
 /** Replies of an unforeseen size may take this multiple of the budget. */
 const MAX_OVERDRAFT = 1.25;
 /** The most large replies in one turn. Copying this much delays the other clients by about 10 ms. */
@@ -139,6 +144,11 @@ export class ClientMemory implements ClientBudget {
     return this.#stateBytes <= this.limits.inFlightBudgetBytes * ASSURED_SHARE;
   }
 
+  /** True if input may be read ahead although nothing needs it yet. */
+  get isHalfEmpty(): boolean {
+    return this.bytes < this.limits.inFlightBudgetBytes / 2;
+  }
+
   admitsState(bytes: number): boolean {
     this.#countSharedState();
     const budget = this.limits.inFlightBudgetBytes;
@@ -152,7 +162,7 @@ export class ClientMemory implements ClientBudget {
     return bytes <= this.#lightBytes || !this.#isCause(this.inputBytes - bytes);
   }
 
-  /** Records a new size of the body of an HTTP request, which has no connection yet. */
+  /** Records a new size of the input of an HTTP client that no connection counts. */
   countBody(beforeBytes: number, bytes: number): void {
     this.inputBytes += bytes - beforeBytes;
     this.#bodies += Math.sign(bytes) - Math.sign(beforeBytes);
@@ -247,10 +257,9 @@ export class ClientMemory implements ClientBudget {
 
   /** The size up to which a single client is not a cause of an exceeded budget. */
   get #lightBytes(): number {
-    return Math.min(
-      1024 * 1024,
-      this.limits.inFlightBudgetBytes / (this.#entries.size + this.#bodies),
-    );
+    const shareBytes = this.limits.inFlightBudgetBytes / (this.#entries.size + this.#bodies);
+    const { share, minBytes, maxBytes } = LIGHT;
+    return Math.min(shareBytes, maxBytes, Math.max(minBytes, shareBytes * share));
   }
 
   get #needsTicks(): boolean {

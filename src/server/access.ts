@@ -202,6 +202,12 @@ export class Access {
     }
   }
 
+  /** Returns false if the client has not logged in, its ticket has ended, or its user is in doubt. */
+  isLoggedIn({ authenticated, ticket }: ClientState): boolean {
+    if (!authenticated || this.isPending) return false;
+    return ticket === undefined || this.#parts.tickets!.holds(ticket, this.#now);
+  }
+
   /** True if tick() has tickets to check. */
   get hasTicketHolders(): boolean {
     return this.#holders.size !== 0;

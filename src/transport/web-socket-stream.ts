@@ -52,6 +52,9 @@ export class WebSocketStream implements ByteStream {
   #isDestroyed = false;
   /** True if data was still buffered after the last write. */
   #isFull = false;
+  #wasHolding = false;
+  /** Called when the size of a partially received message has changed. */
+  onHeldBytes: (() => void) | undefined;
 
   constructor(
     socket: MessageSocket,
@@ -129,6 +132,13 @@ export class WebSocketStream implements ByteStream {
     }
     this.explain("notBinary");
     this.destroy();
+  }
+
+  /** Called after each read from the network, by runtimes that report `heldBytes`. */
+  receivedPart(): void {
+    const isHolding = this.heldBytes !== 0;
+    if (isHolding || this.#wasHolding) this.onHeldBytes?.();
+    this.#wasHolding = isHolding;
   }
 
   /** Called when the WebSocket has closed. */

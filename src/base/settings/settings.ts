@@ -31,6 +31,8 @@ export class Settings {
   readonly advice: Advice | undefined;
   readonly #values: MutableValues;
   readonly #listeners = new Map<SettingName, ((value: never) => void)[]>();
+  /** The number of times that a setting has changed. */
+  changeCount = 0;
   readonly #defaults: Partial<SettingValues>;
   readonly #explicit = new Set<SettingName>();
 
@@ -132,6 +134,7 @@ export class Settings {
   }
 
   #change(name: SettingName, value: SettingValues[SettingName]): void {
+    this.changeCount++;
     (this.#values as Record<SettingName, unknown>)[name] = value;
     for (const listener of this.#listeners.get(name) ?? []) listener(value as never);
   }

@@ -8,6 +8,6 @@ import { statsExtension } from "../../runtime/node/net/listener-extension.ts";
 export function enableProbeThread(log: Logger): void {
   const { versions, platform } = process;
   if ("bun" in versions || "deno" in versions || platform === "win32") return;
-  statsExtension().create = async (server) =>
-    new (await import("./listener.ts")).ProbeListener(server, log);
+  statsExtension().create = async (listener, server) =>
+    new (await import("./listener.ts")).ProbeListener(listener, server, log);
 }

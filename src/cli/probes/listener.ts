@@ -1,7 +1,8 @@
 // Adds the probe thread (thread.ts) to a listener for the HTTP endpoints.
 
 import { closeSync, openSync } from "node:fs";
-import type { Server } from "node:http";
+import type { Server as HttpServer } from "node:http";
+import type { Server } from "node:net";
 import { devNull } from "node:os";
 import { Worker } from "node:worker_threads";
 import { messageOf } from "../../base/errors.ts";
@@ -35,13 +36,14 @@ export class ProbeListener implements ListenerExtension {
   #thread: Promise<Worker | undefined> | undefined;
   #isClosing = false;
 
-  constructor(server: Server, log: Logger) {
-    this.#server = server;
+  constructor(listener: Server, server: HttpServer, log: Logger) {
+    this.#server = listener;
     this.#log = log;
     // The thread answers only new connections, and accepts them for as long as it relays one.
     server.prependListener("request", ({ socket, url = "" }, response) => {
       const isProbe = PROBE_PATHS.includes(url.split("?")[0]!);
-      if (isProbe || socket instanceof PortStream) response.setHeader("connection", "close");
+      const isRelayed = (socket as { socket?: unknown }).socket instanceof PortStream;
+      if (isProbe || isRelayed) response.setHeader("connection", "close");
     });
   }
 

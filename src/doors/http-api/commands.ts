@@ -1,5 +1,5 @@
 /**
- * Runs the commands of a request to the web door. Each request uses its own connection.
+ * Runs the commands of a request to the web door. No two requests use a connection at the same time.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import { type MemoryClient, NOT_RUN } from "../../client/memory-client.ts";
@@ -12,7 +12,7 @@ import { errorJson, JSON_TYPE, type ReplyFormat } from "./formats.ts";
 import type { JsonCommand } from "./json-command.ts";
 import type { Target } from "./path-command.ts";
 import { asOneCommand, scanWithTypes, withoutTypeOption } from "./typed-scan.ts";
-import { type BatchKind, whyUnanswerable } from "./unanswerable.ts";
+import { type BatchKind, commandName, mayBlock, whyUnanswerable } from "./unanswerable.ts";
 import type { WebBody, WrittenReply } from "./written-reply.ts";
 
 export { takesJson } from "./endpoints.ts";
@@ -35,8 +35,21 @@ export interface WebPage extends Omit<Endpoint, "name"> {
     client: MemoryClient,
     commands: readonly JsonCommand[],
     format: ReplyFormat,
-    context: { readonly runtime: Pick<Runtime, "every">; readonly method: string },
+    context: RunContext,
   ) => Promise<WebAnswer>;
+  /** True if run() leaves no state on the connection but the protocol, unless the commands do. */
+  readonly isStateless?: boolean;
+}
+
+export interface RunContext {
+  readonly runtime: Pick<Runtime, "every">;
+  readonly method: string;
+  /** True if the connection already has the protocol of the format. */
+  readonly hasProtocol: boolean;
+  /** Counts the replies so far in the clients' account. Returns false if they may not stay there. */
+  admitsWait(): boolean;
+  /** Throws RingletError BAD_ARGUMENT or TOO_LONG if one of the commands cannot be sent. */
+  requireSendable(): void;
 }
 
 const RUNS: Readonly<Record<Endpoint["name"], WebPage["run"]>> = {
@@ -48,13 +61,13 @@ const RUNS: Readonly<Record<Endpoint["name"], WebPage["run"]>> = {
 
 export function pageAt(target: Target): WebPage {
   const { name, methods, read } = endpointAt(target);
-  return { methods, read, run: RUNS[name] };
+  return { methods, read, run: RUNS[name], isStateless: name !== "subscription" };
 }
 
 /** Makes an endpoint switch its connection to RESP3 first, if the reply format needs that. */
 function inProtocol(run: WebPage["run"]): WebPage["run"] {
   return (client, commands, format, context) => {
-    if (format.protocol !== 3) return run(client, commands, format, context);
+    if (context.hasProtocol) return run(client, commands, format, context);
     return reply(client, ["HELLO", "3"]).then((hello) =>
       hello.type === "error" ? failure(hello.text) : run(client, commands, format, context),
     );
@@ -65,7 +78,7 @@ async function runForever(
   client: MemoryClient,
   [command]: readonly JsonCommand[],
   format: ReplyFormat,
-  { runtime, method }: Parameters<WebPage["run"]>[3],
+  { runtime, method }: RunContext,
 ): Promise<WebAnswer> {
   const hello = await reply(client, ["HELLO", "3"]);
   if (hello.type === "error") return answer(hello, format);
@@ -97,11 +110,26 @@ export async function runAll(
   client: PipelinedClient,
   commands: readonly JsonCommand[],
   format: ReplyFormat,
+  context: RunContext,
 ): Promise<WebAnswer> {
-  const hasTransaction = commands.some(([name]) => /^multi$/i.test(String(name)));
+  const hasTransaction = commands.some((command) => commandName(command) === "multi");
+  // A request that is sent in several parts must not be refused after its first part has run.
+  if (commands.some((command) => mayBlock(command) || withoutTypeOption(command) !== undefined))
+    context.requireSendable();
   const replies: (RespValue | WrittenReply)[][] = [];
   let pending: Promise<RespValue | WrittenReply>[] = [];
+  let isQueued = false;
   for (const command of hasTransaction ? commands.map(asOneCommand) : commands) {
+    if (hasTransaction) isQueued = QUEUES.get(commandName(command)) ?? isQueued;
+    // The earlier replies stay in memory for as long as a command blocks.
+    if (!isQueued && mayBlock(command) && pending.length + replies.length !== 0) {
+      replies.push(await Promise.all(pending));
+      pending = [];
+      if (!context.admitsWait()) {
+        replies.push([{ type: "error", text: NO_MEMORY_TO_WAIT }]);
+        continue;
+      }
+    }
     pending.push(answerable(client, command, "pipeline", format).catch(replyIfNotRun));
     if (withoutTypeOption(command) === undefined) continue;
     // The types of the scanned keys must be read before the next command changes them.
@@ -113,6 +141,17 @@ export async function runAll(
   if (all[0]?.type === "error" && STOPPING.test(all[0].text)) return failure(all[0].text);
   return { status: 200, type: format.type, body: format.all(all) };
 }
+
+/** The commands that begin (true) or end a transaction. */
+const QUEUES: ReadonlyMap<string, boolean> = new Map([
+  ["multi", true],
+  ["exec", false],
+  ["discard", false],
+  ["reset", false],
+]);
+
+const NO_MEMORY_TO_WAIT =
+  "OOM the blocking command was not run: the replies before it would exceed the budget of all clients (in-flight-budget) while it waits. Send it in a request of its own";
 
 /** Turns a shutdown into an error reply, so that the commands before it still get their replies. */
 function replyIfNotRun(error: Error): RespValue {

@@ -16,7 +16,7 @@ export interface DisconnectProbeParts {
   readonly runtime: Pick<Runtime, "after">;
   readonly format: ReplyFormat;
   /** The request's signal. With `enable_request_signal`, sending the headers can abort it. */
-  readonly signal: AbortSignal;
+  readonly signal: Pick<AbortSignal, "aborted">;
 }
 
 /** Time for a closed connection to reject the first write, so that the second fails, in ms. */

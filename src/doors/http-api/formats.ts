@@ -37,7 +37,7 @@ export const JSON_TYPE = "application/json";
  */
 export function formatOf(
   { path }: Pick<Target, "path">,
-  headers: Headers,
+  headers: Pick<Headers, "get">,
   codec: Pick<ClientCodec, "writeReply">,
   mostBytes: number,
   advice?: Advice,

@@ -5,6 +5,7 @@ import { EMBEDDED_ADDRESS } from "../../transport/embedded-address.ts";
 import type { Listener } from "../../transport/stream.ts";
 import type { EmbeddedWeb, ServedNode } from "../served-node.ts";
 import { WebDoor } from "./door.ts";
+import { IdleClients } from "./idle-clients.ts";
 import { addWebMetrics } from "./metrics.ts";
 
 /** Starts a server for the HTTP requests and WebSockets of clients. */
@@ -20,7 +21,7 @@ export async function listenWeb(
   codec: ClientCodec,
 ): Promise<Listener> {
   served.requireRedis();
-  const door = webDoor(served, codec, false);
+  const door = webDoor(served, codec, false, new IdleClients(served));
   addWebMetrics(served.metrics, door);
   const listener = await listen(door);
   served.addListener(listener);
@@ -34,7 +35,12 @@ export function embeddedWeb(served: ServedNode, codec: ClientCodec): EmbeddedWeb
 }
 
 /** Creates a door without a listener. `isTrusted` skips authentication. */
-export function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boolean): WebDoor {
+export function webDoor(
+  served: ServedNode,
+  codec: ClientCodec,
+  isTrusted: boolean,
+  idle?: IdleClients,
+): WebDoor {
   const { node, dispatcher, requestLimits: limits } = served;
   const { settings, log, runtime } = node;
   return new WebDoor({
@@ -44,6 +50,8 @@ export function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boole
     codec,
     limits,
     maxBodyBytes: isTrusted ? Infinity : settings.get("webMessageBytes"),
+    memory: isTrusted ? undefined : served.memory,
+    idle,
     accept: (stream) => served.accept(stream, isTrusted),
     isDueToClose: (ageMs) => served.watch?.cutOff.isDue(runtime.monotonic() - ageMs) === true,
     isOpen: () => dispatcher.access.isOpen,

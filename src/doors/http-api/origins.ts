@@ -1,6 +1,7 @@
 // Decides which web pages may use a node, based on the origin that browsers send with requests and
 // WebSockets.
 import { type Advice, flagName } from "../../base/advice.ts";
+import type { RequestHead } from "./plain-http.ts";
 
 /**
  * Returns true if a request with this Origin header is allowed. A null origin means that the
@@ -39,7 +40,7 @@ export interface PageRule {
  * therefore refuses host names that anyone could register.
  */
 export function refusePage(
-  { url, method, headers }: Pick<Request, "url" | "method" | "headers">,
+  { url, method, headers }: RequestHead,
   { allowed, isOpen }: PageRule,
   advice?: Advice,
 ): string | undefined {

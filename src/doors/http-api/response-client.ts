@@ -1,4 +1,4 @@
-// The connection of one HTTP request. It stays open while a long response is being sent, so that the
+// The connection of an HTTP request. It stays open while the response is being sent, so that the
 // response counts against the limits on unread replies.
 
 import { type BufferPool, MIN_POOLED_BYTES } from "../../base/buffer-pool.ts";
@@ -27,7 +27,8 @@ export class ResponseClient extends MemoryClient {
   pacing: Pacing | undefined;
   quietSince: number | undefined;
   #socket: ResponseSocket | undefined;
-  #writtenBytes = 0;
+  /** The size of the replies to the current request. */
+  writtenBytes = 0;
   /** The parts that wait for their turn. */
   readonly #queue: Uint8Array[] = [];
   /** The size of the queued parts. Encoded parts still use memory, so all count until the last one. */
@@ -44,8 +45,8 @@ export class ResponseClient extends MemoryClient {
 
   override write(bytes: Uint8Array): void {
     const { pacing } = this;
-    this.#writtenBytes += bytes.length;
-    if (pacing === undefined || this.#writtenBytes < LARGE_REPLY_BYTES) {
+    this.writtenBytes += bytes.length;
+    if (pacing === undefined || this.writtenBytes < LARGE_REPLY_BYTES) {
       this.#encode(bytes);
       return;
     }
@@ -100,10 +101,17 @@ export class ResponseClient extends MemoryClient {
     }
   }
 
-  /** Counts a response as unread until the connection closes. */
+  /** Counts a response as unread until forgetResponse(), or until the connection closes. */
   holdResponse(socket: ResponseSocket, bytes: number): void {
     this.#socket = socket;
     this.noteUnread(bytes);
+  }
+
+  /** Prepares the connection for another request. */
+  forgetResponse(): void {
+    this.#socket = undefined;
+    this.writtenBytes = 0;
+    this.noteUnread(0);
   }
 
   override end(): void {

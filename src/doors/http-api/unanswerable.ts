@@ -2,7 +2,12 @@
  * Detects commands that cannot work over HTTP, because they have no reply, have several replies, or
  * set state that ends with the request.
  */
-import { ENDLESS_COMMANDS, TRANSACTION_COMMANDS } from "../../base/generated/commands.ts";
+import {
+  BLOCKING_COMMANDS,
+  ENDLESS_COMMANDS,
+  MAYBE_BLOCKING_COMMANDS,
+  TRANSACTION_COMMANDS,
+} from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
 import { isSubscription } from "./event-stream.ts";
@@ -16,7 +21,7 @@ export type BatchKind = "alone" | "pipeline" | "transaction";
 
 /** Returns an error reply if a command cannot run over HTTP, and undefined otherwise. */
 export function whyUnanswerable(command: JsonCommand, batchKind: BatchKind): string | undefined {
-  const name = lowerCaseArgument(command[0]);
+  const name = commandName(command);
   const shown = name.toUpperCase();
   if (isSubscription([name])) {
     return `ERR ${shown} was not run: it has more than one reply; request /${name}/…, which returns a stream of events, or send it over a WebSocket to /`;
@@ -36,8 +41,18 @@ export function whyUnanswerable(command: JsonCommand, batchKind: BatchKind): str
   if (batchKind === "alone" && name === "select" && Number(lowerCaseArgument(command[1])) !== 0) {
     return "ERR SELECT was not run: it would end with this request; send it to /pipeline, before the commands that it applies to";
   }
-  return batchKind === "transaction" ? undefined : whyTooLong(command.map(lowerCaseArgument));
+  if (batchKind === "transaction" || !mayBlock(command)) return undefined;
+  return whyTooLong(command.map(lowerCaseArgument));
 }
+
+export const commandName = (command: JsonCommand): string => lowerCaseArgument(command[0]);
+
+/** Returns true for a blocking command, whatever its options are. */
+export const mayBlock = (command: JsonCommand): boolean => BLOCKING.has(commandName(command));
+
+const BLOCKING: ReadonlySet<string> = /* @__PURE__ */ new Set(
+  /* @__PURE__ */ BLOCKING_COMMANDS.concat(MAYBE_BLOCKING_COMMANDS, "wait", "waitaof"),
+);
 
 /** Returns an argument in lower case, for comparison with keywords. */
 export function lowerCaseArgument(argument: CommandArgument = ""): string {

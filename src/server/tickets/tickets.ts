@@ -24,6 +24,9 @@ export const MAX_TICKET_BYTES = 8192;
 /** How far the issuer's clock may be ahead of the node's clock, in ms. */
 export const CLOCK_LEAD_MS = 10_000;
 
+/** The number of tickets whose verification is cached. */
+const MAX_VERIFIED = 256;
+
 const TEXT = new TextEncoder();
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -46,6 +49,8 @@ export interface TicketsParts {
 export class Tickets {
   readonly #parts: TicketsParts;
   #keys: readonly TicketKey[] = [];
+  /** The tickets that were verified last, by their text. HTTP clients send one with each request. */
+  readonly #verified = new Map<string, Ticket>();
 
   constructor(parts: TicketsParts) {
     this.#parts = parts;
@@ -58,6 +63,7 @@ export class Tickets {
   async useKeys(text: string): Promise<readonly string[]> {
     const { keys, passedOver } = await readTicketKeys(text, this.#parts.subtle);
     this.#keys = keys;
+    this.#verified.clear();
     return passedOver;
   }
 
@@ -76,6 +82,15 @@ export class Tickets {
    * TICKET_EXPIRED or TICKET_EARLY.
    */
   async read(token: string, now: number): Promise<Ticket> {
+    const known = this.#verified.get(token);
+    if (known !== undefined && this.holds(known, now)) return known;
+    const ticket = await this.#verify(token, now);
+    if (this.#verified.size >= MAX_VERIFIED) this.#verified.clear();
+    this.#verified.set(token, ticket);
+    return ticket;
+  }
+
+  async #verify(token: string, now: number): Promise<Ticket> {
     if (token.length > MAX_TICKET_BYTES) throw bad(`it is longer than ${MAX_TICKET_BYTES} bytes`);
     const [head, body, signature, ...more] = token.split(".");
     const given = signature === undefined ? undefined : decodeBase64Url(signature);

@@ -31,7 +31,8 @@ it.each(["client", "edge"] as const)(
 it("no element is popped for pipelined requests on a closed HTTP connection", async () => {
   const socket = connect(node.webAddress!.port, "127.0.0.1");
   socket.write("GET /blpop/piped/50 HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(3));
-  await untilBlocked(url, 3);
+  // The other requests wait for the response to the first.
+  await untilBlocked(url, 1);
   socket.destroy();
   await untilBlocked(url, 0);
   await ask(url, ["RPUSH", "piped", "job"]);

@@ -66,11 +66,13 @@ const CONSOLE_PAGE: WebPage = {
     }
     return [select!, ...commands.map((command) => command.map(toBytes))];
   },
-  async run(client, [select, ...commands], format) {
+  async run(client, [select, ...commands], format, context) {
     // Wait for the reply, because the commands would run in database 0 if SELECT failed. Database 0
     // needs no SELECT, which some backends and tickets refuse.
     const selected = String(select![1]) === "0" ? undefined : await reply(client, select!);
-    return selected?.type === "error" ? failure(selected.text) : runAll(client, commands, format);
+    return selected?.type === "error"
+      ? failure(selected.text)
+      : runAll(client, commands, format, context);
   },
 };
 

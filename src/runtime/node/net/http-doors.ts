@@ -15,7 +15,7 @@ import type { ListenAddress } from "../node-options.ts";
 import { statsTls } from "../tls/settings.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import { loadClientCodec } from "../wasm/client-codec.ts";
-import { type HttpOptions, listenHttp } from "./http.ts";
+import { type HttpOptions, listenHttp, listenPlainHttp } from "./http.ts";
 import { statsExtension } from "./listener-extension.ts";
 import { OpenResponses } from "./open-responses.ts";
 import type { KeepAlive } from "./tcp.ts";
@@ -37,7 +37,7 @@ export function listenForWeb(
   const responses = new OpenResponses();
   served.addDoor(responses);
   const listen = (door: WebDoor) =>
-    listenHttp(address, door.answer.bind(door), {
+    listenPlainHttp(address, door.respond.bind(door), {
       ...webOptions(door, settings, tls),
       keepAlive,
       responses,

@@ -8,7 +8,7 @@ import { http } from "./http-module.ts";
 import { NameLookups } from "./name-lookups.ts";
 import { listenOn } from "./tcp.ts";
 import { dialError } from "./tcp-transport.ts";
-import { openWebSocket, takeWebSockets } from "./web-sockets.ts";
+import { openWebSocket, webSocketUpgrades } from "./web-sockets.ts";
 
 export function webSocketTransport(): Transport {
   const lookups = new NameLookups();
@@ -31,14 +31,14 @@ function listen(address: PeerAddress, accept: Accept): Promise<Listener> {
     { maxHeaderSize: MAX_HEAD_BYTES, headersTimeout: HEAD_TIMEOUT_MS },
     (_, answer) => answer.writeHead(426, { upgrade: "websocket", connection: "close" }).end(),
   );
-  takeWebSockets(server, {
+  const upgrade = webSocketUpgrades({
     maxMessageBytes: MESSAGE_BYTES,
     // Browsers send an Origin header, and members do not.
     refuse: (origin) => (origin === null ? undefined : "only members connect here, not web pages"),
     distrust: () => undefined,
     accept,
   });
-  return listenOn(server, address);
+  return listenOn(server.on("upgrade", upgrade), address);
 }
 
 type Accept = Parameters<Transport["listen"]>[1];

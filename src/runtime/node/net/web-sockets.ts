@@ -1,12 +1,11 @@
 /** Adapts inbound and outbound WebSockets to byte streams on Node.js. */
 
-import type { IncomingHttpHeaders, IncomingMessage, Server } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type ClientOptions, WebSocket, WebSocketServer } from "ws";
 import { CLOSINGS, type ClosingReason } from "../../../transport/closing.ts";
 import { dialByPort } from "../../../transport/https-port.ts";
-import type { ByteStream } from "../../../transport/stream.ts";
 import type { PeerAddress } from "../../../transport/transport.ts";
 import {
   MESSAGE_BYTES,
@@ -23,7 +22,7 @@ export interface SocketAdmission {
   readonly maxMessageBytes: number;
   /** Returns the reason for rejecting this Origin, or undefined to accept it. */
   readonly refuse: (origin: string | null) => string | undefined;
-  readonly accept: (stream: ByteStream) => void;
+  readonly accept: (stream: WebSocketStream) => void;
   /** Called with the close code whenever this side closes a WebSocket. */
   readonly closed?: (remoteAddress: string, code: number) => void;
 }
@@ -36,15 +35,12 @@ const MAX_FRAGMENTS = 1024;
 const MAX_REFUSAL_CHARACTERS = 16 * 1024;
 
 /**
- * Accepts WebSockets at the path "/" until the server closes. `distrust` returns the reason if a
- * peer is not trusted.
+ * Returns a listener for a server's event "upgrade", which accepts WebSockets at the path "/".
+ * `distrust` returns the reason if a peer is not trusted.
  */
-export function takeWebSockets(
-  server: Server,
-  admission: SocketAdmission & {
-    readonly distrust: (incoming: IncomingMessage) => string | undefined;
-  },
-): void {
+export function webSocketUpgrades(
+  admission: SocketAdmission & { readonly distrust: (socket: Socket) => string | undefined },
+): (incoming: IncomingMessage, socket: Socket, head: Buffer) => void {
   const { maxMessageBytes, refuse, accept, distrust, closed } = admission;
   const sockets = new WebSocketServer({
     noServer: true,
@@ -53,20 +49,23 @@ export function takeWebSockets(
     maxFragments: MAX_FRAGMENTS,
     clientTracking: false,
   });
-  server.on("upgrade", (incoming, socket, head) => {
+  return (incoming, socket, head) => {
     // The socket has no other error listener until the WebSocket is open.
     socket.on("error", () => {});
-    const reason = distrust(incoming) ?? refuse(incoming.headers.origin ?? null);
+    const reason = distrust(socket) ?? refuse(incoming.headers.origin ?? null);
     if (reason !== undefined) {
       turnAway(socket, "403 Forbidden", reason);
     } else if (incoming.url?.replace(/\?.*/, "") !== "/") {
       turnAway(socket, "404 Not Found", "WebSockets connect to /");
     } else {
-      sockets.handleUpgrade(incoming, socket, head, (webSocket) =>
-        accept(streamOf(webSocket, incoming.socket, closed)),
-      );
+      sockets.handleUpgrade(incoming, socket, head, (webSocket) => {
+        const stream = streamOf(webSocket, socket, closed);
+        // This listener follows that of ws, which has taken the complete messages by then.
+        socket.on("data", () => stream.receivedPart());
+        accept(stream);
+      });
     }
-  });
+  };
 }
 
 function turnAway(socket: Duplex, status: string, reason: string): void {
