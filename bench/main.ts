@@ -25,6 +25,7 @@ import { embeddedBench } from "./embedded.ts";
 import { firstUseBench } from "./first-use.ts";
 import { gossipBench } from "./gossip.ts";
 import { groupsBench } from "./groups.ts";
+import { httpBench } from "./http.ts";
 import { idleBench } from "./idle.ts";
 import { instanceCallsBench } from "./instance-calls.ts";
 import { killedMemberBench } from "./killed-member.ts";
@@ -247,6 +248,8 @@ async function run(
     case "first-use":
       say(name);
       return firstUseBench(options);
+    case "http":
+      return httpBench(processes, options, say);
     case "web-socket":
       return webSocketBench(processes, options, say);
     case "worker-start":

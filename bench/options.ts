@@ -54,6 +54,7 @@ export const SECTIONS = [
   "first-use",
   "offline-rebase",
   "local-storage",
+  "http",
   "web-socket",
   "worker-start",
   "cache",
