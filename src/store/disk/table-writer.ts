@@ -70,8 +70,11 @@ async function writePages(
   };
   file.append(new TextEncoder().encode(HEAD));
   write([facts]);
-  for (const parts of diskPages(store, "whole")) {
-    for (const part of parts) if (part.length !== 0) write([part]);
+  const writePart = (part: Uint8Array) => {
+    if (part.length !== 0) write([part]);
+  };
+  for (const parts of diskPages(store, "whole", writePart)) {
+    for (const part of parts) writePart(part);
     if (pause === undefined) continue;
     // Free the buffer during the pause, because clients may need the memory of a long entry.
     room.release();
@@ -88,22 +91,22 @@ async function writePages(
 export function* diskPages(
   store: EmbeddedStore,
   collections: "whole" | "in slices",
+  write?: PageOptions["write"],
 ): Generator<readonly Uint8Array[]> {
   if (store.sliceLog !== undefined) yield* store.sliceLog.snapshot();
-  yield* tablePages(store, collections, undefined, collections === "whole");
+  yield* tablePages(store, collections, undefined, { isBrief: collections === "whole", write });
 }
 
 /**
  * Reads the whole table, and yields the parts of one page at a time. Each part consists of complete
  * frames. If large `collections` are read "in slices", they take little memory, but with the default
- * `slicesOf` the table must not change between two pages. For `isBrief`, see PageOptions. Throws
- * OutOfMemory.
+ * `slicesOf` the table must not change between two pages. Throws OutOfMemory.
  */
 export function* tablePages(
   store: EmbeddedStore,
   collections: "whole" | "in slices",
   slicesOf = (database: number, key: Uint8Array) => recordSlices(store, database, key, PAGE_BYTES),
-  isBrief = false,
+  options: Pick<PageOptions, "isBrief" | "write"> = {},
 ): Generator<readonly Uint8Array[]> {
   // The records of offline devices are read in one step, and carry the revision that they include.
   if (store.devices !== undefined) yield store.devices.snapshot();
@@ -116,7 +119,7 @@ export function* tablePages(
     link: ANY_LINK,
     pageBytes: PAGE_BYTES,
     isForDisk: true,
-    isBrief,
+    ...options,
     // TablePages itself slices the collections of a ring.
     ...(collections === "in slices" &&
       !store.hasRingKernel && { onLarge: (database, key) => void large.push({ database, key }) }),

@@ -84,8 +84,8 @@ export function stringOrFrames(
 }
 
 /**
- * Like recordFrames(), for the disk of a standalone node. A hash stays in the kernel's format, because
- * its state would need an object for each field. The table must not change between two frames.
+ * Like recordFrames(), for the disk of a standalone node. A collection stays in the kernel's format, and
+ * a large one takes several frames. The table must not change between two frames.
  */
 export function diskFrames(
   store: EmbeddedStore,
@@ -94,14 +94,14 @@ export function diskFrames(
   sliceBytes: number,
 ): Iterable<Uint8Array> {
   const entry = peekRecord(store, database, store.place(key));
-  if (entry === 0 || !isPlainHash(store, database, entry))
-    return recordFrames(store, database, key);
-  const share = Math.ceil(store.databases[database]!.objectBytes(entry) / HASH_SLICES);
+  const table = store.databases[database]!;
+  if (entry === 0 || !table.isObject(entry)) return recordFrames(store, database, key);
+  const share = Math.ceil(table.objectBytes(entry) / MAX_SLICES);
   return recordSlices(store, database, key, Math.max(sliceBytes, share));
 }
 
-/** The kernel walks from the first element to each slice, so a huge hash gets larger slices. */
-const HASH_SLICES = 64;
+/** The kernel walks from the first element to each slice, so a huge collection gets larger slices. */
+const MAX_SLICES = 64;
 
 function isPlainHash({ databases }: EmbeddedStore, database: number, entry: Entry): boolean {
   const table = databases[database]!;

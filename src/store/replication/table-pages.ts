@@ -70,6 +70,11 @@ export interface PageOptions {
    * use the format that ring members read.
    */
   readonly isForDisk?: boolean;
+  /**
+   * With `isForDisk`, takes the parts of a page at once whenever a collection has filled it, so that a
+   * large collection is never held whole. The page then has only the remaining parts.
+   */
+  readonly write?: ((part: Uint8Array) => void) | undefined;
   /** True if the parts are needed only until the next page is read. */
   readonly isBrief?: boolean;
   /**
@@ -225,7 +230,11 @@ export class TablePages {
     }
     if (options.isBrief && read === undefined && this.#addString(database, key, page)) return [];
     if (!store.hasRingKernel && options.isForDisk) {
-      for (const part of diskFrames(store, database, key, pageBytes)) add(page, part);
+      for (const part of diskFrames(store, database, key, pageBytes)) {
+        add(page, part);
+        if (options.write === undefined || page.bytes < pageBytes) continue;
+        for (const full of page.parts.splice(0)) options.write(full);
+      }
       return [];
     }
     if (read?.next === undefined) {

@@ -3,7 +3,9 @@
  * settings.
  */
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { EntryRoom } from "../../../../src/store/disk/entries.ts";
+import { TablePages } from "../../../../src/store/replication/table-pages.ts";
 import { breadth } from "../../../breadth.ts";
 import { type Command, countMissing, fill, type Load, SHAPES } from "../../../fill.ts";
 import { newDisk } from "./persisted.ts";
@@ -157,3 +159,24 @@ describe("a transaction that changes more than there is memory to record", () =>
     expect(await marks(await SimulatedProcess.start({ disk, settings }))).toEqual(NEW);
   });
 });
+
+it.each(["list", "set", "zset", "stream"] as const)(
+  "a rewrite needs little memory for a large %s, and stores all of it",
+  async (shape) => {
+    const disk = newDisk();
+    const small = { disk, settings: { maxMemoryBytes: 8 * MIB } };
+    const first = await SimulatedProcess.start(small);
+    const proofs = await fill(first.send, { shape, valueBytes: 2000, keys: 1, pipeline: 100 });
+    const read = vi.spyOn(TablePages.prototype, "read");
+    const seal = vi.spyOn(EntryRoom.prototype, "seal");
+    onTestFinished(() => void vi.restoreAllMocks());
+    await first.finish(first.node.persisted!.writeTable());
+    const pages = read.mock.results.map(({ value }) => value.parts as Uint8Array[]);
+    for (const parts of [...pages, ...seal.mock.calls.map(([frames]) => frames)]) {
+      expect(parts.reduce((sum, { length }) => sum + length, 0)).toBeLessThan(MIB);
+    }
+    first.isAlive = false;
+    disk.losePower();
+    expect(await countMissing((await SimulatedProcess.start(small)).send, proofs)).toBe(0);
+  },
+);
