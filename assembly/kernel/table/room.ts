@@ -43,6 +43,8 @@ const MAX_SAMPLES: u32 = 16;
 export let isRefusing: bool = false;
 /** True if the ceiling is set by other nodes' use of shared memory. */
 let isShared: bool = false;
+/** True if a container sets both the ceiling and `maxmemory`, so that the ceiling's error applies to both. */
+let isOfContainer: bool = false;
 /** True if the last write was rejected because of `maxmemory`. */
 let isOfLimit: bool = false;
 /**
@@ -57,15 +59,20 @@ export function roomInit(): void {
   heldLimit = 0;
   isRefusing = false;
   isShared = false;
+  isOfContainer = false;
   isOfLimit = false;
   setMaxMemory(0, policy);
   if (RING) spareTombstonesInit();
 }
 
-/** Sets the ceiling. `shared` is 1 if the ceiling is the unused part of a shared memory budget. */
-export function setCeiling(bytes: u32, shared: u32): void {
+/**
+ * Sets the ceiling. `source` is 1 if the ceiling is the unused part of a shared memory budget, 2 if a
+ * container sets both the ceiling and `maxmemory`, and otherwise 0.
+ */
+export function setCeiling(bytes: u32, source: u32): void {
   setLimitBytes(bytes);
-  isShared = shared != 0;
+  isShared = source == 1;
+  isOfContainer = source == 2;
 }
 
 /** Returns 1 if a write was rejected because other nodes have used up the shared memory. */
@@ -75,7 +82,7 @@ export function isSharedFull(): u32 {
 
 /** Returns 1 if the last rejected write did not fit below the ceiling, and 0 if `maxmemory` was the cause. */
 export function isCeilingFull(): u32 {
-  return !isOfLimit && isBelowLimit(SMALL_WRITE_BYTES) ? 1 : 0;
+  return isOfContainer || (!isOfLimit && isBelowLimit(SMALL_WRITE_BYTES)) ? 1 : 0;
 }
 
 /** Starts (1) or stops (0) rejecting all writes. */

@@ -39,7 +39,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   setMaxMemory(bytes: number, policy: number): void;
   /** Makes entries record how often they are accessed (1), or when (0). */
   setCountsFrequency(counts: number): void;
-  setCeiling(bytes: number, shared: number): void;
+  /** `source` is 1 for a shared budget, 2 for a container that also sets `maxmemory`, and otherwise 0. */
+  setCeiling(bytes: number, source: number): void;
   isSharedFull(): number;
   /** Returns 1 if the last refused write did not fit below the ceiling, and 0 for `maxmemory`. */
   isCeilingFull(): number;

@@ -73,6 +73,8 @@ import { streamPeek, streamPoke } from "./streams";
 
 /** An upper bound for a reply without a value, such as an error or an integer. */
 const SHORT_BYTES: u32 = 192;
+/** The same for a refusal, whose text the host sets and which may have 256 characters. */
+const REFUSAL_BYTES: u32 = 272;
 const KEY_ALIVE: u32 = 1 << 31;
 const DOLLAR: u32 = 36;
 const MINUS: u32 = 45;
@@ -127,7 +129,7 @@ export function failReply(slot: u32, refusal: u32 = 0): void {
   const own: u32 = slotHas(slot, SLOT_SELF) ? 1 : 0;
   const replicas = slotReplicas(slot);
   const need = slotNeed(slot);
-  const reply = begin(slot, SHORT_BYTES);
+  const reply = begin(slot, REFUSAL_BYTES);
   if (reply == 0) return;
   if (refusal == 0 && slotConnection(slot) != 0) connectionRefused(slotConnection(slot));
   if (refusal != 0) replyError(refusal == FAIL_NO_DISK ? DISK_FULL : noRoom());

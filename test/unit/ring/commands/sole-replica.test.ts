@@ -168,6 +168,18 @@ describe.each(["dc_one", "dc_quorum"] as const)("a sole replica at %s", (level) 
     },
   );
 
+  it("passes the longest error for a full member on to the clients of another member", async () => {
+    const { ask, owner, other } = await start({ settings: { maxMemoryBytes: 200_000 } });
+    const error = "OOM ".padEnd(256, "0123456789");
+    for (const store of [owner, other].map(storeOf)) {
+      store.setCeilingError(error);
+      store.kernel.setCeiling(2 ** 30, 2);
+    }
+    storeOf(owner).setMaxMemory(1, "noeviction");
+    const replies = await ask(other, ...numbers(20).map((i) => ["SET", `{a}${i}`, "1"]));
+    expect(new Set(replies.map(errorOf))).toEqual(new Set([error]));
+  });
+
   it("reports a full disk as MISCONF to the clients of another member", async () => {
     const { ask, owner, other } = await start();
     storeOf(owner).refuseWrites("MISCONF the disk is full");
